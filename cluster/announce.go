@@ -33,4 +33,4 @@ func (n *Node) Presence(id string) Presence {
 }
 
 // Updates returns a channel that is closed when the nodes, states or addresses in Status or Presence may have changed.
-func (n *Node) News() <-chan struct{} { return n.peers.News() }
+func (n *Node) Updates() <-chan struct{} { return n.peers.Updates() }

@@ -22,12 +22,12 @@ func (n *Node) Execute(batch []*Command, done func()) bool { return n.router.Exe
 
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.
-func (n *Node) Here(bodies iter.Seq[engine.Body]) bool {
-	return n.store.Sole() && n.store.ViewAtOnce(bodies)
+func (n *Node) ViewLocal(bodies iter.Seq[engine.Func]) bool {
+	return n.store.Standalone() && n.store.ViewAtOnce(bodies)
 }
 
 // Standalone reports whether the store has no peers, which ViewLocal requires.
-func (n *Node) Sole() bool { return n.store.Sole() }
+func (n *Node) Standalone() bool { return n.store.Standalone() }
 
 // Hold queues subsequent commands until Release, so that they share commits and messages. Every Hold must be followed
 // promptly by one Release.
@@ -77,17 +77,17 @@ func (n *Node) Where(ctx context.Context, key object.Key) []keyspace.Replica {
 }
 
 // Claimant returns the node that runs cluster-wide tasks, or "" if this node does not reach a majority of the members.
-func (n *Node) Steward() string {
+func (n *Node) Claimant() string {
 	nodes, up := n.peers.Ring().Nodes(), 0
 	for _, node := range nodes {
-		if !node.Gone() && n.peers.Reaches(node.ID) {
+		if !node.Gone() && n.peers.IsReachable(node.ID) {
 			up++
 		}
 	}
 	if 2*up <= len(nodes) {
 		return ""
 	}
-	return string(n.peers.Steward(n.peers.Ring()))
+	return string(n.peers.Claimant(n.peers.Ring()))
 }
 
 // Ring returns the current placement of slots.

@@ -42,7 +42,7 @@ func (n *Node) AskNodes(request []byte) (answers []Answer) {
 				mu.Lock()
 				defer mu.Unlock()
 				answers = append(answers, Answer{string(r.ID), reply})
-			case !NoErrand(err):
+			case !NotForwarded(err):
 				n.logger.Warn("a node did not answer a CLIENT command", "peer", string(r.ID), "error", err)
 			}
 		})

@@ -33,9 +33,9 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 		Call: func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.CallParts(string(id), kind, 0, payload, timeout, done)
 		},
-		Patience: func(id ring.NodeID) time.Duration {
+		Timeout: func(id ring.NodeID) time.Duration {
 			settings := n.peers.Settings()
-			return peers.WritePatience * max(settings.HedgeDelay, settings.Patience(n.peers.Late(string(id))))
+			return peers.WriteHedgeFactor * max(settings.HedgeDelay, settings.HedgeAfter(n.peers.Late(string(id))))
 		},
 	})
 }

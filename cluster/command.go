@@ -9,7 +9,7 @@ type (
 	// Command is one command on keys of one slot.
 	Command = coordinator.Command
 	// Remainder is the part of a reply that has not been produced yet.
-	Remainder = coordinator.Rest
+	Remainder = coordinator.Remainder
 	// Pieces is a Remainder held in memory.
 	Pieces = coordinator.Pieces
 	// Mode says what a command does to its keys.
@@ -23,9 +23,9 @@ const (
 	Write      = coordinator.Write
 	Read       = coordinator.Read
 	Idempotent = coordinator.Idempotent
-	Untouched  = coordinator.Untouched
+	NoTouch    = coordinator.NoTouch
 	Paged      = coordinator.Paged
-	AtOnce     = coordinator.Atomic
+	Atomic     = coordinator.Atomic
 	Replay     = coordinator.Replay
 )
 

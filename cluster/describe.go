@@ -62,7 +62,7 @@ func nodeStatus(n *Node, r membership.Record, assigned *keyspace.Assignment) Nod
 // stateOf returns a node's state as one word. A member that is bootstrapping a new store is "filling"; it keeps its
 // ring position.
 func stateOf(r *membership.Record) string {
-	if r.Lacks && r.State != ring.Joining {
+	if r.Incomplete && r.State != ring.Joining {
 		return "filling"
 	}
 	return r.State.String()
@@ -155,14 +155,14 @@ func (n *Node) Serving() error {
 	if n.peers.IsRemoved(n.peers.Self) {
 		return errors.New("this node is no member any more: it has left the cluster, or was removed from it")
 	}
-	if n.peers.Lacks() && !n.peers.Joining() {
-		return peers.ErrLacks
+	if n.peers.NeedsBootstrap() && !n.peers.Joining() {
+		return peers.ErrBootstrapping
 	}
 	if !n.peers.HasMember() {
 		return n.peers.Down()
 	}
 	if !n.peers.Members.Joined() {
-		return peers.ErrUnmet
+		return peers.ErrNoContact
 	}
 	if own, _ := n.peers.Record(n.peers.Self); own.State == ring.Joining && own.Change == 0 {
 		return errors.New("this node stands by: RING STAGE JOIN and COMMIT, or RING REPLACE, have it take part")
@@ -178,7 +178,7 @@ func (n *Node) reachesQuorum() error {
 	table := n.peers.Ring()
 	primaries := table.Primaries(0)
 	nodes := slices.Concat(primaries, table.Fallbacks(0)) // all members, whatever the slot
-	up, choice := n.peers.Reachable(nodes), n.peers.Settings().Quorum.Within(len(primaries))
+	up, choice := n.peers.CountReachable(nodes), n.peers.Settings().Quorum.Within(len(primaries))
 	if !choice.Serves(up, len(nodes)) {
 		return fmt.Errorf("%d of %d nodes can be reached, too few for R=%d W=%d", up, len(nodes), choice.R, choice.W)
 	}
@@ -197,7 +197,7 @@ func (n *Node) Ready() error {
 	table := n.peers.Ring()
 	for slot := range object.Slot(object.Slots) {
 		primaries := table.Primaries(slot)
-		up, within := n.peers.Reachable(primaries), n.peers.Settings().Quorum.Within(len(primaries))
+		up, within := n.peers.CountReachable(primaries), n.peers.Settings().Quorum.Within(len(primaries))
 		if up < int(max(within.R, within.W)) {
 			return fmt.Errorf("slot %d has %d of %d primaries, too few for R=%d W=%d",
 				slot, up, len(primaries), within.R, within.W)

@@ -9,17 +9,17 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Caches are the callbacks that invalidate the client-side caches of this node's clients: see feed.KeysOptions.
+// Caches are the callbacks that invalidate the client-side caches of this node's clients: see feed.KeyFeedOptions.
 type Caches struct {
 	Changed func([]feed.Change)
 	Lost    func()
 }
 
-func (n *Node) newFeed(c Caches) *feed.Keys {
+func (n *Node) newFeed(c Caches) *feed.KeyFeed {
 	if c.Changed == nil {
 		c.Changed, c.Lost = func([]feed.Change) {}, func() {}
 	}
-	return feed.NewKeys(feed.KeysOptions{
+	return feed.NewKeyFeed(feed.KeyFeedOptions{
 		Changed: c.Changed, Lost: c.Lost, Store: n.store, Logger: n.logger,
 		Self: n.peers.Self, Route: n.routeOf,
 		// A closure, because the transport does not exist yet.
@@ -36,16 +36,16 @@ func (n *Node) routeOf(name string) feed.Route {
 		return feed.Route{}
 	}
 	slot := object.Key{Name: name}.Slot()
-	return feed.Route{Coordinator: n.peers.PrimaryOf(table, slot, nil), Detours: n.router.Reroutes(slot)}
+	return feed.Route{Coordinator: n.peers.PrimaryOf(table, slot, nil), Bypasses: n.router.Reroutes(slot)}
 }
 
 // Changes returns the feed that reports changed keys to Caches.
-func (n *Node) Changes() *feed.Keys { return n.feed }
+func (n *Node) Changes() *feed.KeyFeed { return n.feed }
 
 // TracksWrites reports whether Caches learn of every acknowledged write to a slot. That is so if fewer than W of its
 // primaries are not being followed.
-func (n *Node) HearsOf(slot object.Slot) bool {
-	if n.peers.Alone() {
+func (n *Node) TracksWrites(slot object.Slot) bool {
+	if n.peers.IsStandalone() {
 		return true
 	}
 	table := n.peers.Ring()
@@ -58,7 +58,7 @@ func (n *Node) HearsOf(slot object.Slot) bool {
 func (n *Node) tracksEnough(primaries []ring.NodeID) bool {
 	untracked := 0
 	for _, id := range primaries {
-		if id != n.peers.Self && !n.feed.Hears(id) {
+		if id != n.peers.Self && !n.feed.Receives(id) {
 			untracked++
 		}
 	}

@@ -22,7 +22,7 @@ const maxUser = 255
 
 // Forward runs commands on another node on behalf of a user and returns their replies, both in RESP. The other node
 // applies its own ACL rules for that user.
-func (n *Node) Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
+func (n *Node) Forward(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
 	return n.send(node, transport.Version20, user, commands, timeout)
 }
 
@@ -31,17 +31,18 @@ func (n *Node) send(node string, version uint8, user string, commands []byte, ti
 	case len(user) > maxUser:
 		return nil, coordinator.ErrMalformed
 	case !n.peers.Up(node):
-		return nil, peers.ErrAway
+		return nil, peers.ErrUnreachable
 	case !n.peers.Speaks(node, version):
 		return nil, ErrCannotForward
 	}
 	payload := append(append([]byte{byte(len(user))}, user...), commands...)
-	return n.peers.Ask(ring.NodeID(node), peers.KindErrand, payload, timeout)
+	return n.peers.Request(ring.NodeID(node), peers.KindForward, payload, timeout)
 }
 
 // NotForwarded reports whether an error from Forward guarantees that the other node ran nothing.
-func NoErrand(err error) bool {
-	return errors.Is(err, ErrCannotForward) || errors.Is(err, peers.ErrAway) || errors.Is(err, transport.ErrNotSent)
+func NotForwarded(err error) bool {
+	return errors.Is(err, ErrCannotForward) || errors.Is(err, peers.ErrUnreachable) ||
+		errors.Is(err, transport.ErrNotSent)
 }
 
 // serveForwarded runs a request that a peer has forwarded.

@@ -15,18 +15,18 @@ func (n *Node) newHandover() *route.Handover {
 		Txns: n.txns.InFlight.AfterCurrent,
 		Others: func() (others []ring.NodeID) {
 			for _, node := range n.peers.Ring().Nodes() {
-				if node.ID != n.peers.Self && !node.Gone() && (supports(node.ID) || !n.peers.Reaches(node.ID)) {
+				if node.ID != n.peers.Self && !node.Gone() && (supports(node.ID) || !n.peers.IsReachable(node.ID)) {
 					others = append(others, node.ID)
 				}
 			}
 			return others
 		},
 		Send: func(id ring.NodeID, message []byte) {
-			n.peers.Call(string(id), peers.KindLead, message, 0, func(transport.Reply) {})
+			n.peers.Call(string(id), peers.KindHandover, message, 0, func(transport.Reply) {})
 		},
 		SetActive: func(id ring.NodeID, active bool) {
-			n.peers.SetLeading(id, active)
-			n.peers.Moved()
+			n.peers.SetCoordinating(id, active)
+			n.peers.ConnectionsChanged()
 			n.waiting.Kick()
 		},
 		TakeOver: func() (over func()) {
@@ -47,7 +47,8 @@ func (n *Node) coordinates(slot object.Slot) bool { return n.writeCoordinator(sl
 func (n *Node) settling() bool {
 	self := n.peers.Self
 	for _, node := range n.peers.Ring().Nodes() {
-		if node.ID != self && n.peers.Reaches(node.ID) && !(n.peers.Leading(node.ID) && n.peers.Leading(self)) {
+		if node.ID != self && n.peers.IsReachable(node.ID) &&
+			!(n.peers.IsCoordinating(node.ID) && n.peers.IsCoordinating(self)) {
 			return true
 		}
 	}

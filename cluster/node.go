@@ -81,7 +81,7 @@ type Options struct {
 	Monitor func(lines []byte, here bool)
 	// ServeForwarded runs a user's commands for another node within the timeout: see Node.Forward. If nil, such
 	// requests are refused.
-	Errand func(user string, commands []byte, timeout time.Duration) ([]byte, error)
+	ServeForwarded func(user string, commands []byte, timeout time.Duration) ([]byte, error)
 	// Paused, if set, reports whether clients are paused, in which case keys must not expire.
 	Paused func() bool
 	// Events, if set, returns the classes of keyspace events to publish.
@@ -105,7 +105,7 @@ type Node struct {
 	sweeper     *keyspace.Sweeper        // expiry and eviction
 	waiting     *blocking.Service        // clients that wait for keys
 	channels    *pubsub.Service          // published messages
-	feed        *feed.Keys               // invalidation of client-side caches
+	feed        *feed.KeyFeed            // invalidation of client-side caches
 	tail        *feed.ChangeLog          // the change logs, for Redis replicas
 	monitor     *feed.Monitor            // executed commands, for MONITOR
 	events      *events.Announcer        // keyspace events
@@ -126,7 +126,7 @@ type Node struct {
 
 // Start starts a node: standalone, or as a member of the cluster that its membership options name.
 func Start(o Options) (*Node, error) {
-	n := &Node{store: o.Store, now: o.Now, logger: o.Logger, repairRate: o.RepairRate, runForwarded: o.Errand}
+	n := &Node{store: o.Store, now: o.Now, logger: o.Logger, repairRate: o.RepairRate, runForwarded: o.ServeForwarded}
 	if err := n.initPeers(&o); err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func Start(o Options) (*Node, error) {
 	if err := n.connect(&o); err != nil {
 		return nil, err
 	}
-	n.peers.Members.Tell()
+	n.peers.Members.Notify()
 	n.peers.Go(n.sweeper.Expire)
 	n.peers.Go(n.sweeper.Evict)
 	n.peers.Go(n.guard.WatchClock)
@@ -151,19 +151,19 @@ func Start(o Options) (*Node, error) {
 // initPeers creates the peer table, which at first contains only this node.
 func (n *Node) initPeers(o *Options) error {
 	self := &o.Membership.Self
-	lacks, err := rebalance.FindLacking(o.Store, self)
+	lacks, err := rebalance.DetectIncomplete(o.Store, self)
 	if err != nil {
 		return err
 	}
 	if self.State == ring.Joining && self.Change == 0 && !o.Standby {
-		self.Change = peers.StampAt(o.Now())
+		self.Change = peers.ChangeIDAt(o.Now())
 	}
-	oddities := &peers.Oddities{Self: self.ID, Logger: o.Logger}
+	oddities := &peers.ConfigWarner{Self: self.ID, Logger: o.Logger}
 	n.peers = peers.New(peers.Options{
-		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, Lacks: lacks,
+		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, NeedsBootstrap: lacks,
 		Now: o.Now, Logger: o.Logger,
-		News: func(records []membership.Record) {
-			oddities.Look(records)
+		OnUpdate: func(records []membership.Record) {
+			oddities.Check(records)
 			if n.waiting != nil {
 				n.waiting.Kick()
 			}
@@ -184,24 +184,24 @@ func (n *Node) build(o *Options) (err error) {
 		n.events.Classes = func() events.Class { return 0 }
 	}
 	n.copies = transfer.NewCopies(n.peers.Context(), transfer.Options{
-		Store: o.Store, Peers: n.peers, Kind: peers.KindCopies, Takes: n.peers.Holds, Go: n.peers.Go, Logger: o.Logger,
+		Store: o.Store, Peers: n.peers, Kind: peers.KindCopies, Owns: n.peers.Holds, Go: n.peers.Go, Logger: o.Logger,
 	})
 	n.coordinator = coordinator.New(coordinator.Options{
 		Self: n.peers.Self, Store: o.Store, Peers: n.peers, Ring: n.peers.Ring, Runner: o.Runner,
 		Settings: o.Settings, Logger: o.Logger,
-		Incomplete:  n.peers.Lacks,
+		Incomplete:  n.peers.NeedsBootstrap,
 		Events:      events.NewOrder(n.events.Happened),
 		Coordinates: n.coordinates,
 		Agree:       n.peers.Agree,
-		CopyFrom:    n.copies.FetchBeside,
-		CopyTo:      n.copies.PushBeside,
+		CopyFrom:    n.copies.FetchAsync,
+		CopyTo:      n.copies.PushAsync,
 		Missed:      func(peer ring.NodeID, slots *engine.SlotSet) { n.repair.Touch(slots, peer) },
 	})
 	n.router = route.New(route.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator})
 	n.txns = n.newTxnRunner()
 	n.keyspace = keyspace.New(keyspace.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
-		Flushing: func() { n.feed.Forget() }, // at once, rather than key by key
+		Flushing: func() { n.feed.InvalidateAll() }, // at once, rather than key by key
 	})
 	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
 		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage,
@@ -225,7 +225,8 @@ func (n *Node) build(o *Options) (err error) {
 	n.feed = n.newFeed(o.Caches)
 	n.tail = n.newTail(o.Describe)
 	n.monitor = n.newMonitor(o.Monitor)
-	n.databases = metadata.NewSwapper(n.peers, metadata.SwapHooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
+	n.databases = metadata.NewSwapper(n.peers,
+		metadata.SwapHooks{Changed: n.feed.InvalidateLocal, Moved: n.waiting.DatabasesSwapped})
 	n.handover = n.newHandover()
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
@@ -245,7 +246,8 @@ func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Handler, o.Transport.Now = n, o.Now
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
-		Up: n.peerUp, Down: n.peerDown, Second: n.guard.TellDuplicate, Duplicate: n.guard.Taken,
+		Up: n.peerUp, Down: n.peerDown, DuplicateRefused: n.guard.ReportDuplicate,
+		Duplicate: n.guard.RefusedAsDuplicate,
 	}
 	greet := n.greeting(&o.Transport)
 	if n.peers.Transport, err = transport.New(o.Transport); err != nil {
@@ -253,7 +255,7 @@ func (n *Node) connect(o *Options) (err error) {
 	}
 	o.Membership.Events = membership.Events{
 		Changed:   n.peers.Changed,
-		Databases: n.databases.Take,
+		Databases: n.databases.Install,
 		Up:        func(id ring.NodeID) { n.peers.Kick(string(id)) },
 		Down:      func(ring.NodeID) {},
 
@@ -281,9 +283,9 @@ func (n *Node) greeting(o *transport.Options) (greet func()) {
 		}
 		return uint64(n.peers.Members.ClusterID())
 	}
-	o.Fits = func(id uint64) bool {
+	o.IsCompatible = func(id uint64) bool {
 		<-begun
-		return n.peers.Started() && n.peers.Members.Fits(membership.ClusterID(id))
+		return n.peers.Started() && n.peers.Members.IsCompatible(membership.ClusterID(id))
 	}
 	return func() { close(begun) }
 }
@@ -303,24 +305,24 @@ func (n *Node) Close() error {
 
 func (n *Node) peerUp(id string) {
 	peer := ring.NodeID(id)
-	n.guard.AskLineage(peer) // must be the first request on the connection
+	n.guard.RequestLineage(peer) // must be the first request on the connection
 	n.handover.Up(peer)
 	n.coordinator.PeerFound(id)
 	n.coordinator.SendSuperseded(peer)
 	n.coordinator.PeersChanged()
 	n.guard.Accepted(id)
-	n.databases.Tell(peer)
+	n.databases.Announce(peer)
 	if n.peers.SpeaksV20(id) {
 		n.register.Up(id)
 		n.channels.Up(peer)
 		n.feed.Up(peer)
 		n.monitor.Up(peer)
 	}
-	n.peers.Moved()
+	n.peers.ConnectionsChanged()
 	n.repair.Returned(peer)
 	n.hints.Returned(peer)
 	n.waiting.Kick()
-	n.peers.Tell()
+	n.peers.NotifyUpdate()
 	n.logger.Info("peer connected", "peer", id)
 }
 
@@ -332,8 +334,8 @@ func (n *Node) peerDown(id string) {
 	n.channels.Down(peer)
 	n.feed.Down(peer)
 	n.monitor.Down(peer)
-	n.peers.Moved()
+	n.peers.ConnectionsChanged()
 	n.waiting.Kick()
-	n.peers.Tell()
+	n.peers.NotifyUpdate()
 	n.logger.Warn("peer lost", "peer", id)
 }

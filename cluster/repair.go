@@ -18,7 +18,7 @@ func (n *Node) newRepairer(
 	return antientropy.New(antientropy.Options{
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
 		ReapPause: o.ReapPause, Without: brokenRules(),
-		Doubts:  n.coordinator.InDoubt,
+		InDoubt: n.coordinator.InDoubt,
 		CatchUp: catchUp,
 		Copies: transfer.Large{
 			Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push,
@@ -27,7 +27,7 @@ func (n *Node) newRepairer(
 		// than oldestMessage.
 		Hints: func(slot object.Slot) bool {
 			return n.store.HintsOf(slot) > 0 || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
-				n.peers.Lingering(2*n.oldestMessage())
+				n.peers.HasSlowTransfer(2*n.oldestMessage())
 		},
 		Settings: func() antientropy.Settings {
 			return antientropy.Settings{Rate: rate(), Timeout: n.peers.Settings().Timeout, Oldest: n.oldestMessage()}

@@ -5,7 +5,7 @@ import "github.com/kindredkv/kindred/cluster/transport"
 // Replays reports whether all nodes that can be reached know the mode Replay, and pause expiry when told to.
 func (n *Node) Replays() bool {
 	for _, node := range n.peers.Ring().Nodes() {
-		other := node.ID != n.peers.Self && n.peers.Reaches(node.ID)
+		other := node.ID != n.peers.Self && n.peers.IsReachable(node.ID)
 		if other && !n.peers.Speaks(string(node.ID), transport.VersionClusterAdmin) {
 			return false
 		}

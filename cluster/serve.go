@@ -22,7 +22,7 @@ func (n *Node) serve(request *transport.Request) {
 	case peers.KindScan, peers.KindCount, peers.KindRandom, peers.KindFlush, peers.KindScanHints, peers.KindCountHints,
 		peers.KindRandomHints:
 		out, err = n.keyspace.Local(request.Kind, request.Payload)
-	case peers.KindFill:
+	case peers.KindBootstrap:
 		out, err = n.rebalancer.ServeFill(request.Payload)
 	case peers.KindRingVersion:
 		out = n.rebalancer.ServeRingVersion()
@@ -36,9 +36,9 @@ func (n *Node) serve(request *transport.Request) {
 		out, err = n.register.Serve(request.From, request.Payload)
 	case peers.KindDuplicate:
 		out = n.guard.ServeDuplicate(request)
-	case peers.KindErrand:
+	case peers.KindForward:
 		out, err = n.serveForwarded(request)
-	case peers.KindTail:
+	case peers.KindChangeLog:
 		out, err = n.tail.Serve(ring.NodeID(request.From), request.Payload)
 	case peers.KindWhere:
 		out, err = n.inspector.ServeWhere(request.Payload)
@@ -63,7 +63,8 @@ func (n *Node) serve(request *transport.Request) {
 
 // isTransient reports whether an error is temporary and expected, and so not worth logging.
 func isTransient(err error) bool {
-	return errors.Is(err, peers.ErrNotYet) || errors.Is(err, peers.ErrLacks) || errors.Is(err, antientropy.ErrNotShared)
+	return errors.Is(err, peers.ErrNotYet) || errors.Is(err, peers.ErrBootstrapping) ||
+		errors.Is(err, antientropy.ErrNotShared)
 }
 
 // ServeBatch serves the requests of a peer. It is the transport's handler.
@@ -98,7 +99,7 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 			n.coordinator.ServeBatchLog(r)
 			continue
 		}
-		if r.Kind == peers.KindLead {
+		if r.Kind == peers.KindHandover {
 			r.Respond(coordinator.StatusOK)
 			n.handover.Receive(ring.NodeID(from), r.Payload)
 			continue

@@ -14,7 +14,8 @@ func (n *Node) Register() *metadata.Register { return n.register }
 
 func (n *Node) newRegister() (*metadata.Register, error) {
 	return metadata.Open(metadata.Options{
-		Storage: registerRows{n.store}, Peers: registerPeers{n}, Stamp: n.peers.Stamp, Go: n.peers.Go, Logger: n.logger,
+		Storage: registerRows{n.store}, Peers: registerPeers{n}, Stamp: n.peers.NewChangeID,
+		Go: n.peers.Go, Logger: n.logger,
 	})
 }
 
@@ -22,13 +23,13 @@ func (n *Node) newRegister() (*metadata.Register, error) {
 // false if ctx ends or the node stops first.
 func (n *Node) AwaitRegister(ctx context.Context) bool {
 	for {
-		updates := n.peers.News()
+		updates := n.peers.Updates()
 		if n.knowsRegister() {
 			return true
 		}
 		select {
 		case <-updates:
-		case <-n.register.Told():
+		case <-n.register.Synced():
 		case <-ctx.Done():
 			return false
 		case <-n.peers.Context().Done():
@@ -39,10 +40,10 @@ func (n *Node) AwaitRegister(ctx context.Context) bool {
 
 func (n *Node) knowsRegister() bool {
 	select {
-	case <-n.register.Told():
+	case <-n.register.Synced():
 		return true
 	default:
-		return n.peers.Alone() && n.peers.IsMember()
+		return n.peers.IsStandalone() && n.peers.IsMember()
 	}
 }
 
@@ -85,7 +86,7 @@ func (p registerPeers) Connected() (ids []string, all bool) {
 }
 
 func (p registerPeers) Ask(id string, message []byte) ([]byte, error) {
-	return p.n.peers.Ask(ring.NodeID(id), peers.KindRegister, message, p.n.peers.Settings().Timeout/2)
+	return p.n.peers.Request(ring.NodeID(id), peers.KindRegister, message, p.n.peers.Settings().Timeout/2)
 }
 
-func (p registerPeers) Leads() bool { return p.n.peers.IsSteward(p.n.peers.Ring()) }
+func (p registerPeers) Leads() bool { return p.n.peers.IsClaimant(p.n.peers.Ring()) }

@@ -19,11 +19,11 @@ func (n *Node) Tail() *feed.ChangeLog { return n.tail }
 func (n *Node) newTail(describe changelog.Describer) *feed.ChangeLog {
 	return feed.NewChangeLog(feed.ChangeLogOptions{
 		Self: n.peers.Self, Log: n.store.ChangeLog(), Describe: describe, Nodes: n.reachableNodes,
-		Ask: func(id ring.NodeID, request []byte) ([]byte, error) {
-			if n.peers.Reaches(id) && !n.peers.Speaks(string(id), transport.VersionClusterAdmin) {
+		Request: func(id ring.NodeID, request []byte) ([]byte, error) {
+			if n.peers.IsReachable(id) && !n.peers.Speaks(string(id), transport.VersionClusterAdmin) {
 				return nil, feed.ErrOldNode
 			}
-			return n.peers.Ask(id, peers.KindTail, request, n.peers.Settings().Timeout)
+			return n.peers.Request(id, peers.KindChangeLog, request, n.peers.Settings().Timeout)
 		},
 	})
 }
@@ -32,7 +32,7 @@ func (n *Node) newTail(describe changelog.Describer) *feed.ChangeLog {
 func (n *Node) reachableNodes() []ring.NodeID {
 	ids := []ring.NodeID{n.peers.Self}
 	for _, r := range n.peers.Records() {
-		if r.ID != n.peers.Self && r.State != ring.Removed && n.peers.Reaches(r.ID) {
+		if r.ID != n.peers.Self && r.State != ring.Removed && n.peers.IsReachable(r.ID) {
 			ids = append(ids, r.ID)
 		}
 	}

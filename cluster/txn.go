@@ -12,17 +12,17 @@ import (
 )
 
 // Txn is a transaction on several keys: see package transaction.
-type Step = transaction.Txn
+type Txn = transaction.Txn
 
 // RunTxn runs a transaction on keys of any slots. It returns true if it has finished; otherwise done is called once,
 // later, from another goroutine.
-func (n *Node) Together(ctx context.Context, s *Step, done func()) bool {
+func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
 	return n.txns.Start(ctx, s, done)
 }
 
 // SupportsTxns reports whether the coordinator of a slot understands transactions.
-func (n *Node) Steps(slot object.Slot) bool {
-	if n.peers.Alone() {
+func (n *Node) SupportsTxns(slot object.Slot) bool {
+	if n.peers.IsStandalone() {
 		return true
 	}
 	id, _ := n.router.CoordinatorOf(n.peers.Ring(), &Command{Slot: slot, Mode: Write}, nil, 0)
@@ -31,7 +31,7 @@ func (n *Node) Steps(slot object.Slot) bool {
 
 func (n *Node) newTxnRunner() *transaction.Runner {
 	return &transaction.Runner{Options: transaction.Options{
-		Self: n.peers.Self, Coordinator: n.coordinator, Standalone: n.peers.Alone, Now: n.now,
+		Self: n.peers.Self, Coordinator: n.coordinator, Standalone: n.peers.IsStandalone, Now: n.now,
 		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
 		CoordinatorOf: func(slot object.Slot) (ring.NodeID, bool) {
 			table := n.peers.Ring()

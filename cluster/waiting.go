@@ -31,7 +31,7 @@ func (n *Node) newWaiting() *blocking.Service {
 		Stored:      func(db uint8) uint8 { return n.Databases().Stored(db) },
 		Shown:       func(db uint8) uint8 { return n.Databases().Shown(db) },
 
-		Standalone: func() bool { return n.store.Sole() },
+		Standalone: func() bool { return n.store.Standalone() },
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)
@@ -44,7 +44,7 @@ func (n *Node) newWaiting() *blocking.Service {
 // writeCoordinator returns the node to which this one sends a slot's writes, or "" if there is none.
 func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID {
 	table := n.peers.Ring()
-	id := n.peers.FirstOf(table.Primaries(slot), nil, (peers.WritePatience-1)*n.peers.Settings().HedgeDelay)
+	id := n.peers.FirstOf(table.Primaries(slot), nil, (peers.WriteHedgeFactor-1)*n.peers.Settings().HedgeDelay)
 	if id != "" {
 		return id
 	}

@@ -16,8 +16,8 @@ type (
 	HintStats  = hint.Stats
 	OwnerStats = hint.OwnerStats
 	// HintCursor is where a scan of hints resumes, and HintRow is one result of such a scan.
-	HintPlace = hint.Cursor
-	HintRow   = hint.Shown
+	HintCursor = hint.Cursor
+	HintRow    = hint.Shown
 	// Observed describes a changed key to the observer.
 	Observed = watch.Change
 )
@@ -39,12 +39,14 @@ func (s *Store) Hint(key object.Key) (*object.Object, error) { return s.hints.Ob
 
 // ScanHints visits the hints for an owner, starting at from, until visit returns false. It returns the cursor after the
 // last hint visited, or nil at the end.
-func (s *Store) ScanHints(owner row.Owner, from HintPlace, visit func(*HintRow) bool) (next HintPlace, err error) {
+func (s *Store) ScanHints(owner row.Owner, from HintCursor, visit func(*HintRow) bool) (next HintCursor, err error) {
 	return s.hints.Scan(owner, from, visit)
 }
 
 // ScanHintObjects is like Scan, but visits the objects in hints.
-func (s *Store) WalkHints(slots *object.SlotSet, from Place, visit func(Place, object.Key, *object.Object) bool) error {
+func (s *Store) ScanHintObjects(
+	slots *object.SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool,
+) error {
 	return s.hints.Walk(slots, from, visit)
 }
 
@@ -79,10 +81,10 @@ func (s *Store) SetMemoryBound(bytes int64) {
 }
 
 // FreeMemory returns the bytes left below the memory limit, negative above it. It costs one atomic load.
-func (s *Store) Room() int64 { return s.memory.Left() }
+func (s *Store) FreeMemory() int64 { return s.memory.Left() }
 
 // UsedMemory returns the estimated bytes that an in-memory store holds.
-func (s *Store) Held() int64 { return s.memory.Held() }
+func (s *Store) UsedMemory() int64 { return s.memory.Held() }
 
 // MemoryPressure returns a channel that is signalled when the store exceeds its memory limit.
-func (s *Store) Pressed() <-chan struct{} { return s.memory.Pressed() }
+func (s *Store) MemoryPressure() <-chan struct{} { return s.memory.Pressed() }

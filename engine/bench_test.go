@@ -26,7 +26,7 @@ func BenchmarkApplier(b *testing.B) {
 			for n := 0; n < b.N; n += batch {
 				for i := range tasks {
 					fns[i] = putFunc{object.Key{Name: names[rand.IntN(len(names))]}, payload}
-					tasks[i] = &Task{Slot: fns[i].key.Slot(), Body: &fns[i]}
+					tasks[i] = &Task{Slot: fns[i].key.Slot(), Func: &fns[i]}
 				}
 				if !s.Do(tasks, done) {
 					<-finished
@@ -43,7 +43,7 @@ func BenchmarkGet(b *testing.B) {
 	for _, name := range names {
 		key := object.Key{Name: name}
 		finished := make(chan struct{})
-		if !s.Do([]*Task{{Slot: key.Slot(), Body: &putFunc{key, make([]byte, 100)}}}, func() { close(finished) }) {
+		if !s.Do([]*Task{{Slot: key.Slot(), Func: &putFunc{key, make([]byte, 100)}}}, func() { close(finished) }) {
 			<-finished
 		}
 	}
@@ -138,7 +138,7 @@ func (h *hashBench) field() []byte { return []byte(h.names[rand.IntN(len(h.names
 func (h *hashBench) run(times int, fn func(*Access)) {
 	tasks := make([]*Task, times)
 	for i := range tasks {
-		tasks[i] = &Task{Slot: h.key.Slot(), Body: funcOf(fn)}
+		tasks[i] = &Task{Slot: h.key.Slot(), Func: funcOf(fn)}
 	}
 	finish(h.store, tasks...)
 }
@@ -197,7 +197,7 @@ func BenchmarkOrder(b *testing.B) {
 		}
 		b.Run(fmt.Sprintf("rank/size=%d", size), look(func(o *object.Object) {
 			score, _ := kind.Score(o, h.field())
-			kind.RankOf(o, object.ZSet, kind.ScoreSpot(score, ""))
+			kind.RankOf(o, object.ZSet, kind.ScoreSortKey(score, ""))
 		}))
 		b.Run(fmt.Sprintf("at/size=%d", size), look(func(o *object.Object) {
 			kind.SpotAt(o, object.ZSet, int64(rand.IntN(size)))
@@ -208,19 +208,19 @@ func BenchmarkOrder(b *testing.B) {
 // BenchmarkForgetDue forgets expired keys, as a standalone node does.
 func BenchmarkForgetDue(b *testing.B) {
 	s := benchStore(b)
-	s.SetSole(true)
+	s.SetStandalone(true)
 	for n := range b.N {
 		key := object.Key{Name: fmt.Sprint("key ", n)}
 		finished := make(chan struct{})
 		fn := &shortLived{key: key, deadline: int64(1 + n%1000)}
-		if !s.Do([]*Task{{Slot: key.Slot(), Body: fn}}, func() { close(finished) }) {
+		if !s.Do([]*Task{{Slot: key.Slot(), Func: fn}}, func() { close(finished) }) {
 			<-finished
 		}
 	}
 	b.ReportAllocs()
 	b.ResetTimer()
-	for gone, place := 0, DuePlace(nil); gone < b.N; {
-		keys, _, next, err := s.ForgetDue(2000, place, 256)
+	for gone, place := 0, ExpiryCursor(nil); gone < b.N; {
+		keys, _, next, err := s.ForgetExpired(2000, place, 256)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -244,7 +244,7 @@ func BenchmarkWalk(b *testing.B) {
 	s := benchStore(b)
 	key := object.Key{Name: "list"}
 	for range 200 {
-		finish(s, &Task{Slot: key.Slot(), Body: onKey{func(access *Access) {
+		finish(s, &Task{Slot: key.Slot(), Func: onKey{func(access *Access) {
 			values := make([][]byte, 1000)
 			for i := range values {
 				values[i] = fmt.Appendf(nil, "%010d", i)
@@ -254,7 +254,9 @@ func BenchmarkWalk(b *testing.B) {
 	}
 	b.ResetTimer()
 	for range b.N {
-		err := s.View(funcOf(func(access *Access) { kind.SpotsOf(access.Object(key), kind.Left, []byte("none"), 1) }))
+		err := s.View(funcOf(func(access *Access) {
+			kind.SortKeysOf(access.Object(key), kind.Left, []byte("none"), 1)
+		}))
 		if err != nil {
 			b.Fatal(err)
 		}

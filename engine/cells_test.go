@@ -41,7 +41,7 @@ func openTwin(t *rapid.T, o Options) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.SetSole(true)
+	s.SetStandalone(true)
 	return s
 }
 
@@ -50,7 +50,7 @@ func (w *twin) do(fns ...func(*Access)) {
 	for _, s := range []*Store{w.rows, w.inline} {
 		tasks := make([]*Task, len(fns))
 		for i, b := range fns {
-			tasks[i] = &Task{Slot: twinKeys[0].Slot(), Body: funcOf(b)}
+			tasks[i] = &Task{Slot: twinKeys[0].Slot(), Func: funcOf(b)}
 		}
 		finish(s, tasks...)
 		for _, task := range tasks {
@@ -155,7 +155,7 @@ func (w *twin) duplicate(to object.Key) func(*Access) {
 	w.oracle[to.Name] = maps.Clone(held)
 	return func(access *Access) {
 		if o := access.Object(from); !access.Duplicate(from, to) {
-			kind.Copy(access.Edit(to), o, func() { access.Later(to) })
+			kind.Copy(access.Edit(to), o, func() { access.AdvanceDot(to) })
 		}
 	}
 }
@@ -187,7 +187,7 @@ func (w *twin) check() {
 }
 
 func (w *twin) doAt(s *Store, fn func(*Access)) {
-	task := &Task{Slot: twinKeys[0].Slot(), Body: funcOf(fn)}
+	task := &Task{Slot: twinKeys[0].Slot(), Func: funcOf(fn)}
 	finish(s, task)
 	if task.Err != nil {
 		w.t.Fatal(task.Err)

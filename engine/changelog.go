@@ -13,7 +13,7 @@ func (s *Store) LogMessage(command []byte) {
 // logClear logs that the store was cleared. That deletes keys only in a standalone store; any other store is cleared
 // because it has left its cluster.
 func (s *Store) logClear() {
-	if s.Sole() {
+	if s.Standalone() {
 		s.logNow(changelog.Record{Kind: changelog.Flush})
 	} else {
 		s.ChangeLog().Break()

@@ -13,7 +13,7 @@ func TestClearingCostsTheSame(t *testing.T) {
 	s := openOrdered(t)
 	do := func(fn func(access *Access)) {
 		t.Helper()
-		task := &Task{Slot: object.Key{Name: "{k}"}.Slot(), Body: funcOf(fn)}
+		task := &Task{Slot: object.Key{Name: "{k}"}.Slot(), Func: funcOf(fn)}
 		finish(s, task)
 		if task.Err != nil {
 			t.Fatal(task.Err)
@@ -36,7 +36,7 @@ func TestClearingCostsTheSame(t *testing.T) {
 			})
 		}
 		before := inLog()
-		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { kind.Clear(access.Edit(key)) })}
+		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { kind.Clear(access.Edit(key)) })}
 		finish(s, task)
 		if o, err := s.Get(key); err != nil || !o.Tombstone() {
 			t.Errorf("%d fields were not cleared: %v", fields, err)

@@ -32,7 +32,7 @@ func TestChangesBringTheObject(t *testing.T) {
 			for round := range 30 {
 				tasks := make([]*Task, 1+rng.IntN(4))
 				for i := range tasks {
-					tasks[i] = &Task{Slot: key.Slot(), Body: funcOf(drawnEdit(rng, key))}
+					tasks[i] = &Task{Slot: key.Slot(), Func: funcOf(drawnEdit(rng, key))}
 				}
 				doAll(t, stores[0], tasks)
 				doAll(t, stores[1], asMessages(t, tasks))
@@ -92,7 +92,7 @@ func asMessages(t *testing.T, tasks []*Task) (out []*Task) {
 			if c.Delta == nil && !ok {
 				t.Fatal("a change is neither a delta nor an object")
 			}
-			out = append(out, &Task{Slot: c.Key.Slot(), Body: funcOf(func(access *Access) {
+			out = append(out, &Task{Slot: c.Key.Slot(), Func: funcOf(func(access *Access) {
 				if c.Delta == nil {
 					o, err := object.Decode(encoding)
 					if err != nil {

@@ -60,7 +60,7 @@ func (s *Store) SyncMark() SyncMark { return s.disk.SyncMark() }
 func (s *Store) Synced(m SyncMark) bool { return s.disk.Synced(m) }
 
 // DiskNearlyFull reports whether writes that add data must be refused with ErrDiskFull.
-func (s *Store) Short() bool { return s.disk.Short() }
+func (s *Store) DiskNearlyFull() bool { return s.disk.Short() }
 
 // Snapshot opens a snapshot of a key. It must be closed before the store is.
 func (s *Store) Snapshot(key object.Key) (*Snapshot, error) { return s.disk.Snapshot(key) }
@@ -69,10 +69,10 @@ func (s *Store) Snapshot(key object.Key) (*Snapshot, error) { return s.disk.Snap
 func (s *Store) Lineage() Lineage { return s.disk.Lineage() }
 
 // StartTime returns a time at or after all times issued before the store was opened, and before all issued since.
-func (s *Store) Begun() causal.Time { return s.disk.Begun() }
+func (s *Store) StartTime() causal.Time { return s.disk.Begun() }
 
 // MarkBroken stops the node and records that the store is unusable, so that the next start quarantines it.
-func (s *Store) Condemn(reason error) { s.disk.Condemn(reason) }
+func (s *Store) MarkBroken(reason error) { s.disk.Condemn(reason) }
 
 // LoadMeta returns a metadata entry that another package has saved, or nil if there is none.
 func (s *Store) LoadMeta(name string) ([]byte, error) { return s.disk.LoadMeta(name) }

@@ -73,17 +73,17 @@ func TestFullDisk(t *testing.T) {
 
 func tryPut(s *Store, key string, value []byte) error {
 	k := object.Key{Name: key}
-	task := &Task{Slot: k.Slot(), Body: funcOf(func(access *Access) { access.Edit(k).Put(cell, value) })}
+	task := &Task{Slot: k.Slot(), Func: funcOf(func(access *Access) { access.Edit(k).Put(cell, value) })}
 	finish(s, task)
 	return task.Err
 }
 
 // When the store fails, queued tasks, tasks returning from the slow path and transactions all get an error.
 func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
-	for name, run := range map[string]func(s *Store, fn Body) error{
-		"tasks": func(s *Store, fn Body) error {
+	for name, run := range map[string]func(s *Store, fn Func) error{
+		"tasks": func(s *Store, fn Func) error {
 			k := object.Key{Name: "k"}
-			first, second := &Task{Slot: k.Slot(), Body: fn}, &Task{Slot: k.Slot(), Body: fn}
+			first, second := &Task{Slot: k.Slot(), Func: fn}, &Task{Slot: k.Slot(), Func: fn}
 			s.Hold() // so that both are queued at the shard
 			for _, task := range []*Task{first, second} {
 				s.Do([]*Task{task}, func() {})
@@ -91,7 +91,7 @@ func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
 			s.Release()
 			return errors.Join(first.Err, second.Err)
 		},
-		"a transaction": func(s *Store, fn Body) error {
+		"a transaction": func(s *Store, fn Func) error {
 			return transact(t, s, []object.Key{{Name: "k"}}, fn.Run).Tasks[0].Err
 		},
 	} {

@@ -63,12 +63,12 @@ func (d *drafted) command() {
 		kind.Clear,
 	}).Draw(d.t, "command")
 	d.pushed++
-	d.access.Next()
+	d.access.NextCommand()
 	base := d.access.Raw(d.key)
 	e := d.access.Edit(d.key)
 	if d.plain == nil {
 		d.plain = object.NewEdit(base, e.Dot())
-		if base != nil && !base.Tombstone() && d.access.Shown(base) == nil {
+		if base != nil && !base.Tombstone() && d.access.Visible(base) == nil {
 			kind.Clear(d.plain)
 		}
 	} else {
@@ -125,7 +125,7 @@ func (d *drafted) check() {
 		if k != object.ZSet && k != object.List || n == 0 {
 			continue
 		}
-		order := func(o *object.Object) []kind.Spot { return slices.Collect(kind.Ascend(o, k, "")) }
+		order := func(o *object.Object) []kind.SortKey { return slices.Collect(kind.Ascend(o, k, "")) }
 		same("the order", order(got), order(want))
 		spot, _ := kind.SpotAt(want, k, rapid.Int64Range(0, n-1).Draw(d.t, "rank"))
 		same("the rank", kind.RankOf(got, k, spot), kind.RankOf(want, k, spot))
@@ -144,12 +144,12 @@ func TestDraftsShowWhatTheChangesMake(t *testing.T) {
 		defer closeTwin(t, s)
 		d := &drafted{t: t, key: object.Key{Name: "k"}}
 		for range 3 {
-			task := &Task{Slot: d.key.Slot(), Body: funcOf(func(access *Access) {
+			task := &Task{Slot: d.key.Slot(), Func: funcOf(func(access *Access) {
 				d.access, d.plain = access, nil
 				for range rapid.IntRange(1, 12).Draw(t, "commands") {
 					d.command()
 					if rapid.Bool().Draw(t, "looks") {
-						d.access.Next()
+						d.access.NextCommand()
 						if access.Raw(d.key); d.plain.Touched(object.ExpiryCell) &&
 							d.plain.Object().Expired(access.Now()) {
 							kind.Clear(d.plain)
@@ -186,7 +186,7 @@ func TestManyCommandsOnAKeyTakeWorkThatGrowsWithThem(t *testing.T) {
 		},
 		"a queue": func(a *Access, key object.Key, i int) {
 			kind.Push(a.Edit(key), kind.Right, name(i), name(i))
-			a.Next()
+			a.NextCommand()
 			kind.Pop(a.Edit(key), kind.Left, 1)
 		},
 		"many keys": func(a *Access, key object.Key, i int) {
@@ -208,7 +208,7 @@ func TestManyCommandsOnAKeyTakeWorkThatGrowsWithThem(t *testing.T) {
 			do(t, s, object.Key{Name: "k"}, func(access *Access) {
 				runtime.ReadMemStats(&before)
 				for i := range commands {
-					access.Next()
+					access.NextCommand()
 					access.Object(object.Key{Name: "k"})
 					command(access, object.Key{Name: "k"}, i)
 				}

@@ -85,7 +85,7 @@ func TestPopAllFromRuns(t *testing.T) {
 	next := size
 	for len(left) > 0 {
 		var tasks []*Task
-		run := func(f func(access *Access)) { tasks = append(tasks, &Task{Slot: key.Slot(), Body: funcOf(f)}) }
+		run := func(f func(access *Access)) { tasks = append(tasks, &Task{Slot: key.Slot(), Func: funcOf(f)}) }
 		for range min(batch, len(left)) {
 			run(func(access *Access) {
 				for el := range kind.Draw(access.Object(key), object.Set, 1, false) {
@@ -120,9 +120,9 @@ func TestPopAllFromRuns(t *testing.T) {
 func TestDrawFromSetOfTheBatch(t *testing.T) {
 	s, key := openSet(t, 0)
 	defer closeStore(t, s)
-	add := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { kind.AddMember(access.Edit(key), []byte("m")) })}
+	add := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { kind.AddMember(access.Edit(key), []byte("m")) })}
 	drawn := 0
-	draw := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+	draw := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		for _, again := range []bool{true, false} {
 			for range kind.Draw(access.Object(key), object.Set, 1, again) {
 				drawn++
@@ -143,7 +143,7 @@ func TestPopAllInOneBatchTakesFewRuns(t *testing.T) {
 	popped := map[string]bool{}
 	var tasks []*Task
 	for range size {
-		tasks = append(tasks, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+		tasks = append(tasks, &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 			for el := range kind.Draw(access.Object(key), object.Set, 1, false) {
 				popped[el.Name] = true
 				kind.RemoveMember(access.Edit(key), []byte(el.Name))

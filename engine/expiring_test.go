@@ -15,11 +15,11 @@ import (
 // expiringSeen counts the keys with a deadline in two databases, and those with one of a field, by looking at all.
 func expiringSeen(t *testing.T, s *Store) (n [3]int64) {
 	t.Helper()
-	err := s.Scan(wholeStore(), Place{}, func(_ Place, key object.Key, o *object.Object) bool {
+	err := s.Scan(wholeStore(), Cursor{}, func(_ Cursor, key object.Key, o *object.Object) bool {
 		if !o.Tombstone() && o.Deadline() != object.NoDeadline {
 			n[key.DB]++
 		}
-		if whole, err := s.Get(key); err == nil && kind.NextDue(whole) != object.NoDeadline {
+		if whole, err := s.Get(key); err == nil && kind.NextFieldDeadline(whole) != object.NoDeadline {
 			n[2]++
 		}
 		return true

@@ -10,13 +10,13 @@ import (
 )
 
 // ExpiryCursor is a position in the expiry index. The zero value is the start.
-type DuePlace = expiry.Place
+type ExpiryCursor = expiry.Place
 
 // ExpiryCursorAt returns the position of the first deadline at or after a Unix millisecond.
-func DueAt(deadline int64) DuePlace { return expiry.At(deadline) }
+func ExpiryCursorAt(deadline int64) ExpiryCursor { return expiry.At(deadline) }
 
 // DeadlineRange returns the earliest and the latest deadline in the expiry index; ok is false if it is empty.
-func (s *Store) DueRange() (first, last int64, ok bool, err error) { return expiry.Range(s.disk) }
+func (s *Store) DeadlineRange() (first, last int64, ok bool, err error) { return expiry.Range(s.disk) }
 
 // Expiring returns the number of keys of a database in slots that have a deadline, including expired keys that are not
 // yet removed.
@@ -30,15 +30,16 @@ func (s *Store) ExpiringFields(slots *object.SlotSet, db uint8) int64 {
 // ExpiredKeys returns up to limit keys that have expired, or have an expired field, at the Unix millisecond now. It
 // reads the expiry index in order, starting at from; a key whose deadline was extended may be indexed under the earlier
 // one. next is where to resume, or nil at the end.
-func (s *Store) ExpiredKeys(now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {
-	return s.DueIn(nil, now, from, limit)
+func (s *Store) ExpiredKeys(now int64, from ExpiryCursor, limit int) (keys []object.Key, next ExpiryCursor, err error) {
+	return s.ExpiredKeysIn(nil, now, from, limit)
 }
 
 // ExpiredKeysIn is ExpiredKeys restricted to slots; nil means all.
-func (s *Store) DueIn(
-	slots *object.SlotSet, now int64, from DuePlace, limit int,
-) (keys []object.Key, next DuePlace, err error) {
-	next, err = s.ScanDue(slots, now, from, limit, func(key object.Key, _ *object.Object) { keys = append(keys, key) })
+func (s *Store) ExpiredKeysIn(
+	slots *object.SlotSet, now int64, from ExpiryCursor, limit int,
+) (keys []object.Key, next ExpiryCursor, err error) {
+	next, err = s.ScanExpired(slots, now, from, limit,
+		func(key object.Key, _ *object.Object) { keys = append(keys, key) })
 	return keys, next, err
 }
 
@@ -47,9 +48,9 @@ func (s *Store) DueIn(
 const otherSlotsGrace = time.Minute
 
 // ScanExpired is like ExpiredKeysIn, but visits each key with its object.
-func (s *Store) ScanDue(
-	slots *object.SlotSet, now int64, from DuePlace, limit int, visit func(object.Key, *object.Object),
-) (next DuePlace, err error) {
+func (s *Store) ScanExpired(
+	slots *object.SlotSet, now int64, from ExpiryCursor, limit int, visit func(object.Key, *object.Object),
+) (next ExpiryCursor, err error) {
 	reader := s.keys.Many()
 	var stale []expiry.Row
 	next, err = expiry.Each(s.disk, now, from, limit, func(d expiry.Row) (bool, error) {
@@ -114,7 +115,7 @@ type expiryTask struct {
 
 // Run forgets the key or moves its index row: see stageExpiry in package batch.
 func (l *expiryTask) Run(access *Access) {
-	if l.forgets && access.Sole() && access.Expired(l.Key) {
+	if l.forgets && access.Standalone() && access.Expired(l.Key) {
 		access.Forget(l.Key)
 		l.moved = false
 		return
@@ -127,7 +128,7 @@ func (s *Store) runExpiryTasks(due []expiry.Row, forgets bool) []expiryTask {
 	results, tasks := make([]expiryTask, len(due)), make([]*Task, len(due))
 	for i := range results {
 		l := &results[i]
-		l.Row, l.Slot, l.Body, l.forgets = due[i], due[i].Key.Slot(), l, forgets
+		l.Row, l.Slot, l.Func, l.forgets = due[i], due[i].Key.Slot(), l, forgets
 		tasks[i] = &l.Task
 	}
 	done := make(chan struct{})
@@ -142,7 +143,9 @@ func (l *expiryTask) Keys(yield func(object.Key) bool) { yield(l.Key) }
 
 // ForgetExpired is ExpiredKeys for a standalone store. It forgets the expired keys and returns them in gone; left has
 // the keys that the caller still has to handle.
-func (s *Store) ForgetDue(now int64, from DuePlace, limit int) (gone, left []object.Key, next DuePlace, err error) {
+func (s *Store) ForgetExpired(
+	now int64, from ExpiryCursor, limit int,
+) (gone, left []object.Key, next ExpiryCursor, err error) {
 	var due []expiry.Row
 	next, err = expiry.Each(s.disk, now, from, limit, func(d expiry.Row) (bool, error) {
 		due = append(due, d)

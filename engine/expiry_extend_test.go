@@ -85,8 +85,8 @@ func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 	if got := expired(t, s, *now); !slices.Equal(got, []string{"k"}) {
 		t.Errorf("%s is due, want k", got)
 	}
-	s.SetSole(true)
-	gone, left, _, err := s.ForgetDue(*now, nil, 10)
+	s.SetStandalone(true)
+	gone, left, _, err := s.ForgetExpired(*now, nil, 10)
 	if err != nil || len(gone) != 1 || len(left) != 0 {
 		t.Errorf("%v are forgotten and %v left, %v", gone, left, err)
 	}
@@ -100,7 +100,7 @@ func TestEveryDeadlineHasOneRow(t *testing.T) {
 		rng := rand.New(rand.NewPCG(testkit.Seed, 7))
 		o, now := clockedStore(t)
 		s := open(t, o)
-		s.SetSole(standalone)
+		s.SetStandalone(standalone)
 		for round := range 400 {
 			name := fmt.Sprint("k", rng.IntN(5))
 			switch rng.IntN(8) {
@@ -112,11 +112,11 @@ func TestEveryDeadlineHasOneRow(t *testing.T) {
 			case 2:
 				closeStore(t, s)
 				s = open(t, o)
-				s.SetSole(standalone)
+				s.SetStandalone(standalone)
 			case 3, 4:
 				*now += rng.Int64N(300)
 				if standalone {
-					if _, _, _, err := s.ForgetDue(*now, nil, 100); err != nil {
+					if _, _, _, err := s.ForgetExpired(*now, nil, 100); err != nil {
 						t.Fatal(err)
 					}
 				} else {
@@ -146,7 +146,7 @@ func TestRenamedKeyHasItsRow(t *testing.T) {
 	o, now := clockedStore(t)
 	s := open(t, o)
 	defer closeStore(t, s)
-	s.SetSole(true)
+	s.SetStandalone(true)
 	expireAt(t, s, "{k}from", *now+100)
 	expireAt(t, s, "{k}from", *now+500)
 	expireAt(t, s, "{k}to", *now+200)
@@ -169,7 +169,7 @@ func TestDeadlinesInOtherSlots(t *testing.T) {
 	expireAt(t, s, "k", later)
 	for _, tx := range []struct{ at, row int64 }{{first + 1, first}, {first + otherSlotsGrace.Milliseconds(), later}} {
 		*now = tx.at
-		if keys, _, err := s.DueIn(&object.SlotSet{}, *now, nil, 10); err != nil || len(keys) > 0 {
+		if keys, _, err := s.ExpiredKeysIn(&object.SlotSet{}, *now, nil, 10); err != nil || len(keys) > 0 {
 			t.Errorf("%v are due, %v", keys, err)
 		}
 		if got := expiryRowsOf(t, s)["k"]; !slices.Equal(got, []int64{tx.row}) {

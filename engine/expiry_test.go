@@ -14,7 +14,7 @@ import (
 // expired returns the names of all expired keys, fetched a few at a time.
 func expired(t *testing.T, s *Store, now int64) (names []string) {
 	t.Helper()
-	var place DuePlace
+	var place ExpiryCursor
 	for {
 		keys, next, err := s.ExpiredKeys(now, place, 3)
 		if err != nil {
@@ -114,7 +114,7 @@ func TestExpiryIndexFollowsFieldDeadlines(t *testing.T) {
 		edit(func(e *object.Edit) { e.SetDeadline(far + 30) }) // of the key, where the field has the same
 		edit(func(e *object.Edit) { e.SetDeadline(far + 1000) })
 		expect(far+30, "h")
-		edit(func(e *object.Edit) { kind.RemoveDueFields(e, far+30, 100) })
+		edit(func(e *object.Edit) { kind.RemoveExpiredFields(e, far+30, 100) })
 		expect(far + 39)
 		expect(far+40, "h")
 		edit(kind.Clear)

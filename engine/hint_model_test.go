@@ -59,7 +59,7 @@ func (m *model) deliverHint(i, j int) {
 	}
 	m.sync(j)
 	m.do(i, func(access *Access) {
-		if !access.StrikeHint(modelKey, modelOwners[0], o.Context.Digest()) {
+		if !access.AckHint(modelKey, modelOwners[0], o.Context.Digest()) {
 			m.t.Fatal("a hint was not struck")
 		}
 	})

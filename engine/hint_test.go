@@ -28,14 +28,14 @@ func written(node causal.Node, at causal.Time, value string) *object.Object {
 
 func keep(t testing.TB, s *Store, key object.Key, o *object.Object, owners ...row.Owner) (kept bool) {
 	t.Helper()
-	runOn(t, s, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { kept = access.KeepHint(key, owners, o) })})
+	runOn(t, s, &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { kept = access.KeepHint(key, owners, o) })})
 	return kept
 }
 
 func strike(t testing.TB, s *Store, key object.Key, owner row.Owner, digest causal.Digest) (struck bool) {
 	t.Helper()
 	runOn(t, s,
-		&Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { struck = access.StrikeHint(key, owner, digest) })})
+		&Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { struck = access.AckHint(key, owner, digest) })})
 	return struck
 }
 
@@ -60,7 +60,7 @@ func hintOf(t testing.TB, s *Store, key object.Key) *object.Object {
 func scanned(t testing.TB, s *Store, owner row.Owner) map[object.Key]causal.Digest {
 	t.Helper()
 	out := map[object.Key]causal.Digest{}
-	var place HintPlace
+	var place HintCursor
 	for {
 		n := 0
 		next, err := s.ScanHints(owner, place, func(h *HintRow) bool {
@@ -136,7 +136,7 @@ func TestActorEpochOfAFallbackEndsWithItsHint(t *testing.T) {
 	key := object.Key{Name: "k"}
 	edit := func(value string) (causal.Dot, *Task) {
 		var dot causal.Dot
-		task := &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) {
+		task := &Task{Slot: key.Slot(), FallbackFor: []row.Owner{"a"}, Func: funcOf(func(access *Access) {
 			access.Edit(key).Put(cell, []byte(value))
 			dot = access.Edited(key).Dot()
 		})}
@@ -169,14 +169,14 @@ func TestReadingAsAFallbackKeepsNothing(t *testing.T) {
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
 	var seen string
-	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) {
+	runOn(t, s, &Task{Slot: key.Slot(), FallbackFor: []row.Owner{"a"}, Func: funcOf(func(access *Access) {
 		access.Merge(key, written(7, 100, "v"))
 		seen = string(access.Object(key).Cell(cell).Newest().Value())
 	})})
 	if seen != "v" || hintOf(t, s, key) != nil {
 		t.Fatalf("read %q, and keeps %v", seen, hintOf(t, s, key))
 	}
-	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) {
+	runOn(t, s, &Task{Slot: key.Slot(), FallbackFor: []row.Owner{"a"}, Func: funcOf(func(access *Access) {
 		access.Merge(key, written(7, 100, "v"))
 		access.Edit(key).Put("\x02more", nil)
 	})})
@@ -202,8 +202,8 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 	// The store's own writes as a fallback may be the only copy.
 	key := object.Key{Name: "own"}
 	runOn(t, s, &Task{
-		Slot: key.Slot(), StandsFor: []row.Owner{"a"},
-		Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) }),
+		Slot: key.Slot(), FallbackFor: []row.Owner{"a"},
+		Func: funcOf(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) }),
 	})
 	if hintOf(t, s, key) == nil {
 		t.Fatal("its own write was dropped")
@@ -298,7 +298,7 @@ func (w *hintEnv) pass(t *rapid.T) {
 	key, owner := w.draw(t)
 	to := rapid.SliceOfNDistinct(rapid.SampledFrom([]row.Owner{"x", "y", "z"}), 0, 2, rapid.ID).Draw(t, "to")
 	to = slices.DeleteFunc(to, func(o row.Owner) bool { return o == owner })
-	runOn(w.t, w.s, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { access.PassHint(key, owner, to) })})
+	runOn(w.t, w.s, &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { access.ReassignHint(key, owner, to) })})
 	h := w.want[key]
 	if h == nil {
 		return
@@ -366,7 +366,7 @@ func (w *hintEnv) check(t *rapid.T) {
 	for key := range w.want {
 		all.Add(key.Slot())
 	}
-	err := w.s.WalkHints(&all, Place{}, func(_ Place, key object.Key, o *object.Object) bool {
+	err := w.s.ScanHintObjects(&all, Cursor{}, func(_ Cursor, key object.Key, o *object.Object) bool {
 		want := w.want[key]
 		if want == nil || !o.Context.Equal(want.object.Context) || !about(o.Size(), want.object.Size()) {
 			t.Fatalf("a scan shows %s as %v", key.Name, o)

@@ -48,7 +48,7 @@ func (m *listModel) change(e *object.Edit) {
 		m.values = slices.Clone(m.values[at:min(at+n, len(m.values))])
 	case 7:
 		side, v := m.side(), m.value()
-		gap, err := kind.GapBeside(e.Object(), m.spot(e.Object(), at), side)
+		gap, err := kind.GapNextTo(e.Object(), m.spot(e.Object(), at), side)
 		if err != nil {
 			m.t.Fatal(err)
 		}
@@ -99,12 +99,12 @@ func (m *listModel) pop(e *object.Edit, n int) {
 	}
 }
 
-func (m *listModel) spot(o *object.Object, index int) kind.Spot {
+func (m *listModel) spot(o *object.Object, index int) kind.SortKey {
 	it, ok := kind.ItemAt(o, int64(index-len(m.values)*rapid.IntRange(0, 1).Draw(m.t, "from the end")))
 	if !ok || string(it.Value()) != m.values[index] {
 		m.t.Fatalf("%v, %t is at %d, want %s", it, ok, index, m.values[index])
 	}
-	return it.Spot
+	return it.SortKey
 }
 
 func (m *listModel) check(o *object.Object) {
@@ -181,7 +181,7 @@ func TestQueueLeavesNothing(t *testing.T) {
 		t.Helper()
 		tasks := make([]*Task, len(fns))
 		for i, b := range fns {
-			tasks[i] = &Task{Slot: key.Slot(), Body: funcOf(b)}
+			tasks[i] = &Task{Slot: key.Slot(), Func: funcOf(b)}
 		}
 		finish(s, tasks...)
 	}

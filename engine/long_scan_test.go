@@ -50,7 +50,7 @@ func (f *scannedList) command() func(*Access) {
 		value := f.values[at]
 		f.values = slices.DeleteFunc(f.values, func(v string) bool { return v == value })
 		return func(access *Access) {
-			for _, s := range kind.SpotsOf(access.Object(f.key), side, []byte(value), 1<<40) {
+			for _, s := range kind.SortKeysOf(access.Object(f.key), side, []byte(value), 1<<40) {
 				kind.RemoveItem(access.Edit(f.key), s)
 			}
 		}
@@ -58,7 +58,7 @@ func (f *scannedList) command() func(*Access) {
 		f.values[at] = "set"
 		return func(access *Access) {
 			if it, ok := kind.ItemAt(access.Object(f.key), int64(at)); ok {
-				kind.SetItem(access.Edit(f.key), it.Spot, []byte("set"))
+				kind.SetItem(access.Edit(f.key), it.SortKey, []byte("set"))
 			}
 		}
 	default:
@@ -66,8 +66,8 @@ func (f *scannedList) command() func(*Access) {
 		f.values = slices.Insert(f.values, slices.Index(f.values, value), "inserted")
 		return func(access *Access) {
 			o := access.Object(f.key)
-			if pivot := kind.SpotsOf(o, kind.Left, []byte(value), 1); len(pivot) > 0 {
-				gap, err := kind.GapBeside(o, pivot[0], kind.Left)
+			if pivot := kind.SortKeysOf(o, kind.Left, []byte(value), 1); len(pivot) > 0 {
+				gap, err := kind.GapNextTo(o, pivot[0], kind.Left)
 				if err != nil {
 					access.Refuse(err)
 					return
@@ -151,14 +151,14 @@ func TestLongScansOnLists(t *testing.T) {
 		f := &scannedList{t: t, key: twinKeys[0]}
 		for _, s := range []**Store{&f.own, &f.peer} {
 			o := twinOptions(t, disktest.New(), 0)
-			o.RowsWithin, o.WholeCells = rapid.SampledFrom([]int{1, 30, 10_000}).Draw(t, "rows within"), -1
+			o.MaxShardScan, o.WholeCells = rapid.SampledFrom([]int{1, 30, 10_000}).Draw(t, "rows within"), -1
 			*s = openTwin(t, o)
-			(*s).SetSole(false)
+			(*s).SetStandalone(false)
 			defer closeTwin(t, *s)
 		}
-		far := func(run func(*Access)) Body {
+		far := func(run func(*Access)) Func {
 			return onKey{func(access *Access) {
-				access.Far()
+				access.AllowLongScan()
 				if run(access); access.Edited(f.key) != nil {
 					kind.End(access.Edit(f.key))
 				}
@@ -166,25 +166,25 @@ func TestLongScansOnLists(t *testing.T) {
 		}
 		begin := &Task{
 			Slot: f.key.Slot(),
-			Body: funcOf(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with"))),
+			Func: funcOf(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with"))),
 		}
 		finish(f.own, begin)
 		for range rapid.IntRange(1, 20).Draw(t, "steps") {
 			tasks, sent := []*Task{begin}, []*Task(nil)
 			several := rapid.IntRange(1, 4).Draw(t, "at once")
 			for range several {
-				task := &Task{Slot: f.key.Slot(), Body: far(f.command())}
+				task := &Task{Slot: f.key.Slot(), Func: far(f.command())}
 				if rapid.IntRange(0, 9).Draw(t, "unnamed") == 0 {
-					task.Body = funcOf(task.Body.Run)
+					task.Func = funcOf(task.Func.Run)
 				}
 				tasks = append(tasks, task)
 			}
 			finish(f.own, tasks[len(tasks)-several:]...)
 			if rapid.Bool().Draw(t, "one is followed") {
-				first := &Task{Slot: f.key.Slot(), Body: far(f.command())}
+				first := &Task{Slot: f.key.Slot(), Func: far(f.command())}
 				look := f.checking(slices.Clone(f.values))
 				next := far(f.command())
-				tasks = append(tasks, first, &Task{Slot: f.key.Slot(), Body: funcOf(func(access *Access) {
+				tasks = append(tasks, first, &Task{Slot: f.key.Slot(), Func: funcOf(func(access *Access) {
 					look(access)
 					next.Run(access)
 				})})
@@ -195,8 +195,8 @@ func TestLongScansOnLists(t *testing.T) {
 					t.Fatal(task.Err)
 				}
 				for _, c := range task.Changes {
-					sent = append(sent, &Task{Slot: f.key.Slot(), Body: onKey{func(access *Access) {
-						access.Far()
+					sent = append(sent, &Task{Slot: f.key.Slot(), Func: onKey{func(access *Access) {
+						access.AllowLongScan()
 						if d, err := object.DecodeDelta(c.Delta); err != nil || !access.Apply(f.key, d, c.Delta) {
 							access.Refuse(fmt.Errorf("a gap, or %w", err))
 						}
@@ -225,7 +225,7 @@ func TestLongScansOnLists(t *testing.T) {
 func TestRanksDuringRangeDeletes(t *testing.T) {
 	const stay, more, rounds = 3000, 1000, 40
 	o := testOptions(t, disktest.New())
-	o.InlineBytes, o.RowsWithin = 0, 1
+	o.InlineBytes, o.MaxShardScan = 0, 1
 	s := open(t, o)
 	defer closeStore(t, s)
 	key := object.Key{Name: "list"}
@@ -249,7 +249,7 @@ func TestRanksDuringRangeDeletes(t *testing.T) {
 		var reader sync.WaitGroup
 		reader.Go(func() { middle() })
 		do(t, s, key, func(access *Access) {
-			access.Far()
+			access.AllowLongScan()
 			kind.Trim(access.Edit(key), access.Object(key).Count(object.List)-stay, stay)
 		})
 		reader.Wait()

@@ -16,7 +16,7 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 	const fields = 3 * txn.ScanLimit
 	s := openOrdered(t)
 	key := object.Key{Name: "{k}hash"}
-	write := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+	write := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		e := access.Edit(key)
 		for i := range fields {
 			kind.SetField(e, fmt.Append(nil, i), []byte("v"))
@@ -31,7 +31,7 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 	}
 	read := func(fn func(access *Access)) (atOnce bool) {
 		t.Helper()
-		task := &Task{Slot: key.Slot(), Body: funcOf(fn)}
+		task := &Task{Slot: key.Slot(), Func: funcOf(fn)}
 		done := make(chan struct{})
 		atOnce = s.Read([]*Task{task}, func() { close(done) })
 		if !atOnce {
@@ -63,7 +63,7 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 	}
 	rank := int64(-1)
 	ask := func(access *Access) {
-		rank = kind.RankOf(access.Object(object.Key{Name: "{k}zset"}), object.ZSet, kind.ScoreSpot(5000, ""))
+		rank = kind.RankOf(access.Object(object.Key{Name: "{k}zset"}), object.ZSet, kind.ScoreSortKey(5000, ""))
 	}
 	if read(ask) {
 		t.Error("the elements were counted on the goroutine of the caller")
@@ -104,14 +104,14 @@ func TestLongReadSeesASnapshot(t *testing.T) {
 		return n
 	}
 	var first, again, counted, point int
-	task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
-		if !access.Alone() {
+	task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
+		if !access.InBackground() {
 			walk(access)
 			return
 		}
 		defer close(ended)
 		first = walk(access)
-		access.Answered()
+		access.FinishEarly()
 		access.Wait(func(<-chan struct{}) { <-changed })
 		again, counted = walk(access), int(access.Object(key).Count(object.Hash))
 		if v, ok := kind.Field(access.Object(key), []byte("7")); ok && string(v) == "old" {
@@ -145,17 +145,17 @@ func TestAbandonedScansEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := object.Key{Name: "hash"}
-	write := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+	write := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		for i := range 2 * txn.ScanLimit {
 			kind.SetField(access.Edit(key), fmt.Append(nil, i), []byte("v"))
 		}
 	})}
 	finish(s, write)
 	waits, n := make(chan struct{}), 0
-	read := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+	read := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		for range kind.All(access.Object(key), object.Hash) {
-			if n++; access.Alone() && n == 2*txn.ScanLimit+txn.ScanLimit/2 {
-				access.Answered()
+			if n++; access.InBackground() && n == 2*txn.ScanLimit+txn.ScanLimit/2 {
+				access.FinishEarly()
 				close(waits)
 				access.Wait(func(stop <-chan struct{}) { <-stop })
 				access.Abandon()

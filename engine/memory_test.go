@@ -16,7 +16,7 @@ func held(t *testing.T, s *Store) (sum int64) {
 	for slot := range object.Slot(object.Slots) {
 		all.Add(slot)
 	}
-	err := s.Scan(all, Place{}, func(_ Place, key object.Key, o *object.Object) bool {
+	err := s.Scan(all, Cursor{}, func(_ Cursor, key object.Key, o *object.Object) bool {
 		sum += quota.Footprint(key, o)
 		return true
 	})
@@ -48,28 +48,28 @@ func TestMemoryAccount(t *testing.T) {
 				access.Edit(key).Put(cell, bytes.Repeat([]byte("x"), rng.IntN(300)))
 			}
 		})
-		if s.Held() != bound-s.Room() {
-			t.Fatalf("transaction %d: %d held and %d left of %d", tx, s.Held(), s.Room(), bound)
+		if s.UsedMemory() != bound-s.FreeMemory() {
+			t.Fatalf("transaction %d: %d held and %d left of %d", tx, s.UsedMemory(), s.FreeMemory(), bound)
 		}
 		select {
-		case <-s.Pressed():
+		case <-s.MemoryPressure():
 			pressed = true
 		default:
 		}
 	}
-	if want := held(t, s); s.Held() != want || !pressed || s.Room() >= 0 {
-		t.Errorf("%d held, the rows have %d; pressed %t, room %d", s.Held(), want, pressed, s.Room())
+	if want := held(t, s); s.UsedMemory() != want || !pressed || s.FreeMemory() >= 0 {
+		t.Errorf("%d held, the rows have %d; pressed %t, room %d", s.UsedMemory(), want, pressed, s.FreeMemory())
 	}
 	s.SetMemoryBound(0)
-	if s.Room() < 1<<60 {
-		t.Errorf("without a bound there is room for %d", s.Room())
+	if s.FreeMemory() < 1<<60 {
+		t.Errorf("without a bound there is room for %d", s.FreeMemory())
 	}
 	s.SetMemoryBound(bound)
 	if err := s.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	if s.Held() != 0 || s.Room() != bound {
-		t.Errorf("empty: %d held, room for %d", s.Held(), s.Room())
+	if s.UsedMemory() != 0 || s.FreeMemory() != bound {
+		t.Errorf("empty: %d held, room for %d", s.UsedMemory(), s.FreeMemory())
 	}
 }
 
@@ -82,7 +82,7 @@ func TestNoMemoryLimitOnDisk(t *testing.T) {
 	s.SetMemoryBound(1)
 	key := object.Key{Name: "k"}
 	do(t, s, key, func(access *Access) { access.Edit(key).Put(cell, []byte("v")) })
-	if s.Room() < 0 {
+	if s.FreeMemory() < 0 {
 		t.Error("a store on disk holds too much")
 	}
 }

@@ -91,7 +91,7 @@ func (m *model) do(i int, f func(*Access)) *Task { return m.doFor(i, nil, f) }
 
 // doFor is do for a fallback task.
 func (m *model) doFor(i int, standsFor []row.Owner, f func(*Access)) *Task {
-	task := &Task{Slot: modelKey.Slot(), Body: funcOf(f), StandsFor: standsFor}
+	task := &Task{Slot: modelKey.Slot(), Func: funcOf(f), FallbackFor: standsFor}
 	m.watch(i, func() {
 		finish(m.stores[i].Store, task)
 	})

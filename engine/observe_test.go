@@ -23,7 +23,7 @@ func TestObserve(t *testing.T) {
 	})
 	run := func(by uint64, standsFor []Owner, fn funcOf) {
 		t.Helper()
-		task := &Task{Slot: key.Slot(), Body: fn, By: by, StandsFor: standsFor}
+		task := &Task{Slot: key.Slot(), Func: fn, Origin: by, FallbackFor: standsFor}
 		finish(s, task)
 		if task.Err != nil {
 			t.Fatal(task.Err)
@@ -90,7 +90,8 @@ func TestObservedByNobody(t *testing.T) {
 	s.Observe(true)
 	put := func(by uint64) *Task {
 		return &Task{
-			Slot: key.Slot(), Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }), By: by,
+			Slot: key.Slot(), Func: funcOf(func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }),
+			Origin: by,
 		}
 	}
 	finish(s, put(1), put(1))

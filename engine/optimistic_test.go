@@ -25,7 +25,7 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 	}{
 		"another key changes": {other, func(*Access) {}, 1, 101, nil},
 		"its key changes":     {own, func(*Access) {}, 2, 111, nil},
-		"it has to stay":      {other, func(access *Access) { access.Stay() }, 2, 101, nil},
+		"it has to stay":      {other, func(access *Access) { access.RequireShards() }, 2, 101, nil},
 		"it refuses":          {other, func(access *Access) { access.Refuse(refusal) }, 1, 1, refusal},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -35,7 +35,7 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 			do(t, s, own, func(access *Access) { add(access, own, 1) })
 			runs := 0
 			tx := transact(t, s, []object.Key{own}, func(access *Access) {
-				if !access.Leave() {
+				if !access.RunOptimistically() {
 					return
 				}
 				add(access, own, 100)

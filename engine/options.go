@@ -32,7 +32,7 @@ type Options struct {
 	RowBytes int
 	// MaxShardScan is how many rows a command that allows long scans may read in its shard before it restarts on the
 	// slow path.
-	RowsWithin int
+	MaxShardScan int
 	// MaxWhole is the maximum bytes of cells of an object that is sent in one message. A larger object is streamed with
 	// a Copy.
 	MaxWhole int64
@@ -56,17 +56,17 @@ func DefaultOptions() Options {
 
 			QueuedRows: 64,
 		},
-		Shards:      2,
-		CacheBytes:  256 << 20,
-		MaxSiblings: 100,
-		WholeCells:  2,
-		InlineBytes: 2 << 10,
-		RowBytes:    1 << 20,
-		RowsWithin:  4 * txn.ScanLimit,
-		MaxWhole:    16 << 20,
-		MaxTaken:    256 << 20,
-		HintBytes:   1 << 30,
-		MaxDrift:    10 * time.Second,
+		Shards:       2,
+		CacheBytes:   256 << 20,
+		MaxSiblings:  100,
+		WholeCells:   2,
+		InlineBytes:  2 << 10,
+		RowBytes:     1 << 20,
+		MaxShardScan: 4 * txn.ScanLimit,
+		MaxWhole:     16 << 20,
+		MaxTaken:     256 << 20,
+		HintBytes:    1 << 30,
+		MaxDrift:     10 * time.Second,
 	}
 }
 
@@ -82,7 +82,7 @@ func (o *Options) validate() error {
 	check(o.Shards > 0 && o.Shards <= maxShards, "shards is %d, must be 1 to %d", o.Shards, maxShards)
 	check(o.OpenFiles >= 0, "open files is %d, must not be negative", o.OpenFiles)
 	check(o.RowBytes > 0, "row bytes is %d, must be positive", o.RowBytes)
-	check(o.RowsWithin > 0, "max shard scan is %d, must be positive", o.RowsWithin)
+	check(o.MaxShardScan > 0, "max shard scan is %d, must be positive", o.MaxShardScan)
 	check(o.CacheBytes > 0, "cache bytes is %d, must be positive", o.CacheBytes)
 	check(o.MaxSiblings >= 0, "max siblings is %d, must not be negative", o.MaxSiblings)
 	check(o.HintBytes >= 0, "hint bytes is %d, must not be negative", o.HintBytes)

@@ -87,13 +87,13 @@ func (q *sequence) check(o *object.Object) {
 		probe = rapid.SampledFrom(q.held).Draw(q.t, "held")
 	}
 	rank, _ := slices.BinarySearch(q.held, probe)
-	if got := kind.RankOf(o, object.List, kind.Spot(probe)); got != int64(rank) {
+	if got := kind.RankOf(o, object.List, kind.SortKey(probe)); got != int64(rank) {
 		q.t.Fatalf("%s has rank %d, want %d of %d", probe, got, rank, len(q.held))
 	}
-	q.walk("up", kind.Ascend(o, object.List, kind.Spot(probe)), q.held[rank:])
+	q.walk("up", kind.Ascend(o, object.List, kind.SortKey(probe)), q.held[rank:])
 	below := slices.Clone(q.held[:rank])
 	slices.Reverse(below)
-	q.walk("down", kind.Descend(o, object.List, kind.Spot(probe)), below)
+	q.walk("down", kind.Descend(o, object.List, kind.SortKey(probe)), below)
 
 	at := rapid.IntRange(-len(q.held)-1, len(q.held)).Draw(q.t, "rank")
 	want := at
@@ -121,9 +121,9 @@ func (q *sequence) check(o *object.Object) {
 	}
 }
 
-func (q *sequence) walk(how string, got func(func(kind.Spot) bool), want []string) {
+func (q *sequence) walk(how string, got func(func(kind.SortKey) bool), want []string) {
 	i := 0
-	got(func(s kind.Spot) bool {
+	got(func(s kind.SortKey) bool {
 		if i == len(want) || string(s) != want[i] {
 			q.t.Fatalf("%s: %q is number %d of %d", how, s, i, len(want))
 		}
@@ -210,7 +210,7 @@ func TestOrderOfManyElements(t *testing.T) {
 	err := s.View(funcOf(func(access *Access) {
 		o := access.Object(key)
 		for rank := 0; rank < elements/2; rank += 997 {
-			want := kind.Spot(position(2*rank + 1)[1:])
+			want := kind.SortKey(position(2*rank + 1)[1:])
 			if got, ok := kind.SpotAt(o, object.List, int64(rank)); !ok || got != want {
 				t.Fatalf("%q is at %d, want %q", got, rank, want)
 			}
@@ -247,7 +247,7 @@ func TestRanksAreConsistent(t *testing.T) {
 	key := twinKeys[0]
 	position := func(i int) object.CellName { return object.CellName(fmt.Sprintf("\x05%08d", i)) }
 	write := func(fn func(*object.Edit)) {
-		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { fn(access.Edit(key)) })}
+		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { fn(access.Edit(key)) })}
 		finish(s, task)
 		if task.Err != nil {
 			t.Error(task.Err)
@@ -269,7 +269,7 @@ func TestRanksAreConsistent(t *testing.T) {
 				default:
 				}
 				err := s.View(funcOf(func(access *Access) {
-					last := kind.Spot(position(rounds + elements - 1)[1:])
+					last := kind.SortKey(position(rounds + elements - 1)[1:])
 					rank := kind.RankOf(access.Object(key), object.List, last)
 					if rank != elements-1 && rank != elements {
 						t.Errorf("the last has rank %d", rank)

@@ -173,7 +173,7 @@ func (w *piecesEnv) check(t *testing.T, s *Store, i int) int {
 	seen := 0
 	all := &object.SlotSet{}
 	all.Add(key.Slot())
-	err := s.Scan(all, Place{}, func(_ Place, other object.Key, o *object.Object) bool {
+	err := s.Scan(all, Cursor{}, func(_ Cursor, other object.Key, o *object.Object) bool {
 		if other == key && o.Cell(cell) != nil && about(o.Cut+len(o.Cell(cell).Newest().Value()), len(got)) {
 			seen++
 		}
@@ -223,7 +223,7 @@ func TestLongRowsAreReadInBackground(t *testing.T) {
 	read := func(name string) (got string, atOnce bool) {
 		key := object.Key{Name: name}
 		done := make(chan struct{})
-		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 			if o := access.Object(key); o != nil && access.Failed() == nil {
 				got = string(o.Cell(cell).Newest().Value())
 			}

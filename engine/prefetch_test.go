@@ -94,7 +94,7 @@ func TestPrefetchedMembers(t *testing.T) {
 	for _, name := range []string{"{k}large", "{k}small", "{k}text", "{k}none", "{k}large"} {
 		for _, member := range []string{"0", "", long, "1999", long + "y", "2000"} {
 			tasks = append(tasks,
-				&Task{Slot: text.Slot(), Body: &membership{key: object.Key{Name: name}, member: member}})
+				&Task{Slot: text.Slot(), Func: &membership{key: object.Key{Name: name}, member: member}})
 		}
 	}
 	done := make(chan struct{})
@@ -102,7 +102,7 @@ func TestPrefetchedMembers(t *testing.T) {
 		<-done
 	}
 	for _, task := range tasks {
-		m := task.Body.(*membership)
+		m := task.Func.(*membership)
 		size := sets[m.key.Name]
 		want := size > 0 && (m.member == "0" || m.member == long) || size == 2000 && m.member == "1999"
 		if m.is != want || task.Err != nil {

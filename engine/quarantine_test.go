@@ -123,7 +123,7 @@ func TestDamagedFiles(t *testing.T) {
 			return
 		}
 		broken++
-		s, quarantine, err := OpenOrSetAside(o)
+		s, quarantine, err := OpenOrQuarantine(o)
 		if err != nil || quarantine == "" {
 			t.Fatalf("%s: not quarantined: %v", what, err)
 		}
@@ -135,7 +135,7 @@ func TestDamagedFiles(t *testing.T) {
 		}
 		put(t, s, "new", "v")
 		closeStore(t, s)
-		if s, quarantine, err = OpenOrSetAside(o); err != nil || quarantine != "" {
+		if s, quarantine, err = OpenOrQuarantine(o); err != nil || quarantine != "" {
 			t.Fatalf("%s: the new store does not open again: %v", what, err)
 		}
 		closeStore(t, s)
@@ -171,7 +171,7 @@ func TestQuarantineKeepsOtherFiles(t *testing.T) {
 		f.Close()
 	}
 	for range 2 {
-		quarantine, err := disk.SetAside(fs, o.Dir, o.Now())
+		quarantine, err := disk.Quarantine(fs, o.Dir, o.Now())
 		if err != nil || !strings.HasPrefix(fs.PathBase(quarantine), "set-aside-") {
 			t.Fatal(quarantine, err)
 		}
@@ -195,11 +195,11 @@ func TestOtherErrorsQuarantineNothing(t *testing.T) {
 	fs := filled(t)
 	o := testOptions(t, fs)
 	s := open(t, o)
-	if _, _, err := OpenOrSetAside(o); !errors.Is(err, ErrLocked) {
+	if _, _, err := OpenOrQuarantine(o); !errors.Is(err, ErrLocked) {
 		t.Errorf("in use: %v", err)
 	}
 	closeStore(t, s)
-	if s, quarantine, err := OpenOrSetAside(o); err != nil || quarantine != "" {
+	if s, quarantine, err := OpenOrQuarantine(o); err != nil || quarantine != "" {
 		t.Errorf("whole: quarantined as %q, %v", quarantine, err)
 	} else {
 		closeStore(t, s)
@@ -239,17 +239,17 @@ func TestOnlyHeldLocksAreInUse(t *testing.T) {
 		{denied, false},
 	} {
 		o := testOptions(t, unlockable{filled(t), c.err})
-		_, _, err := OpenOrSetAside(o)
+		_, _, err := OpenOrQuarantine(o)
 		if errors.Is(err, ErrLocked) != c.held || !errors.Is(err, c.err) || errors.Is(err, ErrBroken) {
 			t.Errorf("%v: %v", c.err, err)
 		}
-		if _, err := disk.SetAside(o.FS, o.Dir, o.Now()); errors.Is(err, ErrLocked) != c.held ||
+		if _, err := disk.Quarantine(o.FS, o.Dir, o.Now()); errors.Is(err, ErrLocked) != c.held ||
 			!errors.Is(err, c.err) {
 			t.Errorf("%v: setting aside: %v", c.err, err)
 		}
 	}
 	o := testOptions(t, unmakeable{disktest.New()})
-	if _, _, err := OpenOrSetAside(o); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBroken) {
+	if _, _, err := OpenOrQuarantine(o); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBroken) {
 		t.Errorf("a directory that cannot be made: %v", err)
 	}
 }

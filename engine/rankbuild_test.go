@@ -20,7 +20,7 @@ func TestRanksAreBuiltDuringWrites(t *testing.T) {
 	var mu sync.Mutex // guards held, and pauses the writer
 	held := map[object.Kind]map[string]bool{object.ZSet: {}, object.List: {}}
 	toggle := func(access *Access, n int) {
-		spot := kind.ScoreSpot(float64(n%100), fmt.Sprint(n))
+		spot := kind.ScoreSortKey(float64(n%100), fmt.Sprint(n))
 		there := held[object.ZSet][string(spot)]
 		held[object.ZSet][string(spot)] = !there
 		position := fmt.Sprintf("%018d", n)
@@ -62,7 +62,7 @@ func TestRanksAreBuiltDuringWrites(t *testing.T) {
 	for range rounds {
 		for k, key := range keys {
 			ranks.Clear()
-			inView(t, s, key, func(access *Access) { kind.RankOf(access.Object(key), k, kind.EndSpot) })
+			inView(t, s, key, func(access *Access) { kind.RankOf(access.Object(key), k, kind.MaxSortKey) })
 			mu.Lock()
 			if !ranks.Have(generationOf(t, s, key), k) {
 				t.Error("the counts are not in force")
@@ -77,7 +77,7 @@ func TestRanksAreBuiltDuringWrites(t *testing.T) {
 			inView(t, s, key, func(access *Access) {
 				o := access.Object(key)
 				for i := 0; i < len(spots); i += 1 + len(spots)/40 {
-					if got := kind.RankOf(o, k, kind.Spot(spots[i])); got != int64(i) {
+					if got := kind.RankOf(o, k, kind.SortKey(spots[i])); got != int64(i) {
 						t.Errorf("%v: the rank of %q is %d, want %d", k, spots[i], got, i)
 					}
 				}

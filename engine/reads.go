@@ -65,24 +65,24 @@ func (s *Store) WholeEncodingWithin(key object.Key, limit int64) ([]byte, error)
 type SlotSet = object.SlotSet
 
 // Cursor is where a scan resumes.
-type Place = merkle.Cursor
+type Cursor = merkle.Cursor
 
 // Scan visits the objects in slots, including tombstones and expired ones, in order of slot and position, starting at
 // from, until visit returns false. It sees each object as of some time during the scan. An object is valid only during
 // its visit, and lacks its long payloads if its row is stored in pieces: see object.Object.Cut.
-func (s *Store) Scan(slots *object.SlotSet, from Place, visit func(Place, object.Key, *object.Object) bool) error {
+func (s *Store) Scan(slots *object.SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool) error {
 	return scan.Objects(s.disk, s.usedSlotsIn(slots), from, visit)
 }
 
 // Sample is like Scan, but visits a few objects from each of several cursors. It wraps around after the last slot.
-func (s *Store) Sample(slots *object.SlotSet, cursors []Place, few int, visit func(object.Key, *object.Object)) error {
+func (s *Store) Sample(slots *object.SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
 	return scan.Sample(s.disk, s.usedSlotsIn(slots), cursors, few, visit)
 }
 
 // ScanSnapshot visits a snapshot of the whole store, including tombstones and expired objects. Each object is complete,
 // and valid only during its visit. The scan stops at the first error from visit and returns it. It must finish before
 // the store is closed.
-func (s *Store) Moment(visit func(object.Key, *object.Object) error) error {
+func (s *Store) ScanSnapshot(visit func(object.Key, *object.Object) error) error {
 	now, err := scan.Hold(s.disk)
 	if err != nil {
 		return err
@@ -91,10 +91,10 @@ func (s *Store) Moment(visit func(object.Key, *object.Object) error) error {
 }
 
 // FullSnapshot is a consistent view of the whole store.
-type Still = scan.FullSnapshot
+type FullSnapshot = scan.FullSnapshot
 
 // FullSnapshot opens a snapshot of the whole store. It must be closed before the store is.
-func (s *Store) Still() (*Still, error) {
+func (s *Store) FullSnapshot() (*FullSnapshot, error) {
 	before := map[object.Slot]uint64{}
 	for slot := range s.usedSlots().All() {
 		before[slot] = s.Changed(slot)

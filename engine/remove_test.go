@@ -14,7 +14,7 @@ func TestRemove(t *testing.T) {
 		t.Run(fmt.Sprint("standalone ", standalone), func(t *testing.T) {
 			s := open(t, testOptions(t, disktest.New()))
 			defer closeStore(t, s)
-			s.SetSole(standalone)
+			s.SetStandalone(standalone)
 			key := func(i int) object.Key { return object.Key{Name: fmt.Sprint("{slot}", i)} }
 			const keys = 400 // more than are looked up together
 			var all []object.Key
@@ -60,15 +60,15 @@ func TestRemove(t *testing.T) {
 func TestRefusedRemoval(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
-	s.SetSole(true)
+	s.SetStandalone(true)
 	put(t, s, "k", "v")
 	key := object.Key{Name: "k"}
-	refused := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+	refused := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		access.Remove([]object.Key{key})
-		access.Refuse(ErrNoRoom)
+		access.Refuse(ErrDiskFull)
 	})}
 	var seen string
-	behind := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { seen = payloadOf(access, key) })}
+	behind := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { seen = payloadOf(access, key) })}
 	<-submit(s, refused, behind)
 	if seen != "v" || value(t, s, "k") != "v" {
 		t.Errorf("the next txn function has seen %q, and the store has %q", seen, value(t, s, "k"))
@@ -81,7 +81,7 @@ func TestTxnRemoves(t *testing.T) {
 	o.Shards = 3
 	s := open(t, o)
 	defer closeStore(t, s)
-	s.SetSole(true)
+	s.SetStandalone(true)
 	var all []object.Key
 	for i := range 300 {
 		all = append(all, object.Key{Name: fmt.Sprint("k", i)})
@@ -94,7 +94,7 @@ func TestTxnRemoves(t *testing.T) {
 			}
 			access.Edit(all[7]).Put(cell, []byte("kept"))
 			if refused {
-				access.Refuse(ErrNoRoom)
+				access.Refuse(ErrDiskFull)
 			}
 		})
 		if (tx.Tasks[0].Err != nil) != refused {
@@ -119,7 +119,7 @@ func TestRemovedKeysStayRemoved(t *testing.T) {
 	first, second := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, first)
 	defer closeStore(t, second)
-	first.SetSole(true)
+	first.SetStandalone(true)
 	gone, again := object.Key{Name: "gone"}, object.Key{Name: "again"}
 	exchange := func() {
 		for _, key := range []object.Key{gone, again} {
@@ -134,7 +134,7 @@ func TestRemovedKeysStayRemoved(t *testing.T) {
 	put(t, first, again.Name, "old")
 	do(t, first, gone, func(access *Access) { access.Remove([]object.Key{gone}) })
 	do(t, first, again, func(access *Access) { access.Remove([]object.Key{again}) })
-	first.SetSole(false)
+	first.SetStandalone(false)
 	exchange()
 	put(t, first, again.Name, "new")
 	exchange()

@@ -121,7 +121,7 @@ func (c *ends) removeLast() {
 
 // removeEnd removes the first element of a scan, which must have the given index.
 func (c *ends) removeEnd(
-	index int, walk func(*object.Object, object.Kind, kind.Spot) iter.Seq[kind.Spot], from kind.Spot,
+	index int, walk func(*object.Object, object.Kind, kind.SortKey) iter.Seq[kind.SortKey], from kind.SortKey,
 ) {
 	if len(c.held) == 0 {
 		return
@@ -182,9 +182,9 @@ func (c *ends) look() {
 		var got []int
 		inView(c.tb, c.store, c.key, func(access *Access) {
 			got = nil
-			walk, from := kind.Ascend, kind.Spot("")
+			walk, from := kind.Ascend, kind.SortKey("")
 			if back {
-				walk, from = kind.Descend, kind.EndSpot
+				walk, from = kind.Descend, kind.MaxSortKey
 			}
 			for spot := range walk(access.Object(c.key), c.kind, from) {
 				if len(got) == n {
@@ -200,7 +200,7 @@ func (c *ends) look() {
 }
 
 // number returns the number of the element with a sort key.
-func (c *ends) number(spot kind.Spot) int {
+func (c *ends) number(spot kind.SortKey) int {
 	text := string(spot[:min(8, len(spot))])
 	if c.kind == object.ZSet {
 		text = spot.Member()
@@ -218,7 +218,7 @@ func (c *ends) number(spot kind.Spot) int {
 // inView reads in a view.
 func inView(t testing.TB, s *Store, key object.Key, fn func(*Access)) {
 	t.Helper()
-	task, done := &Task{Slot: key.Slot(), Body: funcOf(fn)}, make(chan struct{})
+	task, done := &Task{Slot: key.Slot(), Func: funcOf(fn)}, make(chan struct{})
 	if !s.Read([]*Task{task}, func() { close(done) }) {
 		<-done
 	}

@@ -24,12 +24,12 @@ func TestSearchFindsWhatAScanFinds(t *testing.T) {
 					before := int64(0)
 					for it := range kind.Items(o, side, "") {
 						if (limit == 0 || before < limit) && string(it.Value()) == value {
-							want = append(want, fmt.Sprintf("%d %x", before, it.Spot))
+							want = append(want, fmt.Sprintf("%d %x", before, it.SortKey))
 						}
 						before++
 					}
 					for n, it := range kind.Search(o, side, []byte(value), limit) {
-						got = append(got, fmt.Sprintf("%d %x", n, it.Spot))
+						got = append(got, fmt.Sprintf("%d %x", n, it.SortKey))
 					}
 					if access.Failed() == nil && !slices.Equal(want, got) { // otherwise the function restarts
 						t.Errorf("%s, %q from the right %v, at most %d: %d found, want %d",
@@ -49,8 +49,8 @@ func TestSearchFindsWhatAScanFinds(t *testing.T) {
 		})
 		do(t, s, key, func(access *Access) { kind.Pop(access.Edit(key), kind.Left, 2) })
 		var alone []bool // one per run of the function
-		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
-			alone = append(alone, access.Alone())
+		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
+			alone = append(alone, access.InBackground())
 			check(access, key)
 		})}
 		done := make(chan struct{})
@@ -91,11 +91,11 @@ func TestSearchSeesEveryChange(t *testing.T) {
 		case 0:
 			kind.Push(access.Edit(key), kind.Side(random.IntN(2) == 0), value())
 		case 1:
-			kind.RemoveItem(access.Edit(key), at.Spot)
+			kind.RemoveItem(access.Edit(key), at.SortKey)
 		case 2:
-			kind.SetItem(access.Edit(key), at.Spot, value())
+			kind.SetItem(access.Edit(key), at.SortKey, value())
 		case 3:
-			if gap, err := kind.GapBeside(o, at.Spot, kind.Left); err == nil {
+			if gap, err := kind.GapNextTo(o, at.SortKey, kind.Left); err == nil {
 				kind.Insert(access.Edit(key), gap, value())
 			}
 		case 4:
@@ -105,20 +105,20 @@ func TestSearchSeesEveryChange(t *testing.T) {
 	found, remembered := 0, 0
 	for range 60 {
 		wanted, side := latest, kind.Side(random.IntN(2) == 0)
-		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 			o := access.Object(key)
 			var want, got []string
 			before := 0
 			for it := range kind.Items(o, side, "") {
 				if string(it.Value()) == string(wanted) {
-					want = append(want, fmt.Sprintf("%d %x", before, it.Spot))
+					want = append(want, fmt.Sprintf("%d %x", before, it.SortKey))
 				}
 				before++
 			}
 			for n, it := range kind.Search(o, side, wanted, 0) {
-				got = append(got, fmt.Sprintf("%d %x", n, it.Spot))
+				got = append(got, fmt.Sprintf("%d %x", n, it.SortKey))
 			}
-			if !access.Alone() {
+			if !access.InBackground() {
 				return // it begins again
 			}
 			if found += len(want); !slices.Equal(want, got) {

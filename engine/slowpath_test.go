@@ -46,7 +46,7 @@ func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 		begun, goOn := make(chan struct{}), make(chan struct{})
 		var order []string
 		on := func(key object.Key, name string) *Task {
-			return &Task{Slot: key.Slot(), Body: onKey{func(access *Access) {
+			return &Task{Slot: key.Slot(), Func: onKey{func(access *Access) {
 				value := payloadOf(access, key)
 				if access.Failed() == nil {
 					order = append(order, name)
@@ -54,7 +54,7 @@ func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 				}
 			}, key}}
 		}
-		slow := submit(s, &Task{Slot: long.Slot(), Body: onKey{func(access *Access) {
+		slow := submit(s, &Task{Slot: long.Slot(), Func: onKey{func(access *Access) {
 			if value := payloadOf(access, long); access.Failed() == nil {
 				close(begun)
 				<-goOn
@@ -66,7 +66,7 @@ func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 		same := submit(s, on(long, "same"))
 		<-submit(s, on(short, "other"))
 		last := on(short, "last")
-		last.Behind = true
+		last.Barrier = true
 		all := submit(s, last)
 		synctest.Wait()
 		if isClosed(slow) || isClosed(same) || isClosed(all) {
@@ -98,7 +98,7 @@ func TestLargeTasksHoldUpNoOtherKeys(t *testing.T) {
 	defer closeStore(t, s)
 	large, other := neighbours()
 	begun, goOn := make(chan struct{}), make(chan struct{})
-	slow := submit(s, &Task{Slot: large.Slot(), Large: true, Body: onKey{func(access *Access) {
+	slow := submit(s, &Task{Slot: large.Slot(), Large: true, Func: onKey{func(access *Access) {
 		close(begun)
 		<-goOn
 		access.Edit(large).Put(cell, []byte("x"))
@@ -134,9 +134,9 @@ func TestLongRowsLoseNoChange(t *testing.T) {
 				access.Edit(key).Put(cell, []byte(value+"x"))
 			}
 		})
-		task := &Task{Slot: key.Slot(), Body: onKey{add, key}}
+		task := &Task{Slot: key.Slot(), Func: onKey{add, key}}
 		if rng.IntN(4) == 0 {
-			task.Body = add // declares no keys, so it does not wait
+			task.Func = add // declares no keys, so it does not wait
 		}
 		want[key]++
 		open = append(open, submit(s, task))
@@ -179,7 +179,7 @@ func TestChangesOfALongRowComeTogether(t *testing.T) {
 	do(t, s, long, func(access *Access) { access.Edit(long).Put(cell, []byte(strings.Repeat("x", 100))) })
 	var tasks []*Task
 	for i := range 50 {
-		tasks = append(tasks, &Task{Slot: long.Slot(), Body: onKey{func(access *Access) {
+		tasks = append(tasks, &Task{Slot: long.Slot(), Func: onKey{func(access *Access) {
 			if value := payloadOf(access, long); access.Failed() == nil {
 				access.Edit(long).Put(cell, []byte(value+string(rune('A'+i))))
 			}

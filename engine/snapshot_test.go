@@ -28,7 +28,7 @@ func TestScanSnapshot(t *testing.T) {
 	writeFields(t, s, hash, fields)
 
 	got, n := map[string]string{}, 0
-	if err := s.Moment(func(key object.Key, o *object.Object) error {
+	if err := s.ScanSnapshot(func(key object.Key, o *object.Object) error {
 		if len(got) == 0 && n == 0 {
 			put(t, s, "long", "after")
 			for i := range 100 {
@@ -59,7 +59,7 @@ func TestScanSnapshot(t *testing.T) {
 		}
 	}
 	enough := errors.New("enough")
-	if err := s.Moment(func(object.Key, *object.Object) error { return enough }); !errors.Is(err, enough) {
+	if err := s.ScanSnapshot(func(object.Key, *object.Object) error { return enough }); !errors.Is(err, enough) {
 		t.Errorf("the error of a visit is lost: %v", err)
 	}
 }

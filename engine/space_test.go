@@ -31,7 +31,7 @@ func testShortOfRoom(t *testing.T, rowBytes int) {
 	key := func(name string) object.Key { return object.Key{Name: name} }
 	merge := func(name string, o *object.Object) error {
 		task := &Task{
-			Slot: key(name).Slot(), Body: onKey{func(access *Access) { access.Merge(key(name), o) }, key(name)},
+			Slot: key(name).Slot(), Func: onKey{func(access *Access) { access.Merge(key(name), o) }, key(name)},
 		}
 		finish(s, task)
 		return task.Err
@@ -44,10 +44,10 @@ func testShortOfRoom(t *testing.T, rowBytes int) {
 	}
 
 	setFree(s, disk, 100<<20)
-	if !s.Short() {
+	if !s.DiskNearlyFull() {
 		t.Fatal("the store has not noticed that the disk is nearly full")
 	}
-	if err := merge("new", second); !errors.Is(err, ErrNoRoom) {
+	if err := merge("new", second); !errors.Is(err, ErrDiskFull) {
 		t.Errorf("a new value: %v", err)
 	}
 	if keep(t, s, key("hint"), second, "owner") {
@@ -64,11 +64,11 @@ func testShortOfRoom(t *testing.T, rowBytes int) {
 	}
 
 	setFree(s, disk, 130<<20)
-	if !s.Short() {
+	if !s.DiskNearlyFull() {
 		t.Error("the state ends with the first byte of room")
 	}
 	setFree(s, disk, 300<<20)
-	if err := merge("new", second); err != nil || s.Short() {
+	if err := merge("new", second); err != nil || s.DiskNearlyFull() {
 		t.Errorf("with room again: %v", err)
 	}
 }

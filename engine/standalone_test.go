@@ -73,7 +73,7 @@ func TestOnlyAStandaloneStoreRenames(t *testing.T) {
 	if rename(func(*Access) {}) {
 		t.Error("a store that may not be standalone has renamed a key")
 	}
-	s.SetSole(true)
+	s.SetStandalone(true)
 	if rename(func(access *Access) { access.Edit(from).Put(cell, []byte("w")) }) {
 		t.Error("a key was renamed that the task has changed")
 	}
@@ -90,7 +90,7 @@ func TestRenamedObjectGoesToAnotherStore(t *testing.T) {
 	s, other := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	defer closeStore(t, other)
-	s.SetSole(true)
+	s.SetStandalone(true)
 	from, to := object.Key{Name: "{k}a"}, object.Key{Name: "{k}b"}
 	writeFields(t, s, from, 1000)
 	task := do(t, s, from, func(access *Access) { access.Rename(from, to) })
@@ -145,8 +145,8 @@ func TestForgetExpired(t *testing.T) {
 		t.Fatal(err)
 	}
 	forget := func(until int64) (gone int, left []string) {
-		for place := DuePlace(nil); ; {
-			n, keys, next, err := s.ForgetDue(until, place, 3)
+		for place := ExpiryCursor(nil); ; {
+			n, keys, next, err := s.ForgetExpired(until, place, 3)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,7 +162,7 @@ func TestForgetExpired(t *testing.T) {
 	if n, left := forget(long + 1); n != 0 || !slices.Equal(left, []string{"k0", "k1"}) {
 		t.Errorf("a store that may not be standalone has forgotten %d, and left %s", n, left)
 	}
-	s.SetSole(true)
+	s.SetStandalone(true)
 	if n, left := forget(long + 4); n != 5 || !slices.Equal(left, []string{"h"}) {
 		t.Errorf("%d were forgotten and %s left, want 5 and the hash", n, left)
 	}
@@ -188,7 +188,7 @@ func TestBulkLoad(t *testing.T) {
 		w.doAt(s, mixed(t, key)) // which goes
 		n := rapid.IntRange(1, 3000).Draw(t, "members")
 		w.doAt(s, func(access *Access) {
-			filled := access.Fill(key, func(yield func(object.CellName, []byte) bool) {
+			filled := access.BulkLoad(key, func(yield func(object.CellName, []byte) bool) {
 				for i := range n {
 					if !yield(kind.MemberCell(fmt.Sprint(i)), nil) {
 						return
@@ -216,7 +216,7 @@ func TestBulkLoad(t *testing.T) {
 func TestViewDoesNotFollowARename(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
-	s.SetSole(true)
+	s.SetStandalone(true)
 	from, to := object.Key{Name: "{k}a"}, object.Key{Name: "{k}b"}
 	writeFields(t, s, from, 1000)
 	var field string

@@ -59,4 +59,4 @@ func (s *Store) Stats() Stats {
 }
 
 // DataInMemory estimates the bytes of keys and values in memory. It is cheap.
-func (s *Store) DataInMemory() int64 { return s.cache.Bytes() + s.Held() }
+func (s *Store) DataInMemory() int64 { return s.cache.Bytes() + s.UsedMemory() }

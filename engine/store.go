@@ -109,7 +109,7 @@ func (s *Store) initShards() {
 	b.Disk, b.Cache, b.Present = s.disk, s.cache, &s.present
 	b.Expiring, b.Generations, b.Hints = &s.expiring, s.generations, s.hints
 	b.Memory, b.Watched, b.Observer, b.Now = s.memory, &s.watched, &s.observer, s.options.Now
-	b.InlineBytes, b.RowBytes, b.MaxShardScan = s.options.InlineBytes, s.options.RowBytes, s.options.RowsWithin
+	b.InlineBytes, b.RowBytes, b.MaxShardScan = s.options.InlineBytes, s.options.RowBytes, s.options.MaxShardScan
 	s.base.WholeCells, s.base.MaxDrift = s.options.WholeCells, s.options.MaxDrift
 	s.base.Logger, s.base.MaxTaken = s.options.Logger, s.options.MaxTaken
 	s.shards = apply.New(&s.base, s.options.Shards)
@@ -185,26 +185,26 @@ func (s *Store) await(notice chan struct{}, delay time.Duration) bool {
 
 // SetStandalone sets whether the store is standalone. When a call that clears the flag returns, all writes that relied
 // on the flag are visible to readers.
-func (s *Store) SetSole(standalone bool) {
+func (s *Store) SetStandalone(standalone bool) {
 	if s.base.SetStandalone(standalone) && !standalone {
 		s.shards.AwaitBatches()
 	}
 }
 
 // Standalone reports whether no other store holds any of this store's data.
-func (s *Store) Sole() bool { return s.base.Sole() }
+func (s *Store) Standalone() bool { return s.base.Standalone() }
 
 // SetClockLag sets how far the wall clock lags behind most other nodes, so that their writes are not refused as drift.
-func (s *Store) SetClockBehind(d time.Duration) { s.base.ClockLag.Store(int64(d)) }
+func (s *Store) SetClockLag(d time.Duration) { s.base.ClockLag.Store(int64(d)) }
 
 // OpenOrQuarantine is Open for a node that can bootstrap from its peers: a broken store is moved away and replaced by
 // an empty one. quarantine is the directory that it was moved to, or empty.
-func OpenOrSetAside(o Options) (s *Store, quarantine string, err error) {
+func OpenOrQuarantine(o Options) (s *Store, quarantine string, err error) {
 	s, err = Open(o)
 	if !errors.Is(err, ErrBroken) {
 		return s, "", err
 	}
-	quarantine, failed := disk.SetAside(o.FS, o.Dir, o.Now())
+	quarantine, failed := disk.Quarantine(o.FS, o.Dir, o.Now())
 	if failed != nil {
 		return nil, "", fmt.Errorf("%w; quarantining it: %w", err, failed)
 	}

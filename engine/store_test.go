@@ -74,7 +74,7 @@ func finish(s *Store, tasks ...*Task) {
 // do runs one txn function in the key's shard and returns the task.
 func do(t testing.TB, s *Store, key object.Key, f func(*Access)) *Task {
 	t.Helper()
-	task := &Task{Slot: key.Slot(), Body: onKey{f, key}}
+	task := &Task{Slot: key.Slot(), Func: onKey{f, key}}
 	doAll(t, s, []*Task{task})
 	return task
 }
@@ -216,7 +216,7 @@ func TestSummariesSurviveCrashes(t *testing.T) {
 		o := testOptions(t, fs)
 		o.Shards = 1 + round%3
 		s := open(t, o)
-		s.SetSole(round > 2) // what is removed leaves no tombstones
+		s.SetStandalone(round > 2) // what is removed leaves no tombstones
 		for _, b := range s.shards.Batches() {
 			b.Summaries.TurnWorth = 100
 		}
@@ -256,7 +256,7 @@ func verifySummaries(t *testing.T, s *Store) {
 	trees := map[object.Slot]merkle.Tree{}
 	live := map[uint8]int64{}
 	var tombstones int64
-	err := s.Scan(&all, Place{}, func(p Place, key object.Key, o *object.Object) bool {
+	err := s.Scan(&all, Cursor{}, func(p Cursor, key object.Key, o *object.Object) bool {
 		tree := trees[p.Slot]
 		tree.Replace(p.At.Bucket(), 0, merkle.Leaf(key, o.Context.Digest()))
 		trees[p.Slot] = tree
@@ -318,7 +318,7 @@ func TestPanickingFuncChangesNothing(t *testing.T) {
 	s := open(t, o)
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
-	task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+	task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		access.Edit(key).Put(cell, []byte("x"))
 		panic("broken")
 	})}
@@ -342,7 +342,7 @@ func TestClockFarAheadIsRefused(t *testing.T) {
 	e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 9, Birth: future}, Time: future})
 	e.Put(cell, []byte("x"))
 	o2, _ := e.Finish()
-	task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { access.Merge(key, o2) })}
+	task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { access.Merge(key, o2) })}
 	finish(s, task)
 	if task.Err == nil {
 		t.Fatal("a write from an hour ahead was merged")

@@ -106,7 +106,7 @@ func (s *Store) Tree(slot object.Slot) merkle.Tree {
 }
 
 // NonEmptySlots returns the slots that hold any object or tombstone.
-func (s *Store) Holding() *object.SlotSet {
+func (s *Store) NonEmptySlots() *object.SlotSet {
 	out := &object.SlotSet{}
 	for slot := range s.usedSlots().All() {
 		if s.Tree(slot) != (merkle.Tree{}) {
@@ -125,7 +125,7 @@ func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
 }
 
 // SlotsWithTombstones returns the slots that hold a tombstone.
-func (s *Store) Buried() *object.SlotSet {
+func (s *Store) SlotsWithTombstones() *object.SlotSet {
 	out := &object.SlotSet{}
 	for slot := range s.usedSlots().All() {
 		if s.shards.Batch(slot).Summaries.Tombstones(slot) > 0 {

@@ -13,13 +13,13 @@ import (
 type (
 	// Func is a txn function, Access its interface to keys, and Keyed a Func that declares its keys.
 	Access = txn.Access
-	Body   = txn.Func
+	Func   = txn.Func
 	Keyed  = txn.Keyed
 	// Change is one key that a task changed.
 	Change = txn.Change
 	// Task is a unit of work on the keys of one slot. Txn is a transaction: one Func on the keys of several tasks.
 	Task = apply.Task
-	Step = apply.Txn
+	Txn  = apply.Txn
 	// Copy streams an object from another store and merges it into this one, cell by cell.
 	Copy = apply.Copy
 	// View runs read-only txn functions concurrently with the shards.
@@ -28,8 +28,8 @@ type (
 
 // Errors of tasks.
 var (
-	ErrPanic  = txn.ErrPanic
-	ErrNoRoom = txn.ErrDiskFull
+	ErrPanic    = txn.ErrPanic
+	ErrDiskFull = txn.ErrDiskFull
 )
 
 // NewChange returns a change whose result is the object o. delta may be nil.
@@ -44,7 +44,7 @@ func (s *Store) Do(tasks []*Task, done func()) bool { return s.shards.Do(tasks, 
 
 // Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
 // goroutine.
-func (s *Store) Together(tx *Step, done func()) bool { return s.shards.Transact(tx, done) }
+func (s *Store) Transact(tx *Txn, done func()) bool { return s.shards.Transact(tx, done) }
 
 // Copy starts a streamed copy of an object with the given context. The Copy must be closed before the store is.
 func (s *Store) Copy(key object.Key, context causal.Context) (*Copy, error) {
@@ -72,10 +72,10 @@ func (s *Store) whileHeld(f func()) {
 func (s *Store) Read(tasks []*Task, done func()) bool { return s.views.Read(tasks, done) }
 
 // View runs one txn function in a view, without a scan limit.
-func (s *Store) View(fn Body) error { return s.views.Run(fn) }
+func (s *Store) View(fn Func) error { return s.views.Run(fn) }
 
 // ViewAtOnce is View for several txn functions. It reports whether all ran and saw the same snapshot.
-func (s *Store) ViewAtOnce(fns iter.Seq[Body]) bool { return s.views.RunAtOnce(fns) }
+func (s *Store) ViewAtOnce(fns iter.Seq[Func]) bool { return s.views.RunAtOnce(fns) }
 
 // OpenView returns a view, which must be closed after use.
 func (s *Store) OpenView() *View { return s.views.Open() }

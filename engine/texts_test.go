@@ -67,7 +67,7 @@ func stringOf(t *testing.T, s *Store, key object.Key, way int) (got []byte) {
 	case 1:
 		do(t, s, key, read)
 	default:
-		task, done := &Task{Slot: key.Slot(), Body: read}, make(chan struct{})
+		task, done := &Task{Slot: key.Slot(), Func: read}, make(chan struct{})
 		if !s.Read([]*Task{task}, func() { close(done) }) {
 			<-done
 		}
@@ -297,7 +297,7 @@ func TestReadersSeeWholeChanges(t *testing.T) {
 	}()
 	for range 2000 {
 		var got []byte
-		task, done := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+		task, done := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 			got = bytes.Clone(kind.Substring(access.Object(key), text.BlockBytes/2, text.BlockBytes/2+size))
 		})}, make(chan struct{})
 		if !s.Read([]*Task{task}, func() { close(done) }) {

@@ -17,14 +17,14 @@ import (
 )
 
 // transact runs a transaction with one task per key.
-func transact(t testing.TB, s *Store, keys []object.Key, f func(*Access)) *Step {
+func transact(t testing.TB, s *Store, keys []object.Key, f func(*Access)) *Txn {
 	t.Helper()
-	tx := &Step{Body: funcOf(f), Part: func(key object.Key) int { return slices.Index(keys, key) }}
+	tx := &Txn{Func: funcOf(f), Part: func(key object.Key) int { return slices.Index(keys, key) }}
 	for _, key := range keys {
 		tx.Tasks = append(tx.Tasks, &Task{Slot: key.Slot()})
 	}
 	done := make(chan struct{})
-	if !s.Together(tx, func() { close(done) }) {
+	if !s.Transact(tx, func() { close(done) }) {
 		<-done
 	}
 	return tx
@@ -68,9 +68,9 @@ func TestTxnsAreAtomicAndIsolated(t *testing.T) {
 					continue
 				}
 				transact(t, s, []object.Key{from, to}, func(access *Access) {
-					access.Next()
+					access.NextCommand()
 					access.Edit(from).Put(cell, fmt.Append(nil, amount(access, from)-i))
-					access.Next()
+					access.NextCommand()
 					access.Edit(to).Put(cell, fmt.Append(nil, amount(access, to)+i))
 				})
 				if w == 0 && i%30 == 0 {
@@ -138,13 +138,13 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 	const txns = 10 // every other is refused
 	var told sync.WaitGroup
 	told.Add(txns)
-	begin := func(refused bool) *Step {
-		tx := &Step{
+	begin := func(refused bool) *Txn {
+		tx := &Txn{
 			Tasks: []*Task{{Slot: a.Slot()}, {Slot: b.Slot()}},
 			Part:  func(key object.Key) int { return slices.Index([]object.Key{a, b}, key) },
-			Body: funcOf(func(access *Access) {
+			Func: funcOf(func(access *Access) {
 				for _, key := range []object.Key{a, b} {
-					access.Next()
+					access.NextCommand()
 					access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1))
 				}
 				if refused {
@@ -152,14 +152,14 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 				}
 			}),
 		}
-		if s.Together(tx, told.Done) {
+		if s.Transact(tx, told.Done) {
 			t.Error("a transaction did not wait")
 		}
 		return tx
 	}
 	s.Hold()
 	before := s.base.Sequence.Load()
-	var all []*Step
+	var all []*Txn
 	for i := range txns {
 		all = append(all, begin(i%2 == 1))
 	}
@@ -200,9 +200,9 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 		}
 	})
 	enough, seen := errors.New("enough"), 0
-	tx := func(fn func(*Access)) *Step {
-		return &Step{
-			Tasks: []*Task{{Slot: own.Slot()}}, Body: funcOf(fn),
+	tx := func(fn func(*Access)) *Txn {
+		return &Txn{
+			Tasks: []*Task{{Slot: own.Slot()}}, Func: funcOf(fn),
 			Part: func(key object.Key) int { return slices.Index([]object.Key{own}, key) },
 		}
 	}
@@ -217,7 +217,7 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 	var told sync.WaitGroup
 	told.Add(2)
 	s.Hold()
-	if s.Together(long, told.Done) || s.Together(short, told.Done) {
+	if s.Transact(long, told.Done) || s.Transact(short, told.Done) {
 		t.Error("a transaction did not wait")
 	}
 	s.Release()
@@ -236,19 +236,19 @@ func TestTxnLooksUpEachKeyAFewTimes(t *testing.T) {
 	s := open(t, testOptions(t, disktest.NewCrashable()))
 	of := map[object.Key]int{}
 	looked := 0
-	tx := &Step{Part: func(key object.Key) int { looked++; return of[key] }}
+	tx := &Txn{Part: func(key object.Key) int { looked++; return of[key] }}
 	for i := range parts {
 		key := object.Key{Name: fmt.Sprint("key", i)}
 		of[key] = i
 		tx.Tasks = append(tx.Tasks, &Task{Slot: key.Slot()})
 	}
-	tx.Body = funcOf(func(access *Access) {
+	tx.Func = funcOf(func(access *Access) {
 		for key := range of {
 			access.Edit(key).Put(cell, []byte("v"))
 		}
 	})
 	done := make(chan struct{})
-	if !s.Together(tx, func() { close(done) }) {
+	if !s.Transact(tx, func() { close(done) }) {
 		<-done
 	}
 	for i, task := range tx.Tasks {
@@ -272,9 +272,9 @@ func TestWaitingTxnsShareACommit(t *testing.T) {
 	var done sync.WaitGroup
 	for range txns {
 		done.Add(1)
-		tx := &Step{Tasks: []*Task{{Slot: key.Slot()}}, Part: func(object.Key) int { return 0 }}
-		tx.Body = funcOf(func(access *Access) { access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1)) })
-		if s.Together(tx, done.Done) {
+		tx := &Txn{Tasks: []*Task{{Slot: key.Slot()}}, Part: func(object.Key) int { return 0 }}
+		tx.Func = funcOf(func(access *Access) { access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1)) })
+		if s.Transact(tx, done.Done) {
 			t.Fatal("a transaction has run while its shard was paused")
 		}
 	}

@@ -18,7 +18,7 @@ func TestWatch(t *testing.T) {
 	reads := 0
 	s.SetWatcher(func(keys []object.Key) {
 		told = append(told, keys...)
-		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { reads++; access.Raw(key) })}
+		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { reads++; access.Raw(key) })}
 		if s.Do([]*Task{task}, nil) {
 			t.Error("a task of the watcher ran within the batch that it was told of")
 		}
@@ -43,7 +43,7 @@ func TestWatch(t *testing.T) {
 	do(t, s, other, put(other))
 	expect("another key")
 	seen := make(chan int, 1)
-	task := &Task{Slot: key.Slot(), Body: funcOf(put(key))}
+	task := &Task{Slot: key.Slot(), Func: funcOf(put(key))}
 	do(t, s, key, func(*Access) { s.Do([]*Task{task}, func() { seen <- len(told) }) }) // runs in the next batch
 	if <-seen != 1 {
 		t.Error("who wrote was told before the watcher")
@@ -58,7 +58,7 @@ func TestWatch(t *testing.T) {
 	closeStore(t, elsewhere)
 	do(t, s, key, func(access *Access) { access.Merge(key, foreign) })
 	expect("a merge", key)
-	hint := &Task{Slot: key.Slot(), Body: funcOf(put(key)), StandsFor: []row.Owner{"someone"}}
+	hint := &Task{Slot: key.Slot(), Func: funcOf(put(key)), FallbackFor: []row.Owner{"someone"}}
 	finish(s, hint)
 	expect("a hint", key)
 	s.Unwatch(key)

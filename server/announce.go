@@ -28,5 +28,5 @@ func (n *Node) keepAnnouncing() {
 			n.log.Error("the announced addresses could not be changed", "error", err)
 		}
 	})
-	n.running.Go(func() { admin.PublishSwitches(n.life, n.handler.Handler, n.cluster.News) })
+	n.running.Go(func() { admin.PublishSwitches(n.life, n.handler.Handler, n.cluster.Updates) })
 }

@@ -33,7 +33,7 @@ func (d *dumps) Go(run func(context.Context)) {
 
 // Each implements command.Dumps.
 func (d *dumps) Each(visit func(object.Key, *object.Object) error) error {
-	return d.node.store.Moment(visit)
+	return d.node.store.ScanSnapshot(visit)
 }
 
 // Write implements command.Dumps. A temporary file left by a crash is overwritten by the next dump.

@@ -65,13 +65,13 @@ func (n *Node) warnOfPolicy(c *config.Config) {
 // full reports whether to reject commands that may need memory: the store is over its limit and nothing can be evicted.
 // Writers that merely outpace eviction wait instead; see needsBackpressure.
 func (n *Node) full() bool {
-	available := n.store.Room()
+	available := n.store.FreeMemory()
 	return available < 0 && available < -n.bound.Load().slack && !n.cluster.Evicting()
 }
 
 // needsBackpressure reports whether commands that may need memory should wait for eviction.
 func (n *Node) needsBackpressure() bool {
-	available := n.store.Room()
+	available := n.store.FreeMemory()
 	return available < 0 && available < -n.bound.Load().slack/2 && n.cluster.Evicting()
 }
 

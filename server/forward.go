@@ -78,7 +78,7 @@ func (b consoleBackend) Login(from net.Addr, user, password string) (console.Use
 	if len(replies) > 0 && replies[0] == '-' {
 		return console.User{}, console.ErrorOf(replies)
 	}
-	standing := b.handler.Standing(user)
+	standing := b.handler.AuthState(user)
 	if first == nil && !standing.Open {
 		return console.User{}, console.ErrPassword
 	}
@@ -90,7 +90,7 @@ const loginTimeout = 10 * time.Second
 
 // Valid implements console.Backend.
 func (b consoleBackend) Valid(u console.User) bool {
-	standing := b.handler.Standing(u.Name)
+	standing := b.handler.AuthState(u.Name)
 	return standing.Proof == u.Proof && u.Proof != [32]byte{}
 }
 
@@ -101,7 +101,7 @@ func (b consoleBackend) Run(
 	if node == "" || node == string(b.cluster.ID()) {
 		return b.runAs(u.Name, from, commands, timeout)
 	}
-	return b.cluster.Errand(node, u.Name, commands, timeout)
+	return b.cluster.Forward(node, u.Name, commands, timeout)
 }
 
 // May implements console.Backend.

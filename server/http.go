@@ -71,13 +71,13 @@ type connKey struct{}
 // isTLS reports whether a request came over TLS.
 func isTLS(r *http.Request) bool {
 	c, ok := r.Context().Value(connKey{}).(*tlsstream.Conn)
-	return ok && c.Sealed()
+	return ok && c.IsEncrypted()
 }
 
 // clientCertificates returns the certificates that the client of a request presented.
 func clientCertificates(r *http.Request) []*x509.Certificate {
 	if c, ok := r.Context().Value(connKey{}).(*tlsstream.Conn); ok {
-		return c.Shown()
+		return c.PeerCertificates()
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (n *Node) withTLS(l net.Listener, must, web bool) net.Listener {
 	if web {
 		by = n.certificates.Web
 	}
-	return &tlsstream.Listener{Listener: l, Config: by, Must: must, Patience: handshakeTimeout}
+	return &tlsstream.Listener{Listener: l, Config: by, Must: must, HandshakeTimeout: handshakeTimeout}
 }
 
 func closeAll(ports []port) {

@@ -27,7 +27,8 @@ func (n *Node) process(c *config.Config, file string) command.Process {
 func (n *Node) storeFacts() command.StoreFacts {
 	c, stats := n.live.Config(), n.store.Stats()
 	return command.StoreFacts{
-		InMemory: c.Dir == "", DiskBytes: stats.DiskBytes, CacheBytes: stats.CacheBytes, HeldBytes: n.store.Held(),
+		InMemory: c.Dir == "", DiskBytes: stats.DiskBytes, CacheBytes: stats.CacheBytes,
+		HeldBytes: n.store.UsedMemory(),
 		MaxMemory: c.MaxMemory,
 		DiskFree:  stats.DiskFree, DiskShort: stats.DiskShort, DiskRefused: stats.DiskRefused,
 		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit, DirtyRows: stats.DirtyRows,
@@ -137,7 +138,7 @@ func exported() []metric {
 		newMetric("repair_trees_verified_total", "Slots whose Merkle tree was verified against the data.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Verified) }),
 		newMetric("repair_trees_mended_total", "Merkle tree buckets and counts that were corrected.", counter,
-			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Mended) }),
+			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Corrected) }),
 		newMetric("tombstones", "Tombstones in this store.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Tombstones) }),
 		newMetric("tombstones_reaped_total", "Tombstones that this node, as first primary, reaped from all nodes.",
@@ -180,7 +181,7 @@ func exported() []metric {
 		newMetric("disk_nearly_full", "1 while writes that add data are rejected because the disk is nearly full.",
 			gauge,
 			func(n *Node) float64 {
-				if n.store.Short() {
+				if n.store.DiskNearlyFull() {
 					return 1
 				}
 				return 0
@@ -211,7 +212,7 @@ func exported() []metric {
 
 // heldKeys counts the live keys in the store. It clamps at 0 because writes may occur between the two counts.
 func (n *Node) heldKeys() int64 {
-	held := n.store.Holding()
+	held := n.store.NonEmptySlots()
 	return max(0, n.store.Keys(held)-n.store.Tombstones(held))
 }
 

@@ -50,7 +50,7 @@ type Node struct {
 	founder bool          // join also names this node
 
 	store     *engine.Store
-	snapshots *backup.Moments
+	snapshots *backup.Snapshots
 	cluster   *cluster.Node
 	handler   *pipeline.Handler
 	clients   *frontend.Server
@@ -124,13 +124,14 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	}
 	n.store.SetMemoryBound(n.bound.Load().bytes)
 	undo = append(undo, func() { _ = n.store.Close() })
-	n.snapshots = backup.NewMoments(n.store)
+	n.snapshots = backup.NewSnapshots(n.store)
 	undo = append(undo, func() { _ = n.snapshots.Close() })
 	n.handler = pipeline.New(command.Options{
 		Table: redis.Table(),
-		Dumps: n.newDumps(c), Moments: n.snapshots,
+		Dumps: n.newDumps(c), Snapshots: n.snapshots,
 		Config: sharedConfig{n.live, n}, Settings: n.settings.Load, Stopper: &n.stopper,
-		Full: n.full, Short: n.store.Short, Crowded: n.needsBackpressure, Usage: &n.usage, Renames: c.Renames,
+		MemoryFull: n.full, DiskFull: n.store.DiskNearlyFull, Evicting: n.needsBackpressure,
+		Usage: &n.usage, Renames: c.Renames,
 		Process: n.process(c, loaded.File), Store: n.storeFacts, Now: seams.Now, Logger: log,
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
@@ -191,7 +192,7 @@ func (n *Node) openStore(c *config.Config) (*engine.Store, error) {
 	if len(n.seeds) == 0 {
 		return engine.Open(n.storeOptions(c))
 	}
-	s, _, err := engine.OpenOrSetAside(n.storeOptions(c))
+	s, _, err := engine.OpenOrQuarantine(n.storeOptions(c))
 	return s, err
 }
 
@@ -314,17 +315,17 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Deliveries: cluster.Deliveries{
 			Deliver: n.handler.Deliver, Begin: n.clients.BeginPushes, End: n.clients.EndPushes,
 		},
-		Describe:     data.Effect,
-		Caches:       cluster.Caches{Changed: n.handler.Changed, Lost: n.handler.Lost},
-		Monitor:      n.handler.Monitored,
-		Errand:       n.serveForwarded,
-		Paused:       func() bool { return n.clients.Paused() != frontend.NotPaused },
-		Events:       func() events.Class { return n.settings.Load().Events },
-		Standby:      c.Standby,
-		Removed:      func() { n.leave(nil) },
-		OtherCluster: func() { n.leave(n.explainJoin(c, membership.ErrOtherCluster)) },
-		Duplicate:    n.leave,
-		Backlog:      c.ReplBacklogSize,
+		Describe:       data.Effect,
+		Caches:         cluster.Caches{Changed: n.handler.Changed, Lost: n.handler.Lost},
+		Monitor:        n.handler.Monitored,
+		ServeForwarded: n.serveForwarded,
+		Paused:         func() bool { return n.clients.Paused() != frontend.NotPaused },
+		Events:         func() events.Class { return n.settings.Load().Events },
+		Standby:        c.Standby,
+		Removed:        func() { n.leave(nil) },
+		OtherCluster:   func() { n.leave(n.explainJoin(c, membership.ErrOtherCluster)) },
+		Duplicate:      n.leave,
+		Backlog:        c.ReplBacklogSize,
 		Hints: func() cluster.HintSettings {
 			c := n.live.Config()
 			return cluster.HintSettings{Rate: c.HintRate, MaxAge: c.HintMaxAge}

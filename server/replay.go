@@ -57,7 +57,7 @@ func (n *Node) replay(stop context.Context, from *replication.FileReader, events
 		Refused: events.Refused, Waits: events.Waits,
 	}
 	for range replayLanes {
-		options.Conns = append(options.Conns, replication.NewInner(n.handler, "import"))
+		options.Conns = append(options.Conns, replication.NewLocalConn(n.handler, "import"))
 	}
 	to := replication.NewApplier(options)
 	defer to.Close()

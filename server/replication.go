@@ -12,7 +12,7 @@ import (
 func (n *Node) newFollower(c *config.Config) *replication.Follower {
 	return replication.NewFollower(replication.FollowerOptions{
 		Handler: n.handler, Register: n.cluster.Register(), Cluster: n.cluster, TLS: n.replicationTLS, Dir: c.Dir,
-		Room: func() bool { return !n.store.Short() }, Logger: n.log,
+		Room: func() bool { return !n.store.DiskNearlyFull() }, Logger: n.log,
 	})
 }
 

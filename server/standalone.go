@@ -30,7 +30,7 @@ func (n *Node) openJoining(c *config.Config, store *engine.Store) (*engine.Store
 	if err := store.Close(); err != nil {
 		return nil, err
 	}
-	movedTo, err := disk.SetAside(n.seams.FS, c.Dir, n.seams.Now())
+	movedTo, err := disk.Quarantine(n.seams.FS, c.Dir, n.seams.Now())
 	if err != nil {
 		return nil, fmt.Errorf("set an empty store aside: %w", err)
 	}
@@ -40,7 +40,7 @@ func (n *Node) openJoining(c *config.Config, store *engine.Store) (*engine.Store
 
 // liveKeys counts the keys that are not tombstones.
 func liveKeys(store *engine.Store) int64 {
-	all := store.Holding()
+	all := store.NonEmptySlots()
 	return store.Keys(all) - store.Tombstones(all)
 }
 

@@ -110,7 +110,7 @@ func (s *stopper) AbortShutdown() bool {
 func (s *stopper) wait(w *draining, session *frontend.Session) {
 	n, o := s.node, s.node.stopRequest(command.ShutdownMode{})
 	limit, cancel := context.WithDeadline(w.ctx, o.limit)
-	_ = n.clients.Settle(limit, session) // the second phase interrupts slower commands
+	_ = n.clients.AwaitBatches(limit, session) // the second phase interrupts slower commands
 	cancel()
 	resume := n.awaitReplicas(w.ctx, o.limit)
 	o.waited = true

@@ -18,7 +18,7 @@ func (r *Repairer) call(ctx context.Context, to ring.NodeID, kind uint8, request
 	if kind < kindObjects {
 		timeout *= compareTimeout
 	}
-	timeout += transport.Arrival(len(request))
+	timeout += transport.TransferTime(len(request))
 	replies := make(chan transport.Reply, 1)
 	r.o.Peers.Call(string(to), kind, request, timeout, func(reply transport.Reply) { replies <- reply })
 	select {

@@ -118,7 +118,7 @@ func DropSlot(store *engine.Store, slot object.Slot, changed uint64) (dropped in
 	set := &engine.SlotSet{}
 	set.Add(slot)
 	var items []item
-	err = store.Scan(set, engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
+	err = store.Scan(set, engine.Cursor{}, func(_ engine.Cursor, key object.Key, o *object.Object) bool {
 		items = append(items, item{key, o.Context.Digest()})
 		return true
 	})
@@ -127,7 +127,7 @@ func DropSlot(store *engine.Store, slot object.Slot, changed uint64) (dropped in
 	}
 	for len(items) > 0 {
 		n := min(len(items), dropAtOnce)
-		forgot, err := forgetAll(store, items[:n], func(i item) engine.Body { return &dropTxn{i} })
+		forgot, err := forgetAll(store, items[:n], func(i item) engine.Func { return &dropTxn{i} })
 		if err != nil {
 			return dropped, err
 		}

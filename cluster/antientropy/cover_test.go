@@ -37,7 +37,7 @@ func TestCoverGivesAndDoesNotFetch(t *testing.T) {
 		if err := a.cover(b); err != nil {
 			t.Fatal(err)
 		}
-		err := a.store.Scan(allSlots(), engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
+		err := a.store.Scan(allSlots(), engine.Cursor{}, func(_ engine.Cursor, key object.Key, o *object.Object) bool {
 			if theirs := b.get(key.Name); theirs == nil || !theirs.Context.CoversAll(o.Context) {
 				t.Errorf("the peer does not cover %s", key.Name)
 			}

@@ -66,7 +66,7 @@ type Options struct {
 	// Hints reports whether this node holds hints or other unapplied writes for a slot. It may be nil.
 	Hints func(object.Slot) bool
 	// InDoubt reports whether this node's version of a key must not be sent to other nodes yet. It may be nil.
-	Doubts func(object.Key) bool
+	InDoubt func(object.Key) bool
 	// ReapPause is the mean pause between two passes over the tombstones. 0 means 5 s.
 	ReapPause time.Duration
 	// Now is the wall clock that determines the age of tombstones.
@@ -82,8 +82,8 @@ func (o *Options) complete() error {
 	if o.Hints == nil {
 		o.Hints = func(object.Slot) bool { return false }
 	}
-	if o.Doubts == nil {
-		o.Doubts = func(object.Key) bool { return false }
+	if o.InDoubt == nil {
+		o.InDoubt = func(object.Key) bool { return false }
 	}
 	if o.ReapPause == 0 {
 		o.ReapPause = reapPause

@@ -51,7 +51,7 @@ type reapPass struct {
 	r     *Repairer
 	table *ring.Table
 	nodes []ring.NodeID // all other nodes
-	from  engine.Place
+	from  engine.Cursor
 	held  [reasons]int64
 }
 
@@ -74,7 +74,7 @@ func (r *Repairer) reapAll(ctx context.Context) error {
 // slots returns the slots with tombstones whose first primary is this node.
 func (w *reapPass) slots() *engine.SlotSet {
 	set := &engine.SlotSet{}
-	for slot := range w.r.o.Store.Buried().All() {
+	for slot := range w.r.o.Store.SlotsWithTombstones().All() {
 		if primaries := w.table.Primaries(slot); len(primaries) > 0 && primaries[0] == w.r.o.Self {
 			set.Add(slot)
 		}
@@ -111,7 +111,7 @@ func (w *reapPass) blocked() (Reason, bool) {
 	}
 	for _, id := range w.nodes {
 		if !w.r.o.Peers.Up(string(id)) {
-			return HeldAway, true
+			return HeldDown, true
 		}
 	}
 	return 0, false
@@ -121,7 +121,7 @@ func (w *reapPass) blocked() (Reason, bool) {
 func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
 	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
 	rows, names := 0, 0
-	err = w.r.o.Store.Scan(slots, w.from, func(p engine.Place, key object.Key, o *object.Object) bool {
+	err = w.r.o.Store.Scan(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes) && p != w.from {
 			w.from, more = p, true
 			return false
@@ -184,7 +184,7 @@ func (w *reapPass) reap(ctx context.Context, items []item) error {
 
 // holdAll counts tombstones as held back by a failed request.
 func (w *reapPass) holdAll(items []item, err error) error {
-	reason := HeldAway
+	reason := HeldDown
 	if errors.Is(err, ErrNotShared) {
 		reason = HeldChanging
 	}
@@ -334,14 +334,14 @@ func (f *forgetTxn) Run(access *engine.Access) {
 
 // forget erases the tombstones that this store still has, and returns their number.
 func (r *Repairer) forget(items []item) (forgot int, err error) {
-	return forgetAll(r.o.Store, items, func(i item) engine.Body { return &forgetTxn{i} })
+	return forgetAll(r.o.Store, items, func(i item) engine.Func { return &forgetTxn{i} })
 }
 
 // forgetAll runs for each item a txn function that may erase its key, and returns the number of erased keys.
-func forgetAll(store *engine.Store, items []item, body func(item) engine.Body) (forgot int, err error) {
+func forgetAll(store *engine.Store, items []item, body func(item) engine.Func) (forgot int, err error) {
 	tasks := make([]*engine.Task, len(items))
 	for i := range items {
-		tasks[i] = &engine.Task{Slot: items[i].key.Slot(), Body: body(items[i])}
+		tasks[i] = &engine.Task{Slot: items[i].key.Slot(), Func: body(items[i])}
 	}
 	done := make(chan struct{})
 	if !store.Do(tasks, func() { close(done) }) {

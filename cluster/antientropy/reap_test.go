@@ -181,7 +181,7 @@ func TestHeldBack(t *testing.T) {
 		w.table = ring.Build(members, 16, 3)
 	}
 	for want, c := range map[Reason]struct{ begin, end func(w *harness) }{
-		HeldAway:     {func(w *harness) { w.setDown(2, true) }, func(w *harness) { w.setDown(2, false) }},
+		HeldDown:     {func(w *harness) { w.setDown(2, true) }, func(w *harness) { w.setDown(2, false) }},
 		HeldChanging: {func(w *harness) { joining(w, ring.Joining) }, func(w *harness) { joining(w, ring.Removed) }},
 		HeldHints: {func(w *harness) { _, n, _ := w.coordinator(key); n.hints = true },
 			func(w *harness) { _, n, _ := w.coordinator(key); n.hints = false }},
@@ -231,7 +231,7 @@ func TestReapingBrokenOffReturnsTombstonesOnly(t *testing.T) {
 		}
 		first.reapOnce()
 		if second.get(key) != nil && third.get(key) != nil || first.get(key) == nil ||
-			first.Stats().Held[HeldAway] != 1 {
+			first.Stats().Held[HeldDown] != 1 {
 			t.Errorf("%v %v %v", first.get(key), second.get(key), third.get(key))
 		}
 		if got := w.anywhere(key); !slices.Equal(got, []string{"-", "-", "-"}) || w.tombstones() != 3 {
@@ -256,7 +256,7 @@ func TestRestartStopsReaping(t *testing.T) {
 		old()
 		time.AfterFunc(time.Second, func() { first.Returned(third.id) })
 		first.reapOnce()
-		if s := first.Stats(); s.Reaped != 0 || s.Held[HeldAway] != 1 {
+		if s := first.Stats(); s.Reaped != 0 || s.Held[HeldDown] != 1 {
 			t.Errorf("reaped %d, held %v", s.Reaped, s.Held)
 		}
 	})

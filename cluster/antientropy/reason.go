@@ -5,7 +5,7 @@ type Reason uint8
 
 const (
 	// HeldDown means that a node is unreachable. It may still hold the deleted data.
-	HeldAway Reason = iota
+	HeldDown Reason = iota
 	// HeldChanging means that the ring is changing, or differs between nodes.
 	HeldChanging
 	// HeldYoung means that messages from before the deletion may still be in flight.
@@ -23,7 +23,7 @@ func (r Reason) String() string {
 }
 
 // Reasons are all reasons, in order.
-func Reasons() []Reason { return []Reason{HeldAway, HeldChanging, HeldYoung, HeldDiffers, HeldHints} }
+func Reasons() []Reason { return []Reason{HeldDown, HeldChanging, HeldYoung, HeldDiffers, HeldHints} }
 
 // Rule names a condition of reaping. Tests leave one out to show what it is for.
 type Rule uint8

@@ -116,7 +116,7 @@ func (r *Repairer) unchanged(found []Difference) ([]Difference, error) {
 		if err != nil {
 			return nil, err
 		}
-		if digestOf(own) == d.Own && !r.o.Doubts(d.Key) {
+		if digestOf(own) == d.Own && !r.o.InDoubt(d.Key) {
 			still = append(still, d)
 		}
 	}

@@ -57,7 +57,7 @@ func TestRepairBothWays(t *testing.T) {
 		}
 		s := a.Stats()
 		// Missing, newer and sibling versions are transferred in both directions.
-		if s.Pulled != 60+3 || s.Pushed != 60+3 || s.Exchanges != 1 || s.Mended != 0 {
+		if s.Pulled != 60+3 || s.Pushed != 60+3 || s.Exchanges != 1 || s.Corrected != 0 {
 			t.Errorf("%+v", s)
 		}
 		before := s.Bytes
@@ -238,7 +238,7 @@ func TestRepairWaitsForHints(t *testing.T) {
 		if !b.hintsPending(t.Context(), a.id) || a.hintsPending(t.Context(), b.id) {
 			t.Fatal("just the node that was away is to wait for hints")
 		}
-		a.change("k", func(access *engine.Access, key object.Key) { access.StrikeHint(key, owner, o.Context.Digest()) })
+		a.change("k", func(access *engine.Access, key object.Key) { access.AckHint(key, owner, o.Context.Digest()) })
 		if j, _ := a.nextTouched(); j == nil || !j.whole {
 			t.Fatalf("not compared when its hints are there: %+v", j)
 		}

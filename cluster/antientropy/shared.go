@@ -41,7 +41,7 @@ func (s *sharedSlots) with(table *ring.Table) map[ring.NodeID]*engine.SlotSet {
 		primaries := table.Primaries(first)
 		if !slices.Contains(primaries, s.self) {
 			for slot := first; slot < end; slot++ {
-				if slices.Contains(table.Next(slot), s.self) || slices.Contains(table.Lasting(slot), s.self) {
+				if slices.Contains(table.Next(slot), s.self) || slices.Contains(table.Surviving(slot), s.self) {
 					s.owned.Add(slot)
 				}
 			}

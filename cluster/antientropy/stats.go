@@ -26,7 +26,7 @@ type Stats struct {
 	Bytes uint64
 	// Verified counts slots whose tree was checked against the data, and Corrected the buckets and counts that were
 	// wrong.
-	Verified, Mended uint64
+	Verified, Corrected uint64
 	// Peers are the nodes that share slots with this one, sorted by id.
 	Peers []PeerStats
 	// Tombstones is the number of tombstones in this store, and Reaped the number that this node has reaped for the
@@ -56,7 +56,7 @@ func (r *Repairer) Stats() Stats {
 	s := Stats{
 		Exchanges: c.exchanges.Load(), Failed: c.failed.Load(), Compared: c.compared.Load(),
 		Pulled: c.pulled.Load(), Pushed: c.pushed.Load(), Received: c.received.Load(), Bytes: c.bytes.Load(),
-		Verified: c.verified.Load(), Mended: c.corrected.Load(),
+		Verified: c.verified.Load(), Corrected: c.corrected.Load(),
 		Reaped: c.reaped.Load(), Tombstones: r.o.Store.Tombstones(allSlots()),
 	}
 	table := r.o.Ring()

@@ -17,8 +17,8 @@ func (v storeView) Leaves(r Range, from Position, visit func(Leaf) bool) error {
 		if stopped || end <= from {
 			return nil
 		}
-		begin := engine.Place{Slot: r.Slot, At: max(start, from).position()}
-		return v.Scan(set, begin, func(p engine.Place, key object.Key, o *object.Object) bool {
+		begin := engine.Cursor{Slot: r.Slot, At: max(start, from).position()}
+		return v.Scan(set, begin, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 			at := startOf(p.Slot) | Position(p.At)
 			if at >= end {
 				return false

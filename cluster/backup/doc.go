@@ -22,26 +22,26 @@ const Slots = object.Slots
 const Buckets = object.Slots * merkle.Buckets
 
 // Position is a key's position in storage order: its slot in the high bits, and its merkle.Position in the low bits.
-type Place uint64
+type Position uint64
 
 // PositionOf returns the position of a key, whose DB must be the stored database number.
-func PlaceOf(key object.Key) Place { return positionAt(key.Slot(), merkle.PositionOf(key)) }
+func PositionOf(key object.Key) Position { return positionAt(key.Slot(), merkle.PositionOf(key)) }
 
-func positionAt(slot object.Slot, at merkle.Position) Place {
-	return Place(slot)<<merkle.PositionBits | Place(at)
+func positionAt(slot object.Slot, at merkle.Position) Position {
+	return Position(slot)<<merkle.PositionBits | Position(at)
 }
 
 // Bucket returns the bucket that contains p.
-func (p Place) Bucket() Bucket { return Bucket(p >> (merkle.PositionBits - 4)) }
+func (p Position) Bucket() Bucket { return Bucket(p >> (merkle.PositionBits - 4)) }
 
 // First returns the first position in b.
-func (b Bucket) First() Place { return Place(b) << (merkle.PositionBits - 4) }
+func (b Bucket) First() Position { return Position(b) << (merkle.PositionBits - 4) }
 
 // Slot returns the slot of b.
 func (b Bucket) Slot() object.Slot { return object.Slot(b / merkle.Buckets) }
 
-func (p Place) inStore() engine.Place {
-	return engine.Place{
+func (p Position) inStore() engine.Cursor {
+	return engine.Cursor{
 		Slot: object.Slot(p >> merkle.PositionBits), At: merkle.Position(p & (1<<merkle.PositionBits - 1)),
 	}
 }

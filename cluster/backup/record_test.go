@@ -27,7 +27,7 @@ func FuzzNext(f *testing.F) {
 func TestPositions(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "{a}d"} {
 		key := object.Key{DB: 1, Name: name}
-		p := PlaceOf(key)
+		p := PositionOf(key)
 		b := p.Bucket()
 		if b.Slot() != key.Slot() || int(b%merkle.Buckets) != merkle.PositionOf(key).Bucket() ||
 			p < b.First() || p >= (b+1).First() {

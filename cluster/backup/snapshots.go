@@ -33,22 +33,22 @@ var (
 )
 
 // Snapshots holds the snapshots of a store for running backups. It is safe for concurrent use.
-type Moments struct {
+type Snapshots struct {
 	store *engine.Store
 
 	mu     sync.Mutex // guards the fields below
-	open   map[uint64]*Moment
+	open   map[uint64]*Snapshot
 	closed bool
 }
 
 // NewSnapshots returns a Snapshots, which must be closed before the store.
-func NewMoments(store *engine.Store) *Moments {
-	return &Moments{store: store, open: map[uint64]*Moment{}}
+func NewSnapshots(store *engine.Store) *Snapshots {
+	return &Snapshots{store: store, open: map[uint64]*Snapshot{}}
 }
 
 // Snapshot is the state of a store at the start of a backup.
-type Moment struct {
-	*engine.Still
+type Snapshot struct {
+	*engine.FullSnapshot
 	ID uint64
 
 	own    func() *object.SlotSet
@@ -60,7 +60,7 @@ type Moment struct {
 
 // Hold takes a snapshot of the store. own returns this node's slots. It runs in the background, because the caller is
 // latency-sensitive.
-func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
+func (m *Snapshots) Hold(own func() *object.SlotSet) (*Snapshot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -69,11 +69,11 @@ func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
 	if len(m.open) >= maxSnapshots {
 		return nil, ErrBusy
 	}
-	still, err := m.store.Still()
+	still, err := m.store.FullSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	out := &Moment{Still: still, ID: rand.Uint64() >> 1, own: sync.OnceValue(own)}
+	out := &Snapshot{FullSnapshot: still, ID: rand.Uint64() >> 1, own: sync.OnceValue(own)}
 	go out.own()
 	out.timer = time.AfterFunc(idleTimeout, func() { _ = m.Drop(out.ID) })
 	m.open[out.ID] = out
@@ -81,7 +81,7 @@ func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
 }
 
 // Get returns a snapshot and resets its idle timeout.
-func (m *Moments) Get(id uint64) (*Moment, error) {
+func (m *Snapshots) Get(id uint64) (*Snapshot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	found := m.open[id]
@@ -93,7 +93,7 @@ func (m *Moments) Get(id uint64) (*Moment, error) {
 }
 
 // Drop closes a snapshot.
-func (m *Moments) Drop(id uint64) error {
+func (m *Snapshots) Drop(id uint64) error {
 	m.mu.Lock()
 	found := m.open[id]
 	delete(m.open, id)
@@ -105,11 +105,11 @@ func (m *Moments) Drop(id uint64) error {
 	found.mu.Lock()
 	defer found.mu.Unlock()
 	found.closed, found.part = true, nil
-	return found.Still.Close()
+	return found.FullSnapshot.Close()
 }
 
 // Close closes all snapshots.
-func (m *Moments) Close() (err error) {
+func (m *Snapshots) Close() (err error) {
 	m.mu.Lock()
 	m.closed = true
 	var ids []uint64
@@ -126,7 +126,7 @@ func (m *Moments) Close() (err error) {
 // Held encodes a summary of the snapshot. Each slot has its number (2 bytes), a flag that its tree is known (1 byte),
 // and the trees of its objects and its hints, interleaved by bucket. For slots that this node does not own only hints
 // count, because a copy that is waiting to be dropped may contain keys deleted long ago.
-func (m *Moment) Held() ([]byte, error) {
+func (m *Snapshot) Held() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -190,7 +190,7 @@ func DecodeHeld(b []byte) (out []Held, err error) {
 
 // Page returns records of the objects, or of the hints, in sorted buckets, starting at from. The next page starts at
 // next, which is 0 after the last page. An object that is too large for a page is represented by its context.
-func (m *Moment) Page(buckets []Bucket, from Place, hints bool) (page []byte, next Place, err error) {
+func (m *Snapshot) Page(buckets []Bucket, from Position, hints bool) (page []byte, next Position, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -200,7 +200,7 @@ func (m *Moment) Page(buckets []Bucket, from Place, hints bool) (page []byte, ne
 	if hints {
 		scan = m.ScanHints
 	}
-	var last Place
+	var last Position
 	for i := 0; i < len(buckets) && next == 0; {
 		end := i + 1 // end of the run of adjacent buckets in the slot
 		for end < len(buckets) && buckets[end] == buckets[end-1]+1 && buckets[end].Slot() == buckets[i].Slot() {
@@ -245,7 +245,7 @@ func appendObject(page []byte, key object.Key, o *object.Object) []byte {
 
 // Part encodes a part of an object, as made by kind.Part, and returns the first piece of the encoding and its total
 // size. Piece returns the remainder.
-func (m *Moment) Part(
+func (m *Snapshot) Part(
 	key object.Key, hint bool, from, end object.CellName,
 ) (piece []byte, size int, next object.CellName, err error) {
 	m.mu.Lock()
@@ -276,7 +276,7 @@ func (m *Moment) Part(
 var errNotHeld = errors.New("the node did not hold the key")
 
 // Piece returns up to a page of the latest Part's encoding, starting at offset.
-func (m *Moment) Piece(offset int) ([]byte, error) {
+func (m *Snapshot) Piece(offset int) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed || offset < 0 || offset >= len(m.part) {

@@ -22,7 +22,7 @@ func (b body) Run(access *engine.Access) { b(access) }
 
 func do(t *testing.T, s *engine.Store, slot object.Slot, run func(*engine.Access)) {
 	t.Helper()
-	task, done := &engine.Task{Slot: slot, Body: body(run)}, make(chan struct{})
+	task, done := &engine.Task{Slot: slot, Func: body(run)}, make(chan struct{})
 	if !s.Do([]*engine.Task{task}, func() { close(done) }) {
 		<-done
 	}
@@ -32,7 +32,7 @@ func do(t *testing.T, s *engine.Store, slot object.Slot, run func(*engine.Access
 }
 
 // read returns all objects or hints of a snapshot: strings by name, and the fields of hashes.
-func read(t *testing.T, m *Moment, hints bool) map[string]string {
+func read(t *testing.T, m *Snapshot, hints bool) map[string]string {
 	t.Helper()
 	var buckets []Bucket
 	for b := range Bucket(Buckets) {
@@ -52,7 +52,7 @@ func read(t *testing.T, m *Moment, hints bool) map[string]string {
 		}
 		out[key.Name] += string(kind.Value(o))
 	}
-	for next, first := Place(0), true; first || next != 0; first = false {
+	for next, first := Position(0), true; first || next != 0; first = false {
 		page, behind, err := m.Page(buckets, next, hints)
 		if err != nil {
 			t.Fatal(err)
@@ -122,7 +122,7 @@ func TestSnapshotsAreStable(t *testing.T) {
 			want["hash/"+field] = value
 		}
 	})
-	moments := NewMoments(s)
+	moments := NewSnapshots(s)
 	own := func() *object.SlotSet { return &object.SlotSet{} }
 	m, err := moments.Hold(own)
 	if err != nil {

@@ -146,8 +146,8 @@ func (c *testClient) take(a *Attempt) {
 		}
 	}
 	limit := max(c.Wants, 1)
-	if a.Most > 0 {
-		limit = min(limit, a.Most)
+	if a.Max > 0 {
+		limit = min(limit, a.Max)
 	}
 	got := list[:min(limit, len(list))]
 	if len(c.got) > 0 || slices.ContainsFunc(got, func(e int) bool { return w.taken[e] }) {
@@ -158,7 +158,7 @@ func (c *testClient) take(a *Attempt) {
 	}
 	c.got, w.lists[key.Name] = got, list[len(got):]
 	w.changed(key.Key)
-	a.Outcome = Settled
+	a.Outcome = Completed
 }
 
 func (c *testClient) Waiting() { c.waiting = true }

@@ -92,7 +92,7 @@ func (q *queue) choose() (chosen []*Attempt) {
 			return chosen
 		}
 		limit := min(credit, w.wants())
-		chosen = append(chosen, &Attempt{Waiter: w, Key: w.keyOf(q), First: arriving, Most: limit})
+		chosen = append(chosen, &Attempt{Waiter: w, Key: w.keyOf(q), First: arriving, Max: limit})
 		credit -= limit
 	}
 	return chosen

@@ -170,9 +170,9 @@ func (s *Service) batchDone(t *attemptBatch) {
 	empty := false
 	for _, a := range t.chosen[:t.ready] {
 		switch a.Outcome {
-		case Settled:
+		case Completed:
 			q.took++
-			q.credit -= a.Most
+			q.credit -= a.Max
 			s.end(a.Waiter, false)
 			continue
 		case Unavailable:
@@ -221,7 +221,7 @@ func (s *Service) stateOf(q *queue) state {
 // DatabasesSwapped reports that some databases have new stored numbers. All queues are reported under the new numbers,
 // and the coordinators offer what they have. For a shared type they may already have offered it to this node, for other
 // waiters, so every such waiter attempts again.
-func (s *Service) Moved(moved func(db uint8) bool) {
+func (s *Service) DatabasesSwapped(moved func(db uint8) bool) {
 	s.mu.Lock()
 	for k, q := range s.queues {
 		if k.shared() && moved(k.DB) {

@@ -16,7 +16,7 @@ const (
 	// Nothing means that there was nothing to take.
 	Nothing Outcome = iota
 	// Completed means that the client has its reply: the elements it took, or an error.
-	Settled
+	Completed
 	// Unavailable means that the attempt had no effect, because the quorum cannot be met now.
 	Unavailable
 )
@@ -32,7 +32,7 @@ type Attempt struct {
 	// Found is how many elements the key has.
 	Found int
 	// Max limits the elements taken, to leave some for other clients. 0 means as many as the client wants.
-	Most int
+	Max int
 	// Outcome must be set before the attempt is done.
 	Outcome Outcome
 }
@@ -139,7 +139,7 @@ func (s *Service) arrive(w *Waiter, i int) {
 func (s *Service) arrived(q *queue, a *Attempt) bool {
 	w := a.Waiter
 	switch {
-	case a.Outcome == Settled:
+	case a.Outcome == Completed:
 		s.mu.Lock()
 		s.end(w, false)
 		s.unlock()
@@ -278,7 +278,7 @@ func (s *Service) resumeQueues(w *Waiter) {
 // retried handles the outcome of an attempt that was postponed because the waiter was busy.
 func (s *Service) retried(a *Attempt) {
 	s.mu.Lock()
-	if a.Outcome == Settled {
+	if a.Outcome == Completed {
 		s.end(a.Waiter, false)
 	} else {
 		s.free(a.Waiter)

@@ -63,7 +63,7 @@ func newCaching(t *testing.T, nodes int, choice quorum.Choice) *caching {
 func (c *caching) follow(node int) {
 	changes, settled := c.Nodes[node].Changes(), make(chan struct{})
 	changes.Follow(true)
-	if !changes.Settled(func() { close(settled) }) {
+	if !changes.Ready(func() { close(settled) }) {
 		<-settled
 	}
 }
@@ -75,7 +75,7 @@ func (c *caching) get(node int, key string) {
 	k.mu.Lock()
 	k.read[key] = ""
 	k.mu.Unlock()
-	heard := n.HearsOf(object.SlotOf([]byte(key)))
+	heard := n.TracksWrites(object.SlotOf([]byte(key)))
 	reply := c.do(node, []string{"GET", key})[0]
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -66,7 +66,7 @@ func listen(t *testing.T) *listening {
 func (c *listening) subscribe(node int) {
 	service, known := c.Nodes[node].Channels(), make(chan struct{})
 	service.Subscribe(&c.listeners[node].Subscriber, subscription.Channel, "news")
-	if !service.Known(func() { close(known) }) {
+	if !service.Propagated(func() { close(known) }) {
 		<-known
 	}
 }
@@ -77,7 +77,7 @@ func (c *listening) post(node int, done func(int64)) {
 	c.published++
 	payload := strconv.AppendInt(nil, int64(c.published), 10)
 	if c.published%8 == 0 {
-		payload = append(payload, bytes.Repeat([]byte(" "), 2*transport.Short)...)
+		payload = append(payload, bytes.Repeat([]byte(" "), 2*transport.MaxShort)...)
 	}
 	n, all := c.Nodes[node].Channels().Publish(pubsub.Message{
 		Kind: subscription.Channel, Channel: []byte("news"), Payload: payload,

@@ -35,9 +35,9 @@ func newClients(t testing.TB, config Config) *clients {
 					SlowlogSlowerThan: -1,
 				}
 			},
-			Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
-			Short:   func() bool { return n.Store.Short() },
-			Now:     n.now, Logger: slog.New(slog.DiscardHandler),
+			Clients:  frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
+			DiskFull: func() bool { return n.Store.DiskNearlyFull() },
+			Now:      n.now, Logger: slog.New(slog.DiscardHandler),
 		})
 		c.handlers.Store(n, h)
 		return StallingRunner{n, h}
@@ -123,7 +123,7 @@ func (s *client) do(t testing.TB, args ...string) []string {
 // forget drops a key from a node's store, as a completed handoff does.
 func (c *clients) forget(node int, key string) {
 	k := object.Key{Name: key}
-	task := &engine.Task{Slot: k.Slot(), Body: forgetting{k}}
+	task := &engine.Task{Slot: k.Slot(), Func: forgetting{k}}
 	done := make(chan struct{})
 	if !c.Nodes[node].Store.Do([]*engine.Task{task}, func() { close(done) }) {
 		<-done

@@ -222,7 +222,7 @@ func (n *Node) start() error {
 		o.InlineBytes, o.QueuedRows = c.config.InlineBytes, 1
 	}
 	if c.config.RowBytes != 0 {
-		o.RowBytes, o.RowsWithin = c.config.RowBytes, 3
+		o.RowBytes, o.MaxShardScan = c.config.RowBytes, 3
 	}
 	if c.config.MaxWhole != 0 {
 		o.MaxWhole = c.config.MaxWhole
@@ -238,7 +238,7 @@ func (n *Node) start() error {
 		}
 	}
 	var err error
-	if n.Store, n.quarantined, err = engine.OpenOrSetAside(o); err != nil {
+	if n.Store, n.quarantined, err = engine.OpenOrQuarantine(o); err != nil {
 		return err
 	}
 	n.Node, err = n.join(log)
@@ -279,16 +279,16 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		}
 	}
 	return cluster.Start(cluster.Options{
-		Store:       n.Store,
-		Errand:      forwarded,
-		Runner:      c.config.Runner(n),
-		Deliveries:  c.config.Deliveries,
-		Caches:      caches,
-		Settings:    func() coordinator.Settings { return c.config.Settings },
-		RepairRate:  func() int64 { return c.config.RepairRate },
-		HandoffRate: c.handoffRate.Load,
-		ReapPause:   c.config.ReapPause,
-		Backlog:     c.config.Backlog,
+		Store:          n.Store,
+		ServeForwarded: forwarded,
+		Runner:         c.config.Runner(n),
+		Deliveries:     c.config.Deliveries,
+		Caches:         caches,
+		Settings:       func() coordinator.Settings { return c.config.Settings },
+		RepairRate:     func() int64 { return c.config.RepairRate },
+		HandoffRate:    c.handoffRate.Load,
+		ReapPause:      c.config.ReapPause,
+		Backlog:        c.config.Backlog,
 		Hints: func() cluster.HintSettings {
 			return cluster.HintSettings{Rate: c.hintRate.Load(), MaxAge: c.config.HintAge}
 		},

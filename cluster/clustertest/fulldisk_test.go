@@ -29,7 +29,7 @@ func TestFullDiskCostsTheOthersNothing(t *testing.T) {
 		c := newClients(t, config)
 		defer c.Close()
 		c.fillDisk(full)
-		if !c.Nodes[full].Store.Short() {
+		if !c.Nodes[full].Store.DiskNearlyFull() {
 			t.Fatal("the store does not know that its disk is full")
 		}
 		var keys []string // with the node at each position among their primaries, and at none

@@ -58,11 +58,11 @@ func TestFlippedTreeIsRepaired(t *testing.T) {
 			t.Fatal("the flipped bit is not part of a tree")
 		}
 		c.Await("alike", c.alike)
-		if n := c.Nodes[1].RepairStatus().Mended; n != 1 {
+		if n := c.Nodes[1].RepairStatus().Corrected; n != 1 {
 			t.Errorf("%d buckets were repaired", n)
 		}
 		for i := range c.Nodes {
-			if s := c.Nodes[i].RepairStatus(); s.Pulled+s.Pushed > 0 || i != 1 && s.Mended > 0 {
+			if s := c.Nodes[i].RepairStatus(); s.Pulled+s.Pushed > 0 || i != 1 && s.Corrected > 0 {
 				t.Errorf("node %d repaired what did not differ: %+v", i, s)
 			}
 		}

@@ -42,7 +42,7 @@ func (registers) Run(access *engine.Access, c *cluster.Command) {
 }
 
 func run(n *Node, mode cluster.Mode, args ...string) (string, error) {
-	c := &cluster.Command{FirstKey: 1, LastKey: 1, Step: 1, Mode: mode, Proto: 2, Slot: object.SlotOf(args[1])}
+	c := &cluster.Command{FirstKey: 1, LastKey: 1, KeyStep: 1, Mode: mode, Proto: 2, Slot: object.SlotOf(args[1])}
 	for _, a := range args {
 		c.Args = append(c.Args, []byte(a))
 	}

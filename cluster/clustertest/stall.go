@@ -159,7 +159,7 @@ func (c stalledConn) Write(b []byte) (int, error) {
 
 // Read reports an access to a key to the wrapped runner.
 func (s StallingRunner) Read(key object.Key) {
-	if users, ok := s.Runner.(coordinator.Users); ok {
+	if users, ok := s.Runner.(coordinator.UsageRecorder); ok {
 		users.Read(key)
 	}
 }

@@ -24,7 +24,7 @@ func (c *clients) where(node int) string {
 			words = append(words, fmt.Sprintf("%s:%v", r.Role, r.Err))
 		default:
 			words = append(words,
-				fmt.Sprintf("%s:%s:%v", r.Role, r.Holding.Kind, r.Holding.Context.Equal(replicas[0].Holding.Context)))
+				fmt.Sprintf("%s:%s:%v", r.Role, r.Summary.Kind, r.Summary.Context.Equal(replicas[0].Summary.Context)))
 		}
 	}
 	return strings.Join(words, " ")

@@ -30,7 +30,7 @@ func (l *prepare) adopt(item *prepareItem) error {
 		if holders == 1 && !c.stillHolds(item.held[0], command) {
 			return errPrepareAgain
 		}
-		c.replica.apply(&engine.Task{Slot: command.Slot, Body: adopted{item}, Behind: true})
+		c.replica.apply(&engine.Task{Slot: command.Slot, Func: adopted{item}, Barrier: true})
 	}
 	if slices.Contains(primaries, c.Self) {
 		holders++
@@ -93,7 +93,7 @@ func (l *prepare) fetch(item *prepareItem, key object.Key, replicas []ring.NodeI
 		return pulled
 	}
 	m := &merge{key: key, theirs: hint}
-	m.Slot, m.Body = key.Slot(), m
+	m.Slot, m.Func = key.Slot(), m
 	c.replica.apply(&m.Task)
 	return m.Err == nil
 }

@@ -67,7 +67,7 @@ func BenchmarkAlone(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/batch=%d", name, size), func(b *testing.B) {
 				commands := make([]*Command, size)
 				for i := range commands {
-					commands[i] = &Command{FirstKey: 1, LastKey: 1, Step: 1, Proto: 2}
+					commands[i] = &Command{FirstKey: 1, LastKey: 1, KeyStep: 1, Proto: 2}
 				}
 				value := make([]byte, 100)
 				done := make(chan struct{}, 1)

@@ -23,7 +23,7 @@ const (
 	// Idempotent marks a command that another coordinator may run again when the first did not answer in time.
 	Idempotent
 	// NoTouch marks a command that does not count as a use of its keys.
-	Untouched
+	NoTouch
 	// Fallback marks a command that is sent to a fallback because its sender reaches no primary.
 	Fallback
 	// Paged marks a command whose caller accepts long replies in pages: see Command.Remainder.
@@ -41,9 +41,9 @@ type Command struct {
 	// bytes or more must never change, because copying them would be most of their cost.
 	Args [][]byte
 	// FirstKey, LastKey and KeyStep locate the keys in Args, as in the command table. All keys are in Slot.
-	FirstKey, LastKey, Step int
-	Slot                    object.Slot
-	DB                      uint8
+	FirstKey, LastKey, KeyStep int
+	Slot                       object.Slot
+	DB                         uint8
 	// Element is the position in Args of a member or field of the first key, which the store may prefetch; 0 for none.
 	// It is not sent to peers.
 	Element int
@@ -60,9 +60,9 @@ type Command struct {
 	Before    time.Time
 	// AllowFollowerRead is set for a single-key read that may run on any replica that agrees with its coordinator. The
 	// router sets FollowerRead if it does run that way: see follower_read.go. Neither is sent to peers.
-	MayBeNear, Near bool
+	AllowFollowerRead, FollowerRead bool
 	// AtFirstPrimary is set by the coordinator if it is the first primary of Slot, as it is in a healthy cluster.
-	Leads bool
+	AtFirstPrimary bool
 
 	// By identifies the client that sent the command, for client tracking; 0 if that is not needed.
 	By uint64
@@ -71,7 +71,7 @@ type Command struct {
 	Reply []byte
 	// Remainder continues Reply, and is nil if Reply is complete. Only a Paged command has one, and the receiver must
 	// close it.
-	Rest Rest
+	Remainder Remainder
 	// Err is why there is no reply: ErrClusterDown, ErrNoQuorum or another error of this package.
 	Err error
 
@@ -119,7 +119,7 @@ func (c *Command) name(i int) string {
 
 // Keys calls yield with each key of the command.
 func (c *Command) Keys(yield func(object.Key) bool) {
-	for i := c.FirstKey; i <= c.LastKey && i < len(c.Args); i += max(1, c.Step) {
+	for i := c.FirstKey; i <= c.LastKey && i < len(c.Args); i += max(1, c.KeyStep) {
 		if !yield(c.Key(i)) {
 			return
 		}

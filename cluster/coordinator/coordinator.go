@@ -235,7 +235,7 @@ func callIfFinished(finished bool, done func()) {
 
 // begin plans a batch and starts its first phase. If txn is not nil, the commands are its parts. planned means that
 // their writes are counted in drains.
-func (c *Coordinator) begin(commands []*Command, txn engine.Body, planned bool, done func()) bool {
+func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, done func()) bool {
 	b := c.newBatch(len(commands), done)
 	b.planned = planned
 	if txn != nil {
@@ -248,13 +248,13 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Body, planned bool, 
 		o := &b.ops[i]
 		o.plan(b, command, table)
 		reads = reads || o.needsRead()
-		b.writes = b.writes || command.Mode&Write != 0 || o.StandsFor != nil
+		b.writes = b.writes || command.Mode&Write != 0 || o.FallbackFor != nil
 		b.atomic = b.atomic || command.Mode&Atomic != 0
 	}
 	if b.writes {
 		b.counted, b.phase = true, c.InFlight.Begin()
 	}
-	if reads && !(txn != nil && mutant.StepsAskNobody) {
+	if reads && !(txn != nil && mutant.TxnsSkipQuorumRead) {
 		b.readReplicas()
 	} else {
 		b.run()
@@ -270,7 +270,7 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Body, planned bool, 
 // its responses, clamped to between a tenth of HedgeDelay and ten times HedgeDelay. The delay adapts because hedging in
 // an overloaded cluster only adds load, and is capped because a node that was down returns with a bad average. 0 means
 // no hedging.
-func (s *Settings) Patience(late time.Duration) time.Duration {
+func (s *Settings) HedgeAfter(late time.Duration) time.Duration {
 	if late <= 0 {
 		return s.HedgeDelay
 	}

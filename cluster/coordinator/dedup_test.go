@@ -163,7 +163,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 	}
 	item := &prepareItem{command: sampleCommand(), c: c, reply: []byte(":1\r\n")}
 	item.command.RequestID = sampleMark.Next()
-	c.replica.apply(&engine.Task{Slot: item.command.Slot, Body: adopted{item}})
+	c.replica.apply(&engine.Task{Slot: item.command.Slot, Func: adopted{item}})
 	if command := settle(false); command.Err != nil || string(command.Reply) != ":1\r\n" {
 		t.Errorf("with the effect here it is answered %q, %v", command.Reply, command.Err)
 	}
@@ -211,7 +211,7 @@ func TestRollBack(t *testing.T) {
 	own := sampleCommand().Key(sampleCommand().FirstKey)
 	rollBack := func(key object.Key, o *object.Object) bool {
 		r := &rollbackTask{key: key, reqID: sampleMark, theirs: o, rep: &c.replicaWork.replica}
-		r.Slot, r.Body = key.Slot(), r
+		r.Slot, r.Func = key.Slot(), r
 		done := make(chan struct{})
 		if !c.replicaWork.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {
 			<-done

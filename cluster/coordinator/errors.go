@@ -30,7 +30,7 @@ var (
 
 type noRoom struct{}
 
-func (noRoom) Error() string { return engine.ErrNoRoom.Error() }
+func (noRoom) Error() string { return engine.ErrDiskFull.Error() }
 
 // Is makes it an ErrClusterDown.
 func (noRoom) Is(target error) bool { return target == ErrClusterDown }

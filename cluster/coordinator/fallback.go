@@ -40,7 +40,7 @@ type hintRequestItem struct {
 func (o *op) hintForDown(hintRequests []*hintRequest) []*hintRequest {
 	var chosen []ring.NodeID
 	var owed [][]ring.NodeID
-	covered := o.StandsFor == nil // a coordinating fallback itself replaces the first
+	covered := o.FallbackFor == nil // a coordinating fallback itself replaces the first
 	for _, owner := range o.owners() {
 		if owner == o.b.c.Self || o.b.isUp(owner) {
 			continue
@@ -221,9 +221,9 @@ func (b *batch) stillSending() bool {
 	}
 	peers := b.c.Peers
 	sending := slices.ContainsFunc(b.deliveries.all[:b.deliveries.used], func(d *delivery) bool {
-		return !d.answered && d.message.size() > transport.Short && peers.Sending(string(d.peer))
+		return !d.answered && d.message.size() > transport.MaxShort && peers.Sending(string(d.peer))
 	}) || slices.ContainsFunc(b.hintRequests, func(h *hintRequest) bool {
-		return !h.answered && h.message.size() > transport.Short && peers.Sending(string(h.peer))
+		return !h.answered && h.message.size() > transport.MaxShort && peers.Sending(string(h.peer))
 	})
 	if sending {
 		b.arrival = max(b.arrival, time.Since(b.begun))

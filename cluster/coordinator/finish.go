@@ -67,7 +67,7 @@ func (b *batch) publishEvents() {
 // runs again if they are rolled back. It waits for at most half a timeout: a partitioned node must stay available.
 func (b *batch) finishReads() {
 	all, commands := b.unsharedReads()
-	if len(all) == 0 || mutant.ReadsUnshared {
+	if len(all) == 0 || mutant.ReadsUnreplicated {
 		b.finish()
 		return
 	}
@@ -192,7 +192,7 @@ func (b *batch) repair() {
 	stale := b.stale
 	b.stale = b.stale[:0]
 	for _, l := range stale {
-		if b.c.replica.inDoubt.contains(l.key) && !mutant.RepairsUnsettled {
+		if b.c.replica.inDoubt.contains(l.key) && !mutant.RepairsInDoubt {
 			b.stale = append(b.stale, l)
 			continue
 		}

@@ -42,7 +42,7 @@ func (q *readRequest) countConfirmations(err error) (last bool) {
 // to wait for. mu must be held.
 func (o *op) requestConfirmation(requests []*readRequest) ([]*readRequest, bool) {
 	b := o.b
-	if o.StandsFor != nil || b.view == nil || !b.knows(o) || !b.peer(o.primaries[0]).up {
+	if o.FallbackFor != nil || b.view == nil || !b.knows(o) || !b.peer(o.primaries[0]).up {
 		o.read.answered, b.unconfirmed = true, true
 		return requests, false
 	}
@@ -63,7 +63,7 @@ func (o *op) requestConfirmation(requests []*readRequest) ([]*readRequest, bool)
 // held.
 func (b *batch) abandonFollowerReads() (last bool) {
 	for i := range b.ops {
-		if o := &b.ops[i]; o.command.Near && o.needsRead() && !o.read.answered {
+		if o := &b.ops[i]; o.command.FollowerRead && o.needsRead() && !o.read.answered {
 			o.read.answered, b.unconfirmed = true, true
 			last = b.decided() || last
 		}
@@ -86,7 +86,7 @@ func (o *op) expiresSoon(access *engine.Access) bool {
 // failFollowerReads fails all follower reads of the batch with ErrUnconfirmed.
 func (b *batch) failFollowerReads() {
 	for i := range b.ops {
-		if o := &b.ops[i]; o.command.Near && !o.finished() {
+		if o := &b.ops[i]; o.command.FollowerRead && !o.finished() {
 			o.fail(ErrUnconfirmed)
 		}
 	}

@@ -122,7 +122,7 @@ func (c *Coordinator) stall(at peerKey, d *delivery, catchUp bool) {
 		c.running.start(func() { c.closeGap(at) })
 	case fresh:
 		settings := c.Settings()
-		pause := max(settings.Patience(c.Peers.Late(string(at.peer))), time.Millisecond)
+		pause := max(settings.HedgeAfter(c.Peers.Late(string(at.peer))), time.Millisecond)
 		time.AfterFunc(pause, func() {
 			c.running.do(func() { c.resume(at, false, nil) })
 		})

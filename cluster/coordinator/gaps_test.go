@@ -73,7 +73,7 @@ func TestGapsInSeveralKeysOfACommand(t *testing.T) {
 			peer := &gappingPeer{first: map[string]byte{"{k}a": want.a, "{k}b": want.b}}
 			c.Ring, c.Peers, c.Runner = func() *ring.Table { return table }, peer, settingAll{}
 			command := &Command{
-				Args: [][]byte{[]byte("touch"), []byte("{k}a"), []byte("{k}b")}, FirstKey: 1, LastKey: 2, Step: 1,
+				Args: [][]byte{[]byte("touch"), []byte("{k}a"), []byte("{k}b")}, FirstKey: 1, LastKey: 2, KeyStep: 1,
 				Slot: object.SlotOf("k"),
 				Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 			}

@@ -122,7 +122,7 @@ const maxMisdirectedTries = 5
 // other command changes the keys here until UnlockKeys or the timeout. LockKeys returns false if the transaction must
 // retry, because an older one is in the way or the slots are changing hands.
 func (c *Coordinator) LockKeys(id locks.ID, keys []object.Key, granted func()) bool {
-	if mutant.SkipsTurns {
+	if mutant.SkipsLocks {
 		granted()
 		return true
 	}

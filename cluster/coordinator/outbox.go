@@ -62,8 +62,8 @@ type receiver interface {
 }
 
 const (
-	// largeEnvelope is the size at which a request stops growing, so that most stay below transport.Short.
-	largeEnvelope = transport.Short * 3 / 4
+	// largeEnvelope is the size at which a request stops growing, so that most stay below transport.MaxShort.
+	largeEnvelope = transport.MaxShort * 3 / 4
 	// keptEnvelope and freeEnvelopes bound what is kept for reuse.
 	keptEnvelope  = 64 << 10
 	freeEnvelopes = 16
@@ -78,7 +78,7 @@ func (o *outbox) post(peer ring.NodeID, kind uint8, version uint64, m *message, 
 		p = o.fresh(peer, kind, version)
 		first.waiting = append(first.waiting, p)
 	} else {
-		p = o.envelope(peer, kind, version, m.size() > transport.Short)
+		p = o.envelope(peer, kind, version, m.size() > transport.MaxShort)
 	}
 	p.message.add(m)
 	p.items += items
@@ -156,7 +156,7 @@ func (o *outbox) ordered(all []*envelope) []*envelope {
 				continue
 			}
 		}
-		if p.message.size() > transport.Short {
+		if p.message.size() > transport.MaxShort {
 			p.slots = map[object.Slot]struct{}{}
 			for _, r := range p.parts {
 				r.addSlots(p.slots)
@@ -213,7 +213,8 @@ func (o *outbox) send(envelopes []*envelope) {
 
 func (p *envelope) send() {
 	c := p.box.c
-	c.Peers.CallParts(string(p.peer), p.kind, p.ring, p.cut, c.Settings().Timeout+transport.Arrival(p.message.size()),
+	c.Peers.CallParts(string(p.peer), p.kind, p.ring, p.cut,
+		c.Settings().Timeout+transport.TransferTime(p.message.size()),
 		p.done)
 }
 

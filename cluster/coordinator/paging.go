@@ -45,12 +45,12 @@ type keptRemainder struct {
 	timer *time.Timer
 
 	mu        sync.Mutex // held while a page is produced
-	remainder Rest
+	remainder Remainder
 	left      []byte // the unsent part of the last chunk
 }
 
 // add registers a remainder and returns its id.
-func (k *remainders) add(rest Rest) uint64 {
+func (k *remainders) add(rest Remainder) uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.byID == nil {

@@ -11,12 +11,12 @@ import (
 // plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
 func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	o.b, o.command, o.reqID = b, command, command.RequestID
-	o.Slot, o.Body, o.Large, o.By = command.Slot, o, command.large(), command.By
+	o.Slot, o.Func, o.Large, o.Origin = command.Slot, o, command.large(), command.By
 	o.writes = command.Mode&Write != 0
 	if o.writes {
 		b.c.writing[o.Slot].Add(1)
 		if n := len(command.Known); n > 1 {
-			o.Room = b.changes.Take(n)
+			o.ChangeBuf = b.changes.Take(n)
 		}
 	}
 	o.assignReplicas(table)
@@ -51,7 +51,7 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 // assignReplicas computes the command's placement from a ring.
 func (o *op) assignReplicas(table *ring.Table) {
 	o.table, o.primaries, o.future, o.fallbacks = table, table.Primaries(o.Slot), nil, nil
-	o.command.Leads = len(o.primaries) > 0 && o.primaries[0] == o.b.c.Self
+	o.command.AtFirstPrimary = len(o.primaries) > 0 && o.primaries[0] == o.b.c.Self
 	if table.Changing() {
 		o.future = table.Next(o.Slot)
 	}
@@ -77,7 +77,7 @@ func (o *op) pendingReachable() bool {
 // has moved the command's slot to other nodes.
 func (o *op) counts(primaries []ring.NodeID) bool {
 	self := o.b.c.Self
-	return slices.Contains(primaries, self) || (o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self))
+	return slices.Contains(primaries, self) || (o.FallbackFor != nil && !o.guest && slices.Contains(o.fallbacks, self))
 }
 
 // refuse ends a command before anything was done, so that another node may be asked.
@@ -96,7 +96,7 @@ func (o *op) runAsFallback() {
 		return
 	}
 	for _, id := range o.owners() {
-		o.StandsFor = append(o.StandsFor, engine.Owner(id))
+		o.FallbackFor = append(o.FallbackFor, engine.Owner(id))
 	}
 }
 

@@ -58,7 +58,7 @@ func (i *prepareItem) Run(access *engine.Access) {
 // adopted is a task that records an adopted effect, so that the local store reports it to later prepares.
 type adopted struct{ *prepareItem }
 
-// Run implements engine.Body.
+// Run implements engine.Func.
 func (a adopted) Run(access *engine.Access) {
 	a.c.replica.requestIDs.Record(a.command.RequestID, a.reply, access.Now())
 }
@@ -98,7 +98,7 @@ func (l *prepare) start() {
 	tasks := make([]*engine.Task, len(l.items))
 	for i := range l.items {
 		item := &l.items[i]
-		item.Slot, item.Body, item.Behind = item.command.Slot, item, true
+		item.Slot, item.Func, item.Barrier = item.command.Slot, item, true
 		tasks[i] = &item.Task
 	}
 	callIfFinished(l.c.Store.Do(tasks, l.sendToPeers), l.sendToPeers)
@@ -125,7 +125,7 @@ func (l *prepare) sendToPeers() {
 	for id := range asked {
 		if _, silence := l.c.Peers.Reach(string(id)); silence == 0 {
 			l.waiting++
-			timeout = max(timeout, l.settings.Patience(l.c.Peers.Late(string(id))))
+			timeout = max(timeout, l.settings.HedgeAfter(l.c.Peers.Late(string(id))))
 		}
 	}
 	l.mu.Unlock()
@@ -162,7 +162,7 @@ func (l *prepare) voters(table *ring.Table, command *Command) iter.Seq2[ring.Nod
 				return
 			}
 		}
-		if mutant.ClaimsPrimariesOnly {
+		if mutant.PreparesPrimariesOnly {
 			return
 		}
 		for _, id := range l.fallbacks(table, command) {
@@ -284,7 +284,8 @@ func (l *prepare) settle() {
 			err = errPrepareAgain // the local store may have part of the effect
 		case item.later || item.response == dedup.Later || late[command.Slot]:
 			err, late[command.Slot] = ErrLate, true
-		case item.unanswered > maxUnanswered && len(l.fallbacks(table, command)) > 0 && !mutant.ClaimsWithoutAnswers:
+		case item.unanswered > maxUnanswered && len(l.fallbacks(table, command)) > 0 &&
+			!mutant.PreparesWithoutResponses:
 			err = errPrepareAgain
 		case item.rolledBack && item.unanswered > 0:
 			err = errPrepareAgain // the store that did not respond may hold what another has rolled back

@@ -51,7 +51,7 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 	key, _, _ := sampleChange()
 	command := &Command{
 		RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
-		Step: 1, Slot: key.Slot(), DB: key.DB,
+		KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 		Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 	}
 	command.RequestID.Attempt = attempt

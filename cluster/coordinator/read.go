@@ -62,7 +62,7 @@ func (b *batch) readReplicas() {
 		if !o.needsRead() {
 			continue
 		}
-		if o.command.Near {
+		if o.command.FollowerRead {
 			var waits bool
 			requests, waits = o.requestConfirmation(requests)
 			if waits {
@@ -107,7 +107,7 @@ func (o *op) consult(requests []*readRequest) []*readRequest {
 
 // knows reports whether the local copy of a command's keys counts towards R.
 func (b *batch) knows(o *op) bool {
-	if o.StandsFor != nil {
+	if o.FallbackFor != nil {
 		return b.keepsHints(o)
 	}
 	return !b.c.replica.missesAnyRefused(o.Keys)
@@ -119,13 +119,13 @@ func (b *batch) openView() {
 	b.view = b.c.Store.OpenView()
 	for i := range b.ops {
 		if o := &b.ops[i]; o.needsRead() {
-			o.read.viewIndex = b.view.Expected()
+			o.read.viewIndex = b.view.Prefetched()
 			for key := range o.command.Keys {
-				b.view.Expect(key)
+				b.view.Prefetch(key)
 			}
 		}
 	}
-	b.view.Look()
+	b.view.LookUp()
 }
 
 // digest returns the local digest of a command's i-th key.
@@ -133,7 +133,7 @@ func (b *batch) digest(o *op, i int, key object.Key) causal.Digest {
 	if b.view != nil {
 		return b.view.Digest(o.read.viewIndex + i)
 	}
-	if o.StandsFor != nil {
+	if o.FallbackFor != nil {
 		return b.hintDigest(key)
 	}
 	own, _ := b.c.Store.Digest(key) // the error recurs when the command runs
@@ -153,7 +153,7 @@ func (b *batch) readNext(o *op, requests []*readRequest) []*readRequest {
 		}
 		o.tally.Asked()
 		version := o.table.Version()
-		whole := o.StandsFor != nil && !fallback
+		whole := o.FallbackFor != nil && !fallback
 		q := find(requests, peer, version, fallback, whole)
 		if q == nil {
 			q = b.requests.next()
@@ -219,7 +219,7 @@ func (b *batch) hedgeDelay(requests []*readRequest) time.Duration {
 }
 
 func (b *batch) hedgeAfter(peer ring.NodeID) time.Duration {
-	return b.settings.Patience(b.c.Peers.Late(string(peer)))
+	return b.settings.HedgeAfter(b.c.Peers.Late(string(peer)))
 }
 
 // hedge sends one more read request for each command that still awaits responses, and one more hint for each
@@ -233,7 +233,7 @@ func (b *batch) hedge() (again time.Duration) {
 		b.suspect()
 		last = b.abandonFollowerReads()
 		for i := range b.ops {
-			if o := &b.ops[i]; o.needsRead() && !o.command.Near && o.tally.State() == quorum.Open {
+			if o := &b.ops[i]; o.needsRead() && !o.command.FollowerRead && o.tally.State() == quorum.Open {
 				if o.read.rule == readBestEffort && !o.hasCandidates() {
 					o.tally = quorum.NewTally(0, 0)
 					last = b.decided() || last
@@ -346,7 +346,7 @@ func (b *batch) hintDigest(key object.Key) causal.Digest {
 func (b *batch) restartReads() (requests []*readRequest, last bool) {
 	for i := range b.ops {
 		o := &b.ops[i]
-		if !o.needsRead() || o.command.Near || o.tally.State() != quorum.Open || !o.outdated() {
+		if !o.needsRead() || o.command.FollowerRead || o.tally.State() != quorum.Open || !o.outdated() {
 			continue
 		}
 		o.assignReplicas(b.c.Ring())

@@ -21,7 +21,7 @@ type merge struct {
 	theirs *object.Object
 }
 
-// Keys implements engine.Body.
+// Keys implements engine.Func.
 func (m *merge) Keys(yield func(object.Key) bool) { yield(m.key) }
 
 // Run joins the replica's object into ours.
@@ -120,7 +120,7 @@ func (q *readRequest) compareItem(item *readItem) (pull bool) {
 	} else if theirs == nil {
 		return false
 	}
-	if item.op.StandsFor != nil {
+	if item.op.FallbackFor != nil {
 		q.queueMerge(item)
 		return false
 	}
@@ -149,8 +149,8 @@ func (b *batch) context(key object.Key) causal.Context {
 
 func (q *readRequest) queueMerge(item *readItem) {
 	m := &merge{op: item.op, key: item.key, theirs: item.theirs}
-	m.Slot, m.Body = item.op.Slot, m
-	if item.op.StandsFor != nil {
+	m.Slot, m.Func = item.op.Slot, m
+	if item.op.FallbackFor != nil {
 		item.op.read.overlay = append(item.op.read.overlay, m)
 		return
 	}

@@ -26,7 +26,7 @@ func (w writing) Run(access *engine.Access) {
 }
 
 func (c *Coordinator) write(w writing) *object.Object {
-	task := &engine.Task{Slot: w.key.Slot(), Body: w}
+	task := &engine.Task{Slot: w.key.Slot(), Func: w}
 	done := make(chan struct{})
 	if !c.Store.Do([]*engine.Task{task}, func() { close(done) }) {
 		<-done
@@ -107,7 +107,7 @@ func TestOnlyUnseenChangesAreFetched(t *testing.T) {
 				Args: [][]byte{[]byte("GET"), []byte("k")}, FirstKey: 1, LastKey: 1, Slot: key.Slot(), Mode: Read,
 			}
 			o.choice.R, o.read.consults = 2, true
-			o.Slot, o.Body = key.Slot(), o
+			o.Slot, o.Func = key.Slot(), o
 			o.tally.Asked()
 			q := &readRequest{b: b, peer: ownerA, ring: c.Ring().Version(), items: []readItem{{op: o, key: key}}}
 			payload := wire.AppendBytes([]byte{digestSeen},
@@ -140,7 +140,7 @@ func FuzzDecodeFetched(f *testing.F) {
 		key := object.Key{Name: "k"}
 		tasks := make([]*engine.Task, len(changes))
 		for i, in := range changes {
-			in.key, in.Slot, in.Body = key, key.Slot(), in
+			in.key, in.Slot, in.Func = key, key.Slot(), in
 			tasks[i] = &in.Task
 		}
 		done := make(chan struct{})

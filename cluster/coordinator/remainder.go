@@ -16,7 +16,7 @@ import (
 const PageBytes = 128 << 10
 
 // Remainder is the part of a reply that has not been produced yet. It is not safe for concurrent use.
-type Rest interface {
+type Remainder interface {
 	// Next returns the next part of the reply, or io.EOF at the end. Any other error leaves the reply incomplete. The
 	// caller owns the result, except that a string of a megabyte or more belongs to the store and must not be changed.
 	Next() ([]byte, error)
@@ -98,8 +98,8 @@ func (p *Pieces) Close() {}
 
 // Drop closes the remainder of an unwanted reply.
 func (c *Command) Drop() {
-	if c.Rest != nil {
-		c.Rest.Close()
-		c.Rest = nil
+	if c.Remainder != nil {
+		c.Remainder.Close()
+		c.Remainder = nil
 	}
 }

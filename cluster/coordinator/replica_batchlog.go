@@ -146,7 +146,7 @@ func (rep *replica) serveBatchLog(request *transport.Request) {
 // replayAll replays the entries of a lost node.
 func (rep *replica) replayAll(from string) {
 	for _, b := range rep.batchLog.take(from, time.Now()) {
-		if !mutant.ForgetsBundles {
+		if !mutant.ForgetsBatchLog {
 			rep.running.start(func() { rep.replay(from, b) })
 		}
 	}
@@ -251,7 +251,7 @@ func (rep *replica) applyLocally(items []*replayItem) []byte {
 	for i, item := range items {
 		in := &changes[i]
 		*in = item.incoming
-		in.Slot, in.Body = in.key.Slot(), in
+		in.Slot, in.Func = in.key.Slot(), in
 		tasks[i] = &in.Task
 	}
 	rep.apply(tasks...)

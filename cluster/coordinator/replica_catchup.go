@@ -231,7 +231,7 @@ func (rep *replica) mergePulled(at peerKey, seen causal.Context, payload []byte)
 	tasks := make([]*engine.Task, len(changes))
 	for i, in := range changes {
 		in.key = at.key
-		in.Slot, in.Body = at.key.Slot(), in
+		in.Slot, in.Func = at.key.Slot(), in
 		tasks[i] = &in.Task
 	}
 	merged := func() {

@@ -88,7 +88,7 @@ func (rep *replica) servePrepare(request *transport.Request) error {
 	var tasks []*engine.Task
 	for r.Len() > 0 {
 		s := &servedPrepare{key: r.Key(), reqID: readRequestID(&r), rep: rep, reserves: request.Kind == KindReserve}
-		s.Slot, s.Body, s.Behind = s.key.Slot(), s, true // the command's change of another key may be in progress
+		s.Slot, s.Func, s.Barrier = s.key.Slot(), s, true // the command's change of another key may be in progress
 		all, tasks = append(all, s), append(tasks, &s.Task)
 	}
 	if r.Failed() || len(all) == 0 {

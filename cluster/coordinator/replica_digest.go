@@ -21,7 +21,7 @@ type digestQuery struct {
 	seen   bool   // own is a context: the object is large
 }
 
-// Keys implements engine.Body.
+// Keys implements engine.Func.
 func (d *digestQuery) Keys(yield func(object.Key) bool) { yield(d.key) }
 
 // Run compares the local object with the coordinator's digest.
@@ -79,9 +79,9 @@ func (w *replicaWork) compare() {
 	view := w.rep.Store.OpenView()
 	defer view.Close()
 	for i := range w.queries {
-		view.Expect(w.queries[i].key)
+		view.Prefetch(w.queries[i].key)
 	}
-	view.Look()
+	view.LookUp()
 	for _, r := range w.requests {
 		w.reply = w.reply[:0]
 		status := StatusOK
@@ -205,7 +205,7 @@ func (w *replicaWork) refuseIf(unfit func(object.Key) bool) {
 }
 
 // UsageRecorder is a Runner that counts the uses of keys.
-type Users interface {
+type UsageRecorder interface {
 	// Read records a follower read of a key that this node coordinates.
 	Read(key object.Key)
 }
@@ -213,7 +213,7 @@ type Users interface {
 // followerDigest decodes a request to confirm follower reads, or refuses it.
 func (w *replicaWork) followerDigest(request *transport.Request) error {
 	rep := w.rep
-	if rep.Incomplete() || (rep.mayBlock() && !mutant.ConfirmsInTurns) {
+	if rep.Incomplete() || (rep.mayBlock() && !mutant.ConfirmsWhileLocked) {
 		request.Respond(StatusRefused)
 		return nil
 	}
@@ -226,7 +226,7 @@ func (w *replicaWork) followerDigest(request *transport.Request) error {
 
 // countFollowerRead counts a confirmed follower read as a use of its key.
 func (w *replicaWork) countFollowerRead(key object.Key) {
-	if users, ok := w.rep.Runner.(Users); ok {
+	if users, ok := w.rep.Runner.(UsageRecorder); ok {
 		users.Read(key)
 	}
 }

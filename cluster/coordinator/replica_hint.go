@@ -27,7 +27,7 @@ type incomingHint struct {
 // Run stores the change.
 func (k *incomingHint) Run(access *engine.Access) {
 	admitted := k.admits()
-	if !admitted && !mutant.KeepsOvertakenHints {
+	if !admitted && !mutant.KeepsFencedHints {
 		return
 	}
 	if k.primary {
@@ -40,12 +40,12 @@ func (k *incomingHint) Run(access *engine.Access) {
 	}
 }
 
-// Keys implements engine.Body.
+// Keys implements engine.Func.
 func (k *incomingHint) Keys(yield func(object.Key) bool) { yield(k.key) }
 
 func (k *incomingHint) status() byte {
 	switch {
-	case errors.Is(k.Err, engine.ErrNoRoom):
+	case errors.Is(k.Err, engine.ErrDiskFull):
 		return replicaFull
 	case k.Err != nil:
 		return replicaRefuse
@@ -67,7 +67,7 @@ func (rep *replica) serveHint(request *transport.Request) error {
 	table := rep.Ring()
 	tasks := make([]*engine.Task, len(all))
 	for i, k := range all {
-		k.Slot, k.Body = k.key.Slot(), k
+		k.Slot, k.Func = k.key.Slot(), k
 		k.primary = slices.Contains(table.Primaries(k.Slot), rep.Self)
 		k.begin(rep.requestIDs)
 		tasks[i] = &k.Task
@@ -170,7 +170,7 @@ func (rep *replica) serveHintDigest(request *transport.Request) error {
 	}
 	tasks := make([]*engine.Task, len(all))
 	for i, q := range all {
-		q.Slot, q.Body = q.key.Slot(), q
+		q.Slot, q.Func = q.key.Slot(), q
 		tasks[i] = &q.Task
 	}
 	respond := func() {

@@ -131,7 +131,7 @@ func (u *inDoubtSet) end(d *inDoubtEntry) {
 // overdue reports whether any key may be blocked. It costs an atomic load and a clock read.
 func (u *inDoubtSet) overdue() bool {
 	earliest := u.earliest.Load()
-	return earliest != 0 && u.now() >= earliest && !mutant.ShowsDoubtful
+	return earliest != 0 && u.now() >= earliest && !mutant.ShowsInDoubt
 }
 
 // find returns an overdue entry for one of the keys, or nil. mu must be held.

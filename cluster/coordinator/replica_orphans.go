@@ -126,7 +126,7 @@ func (rep *replica) wroteBeforeRestart(key object.Key) bool {
 	if err != nil || own == nil || rep.Settings().Quorum.W < 2 {
 		return false
 	}
-	end := rep.Store.Begun()
+	end := rep.Store.StartTime()
 	if rep.unreplicated.since(rep.Store, causal.TimeAt(end.Milliseconds()-orphanWindow.Milliseconds())) {
 		return false
 	}
@@ -200,7 +200,7 @@ func (rep *replica) mayHaveOrphan(key object.Key) bool {
 
 // orphanOf describes the rollback of a key's changes from before the restart.
 func (rep *replica) orphanOf(key object.Key) rollback {
-	return rollback{key: key, replicas: rep.Ring().Primaries(key.Slot()), until: rep.Store.Begun()}
+	return rollback{key: key, replicas: rep.Ring().Primaries(key.Slot()), until: rep.Store.StartTime()}
 }
 
 // replicated reports whether another replica has all changes that earlier runs of this store have made of a key. One

@@ -89,7 +89,7 @@ func (r *refusals) all() []object.Key {
 
 // refused records a rejected version of a key, if the reason was lack of space and a fallback will keep it.
 func (rep *replica) refused(err error, key object.Key, version causal.Context) {
-	if !errors.Is(err, engine.ErrNoRoom) || len(rep.Ring().Fallbacks(key.Slot())) == 0 {
+	if !errors.Is(err, engine.ErrDiskFull) || len(rep.Ring().Fallbacks(key.Slot())) == 0 {
 		return
 	}
 	if watch := rep.refusals.note(key, version); watch {

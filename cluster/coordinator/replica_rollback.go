@@ -28,7 +28,7 @@ func (rep *replica) resolve(r *rollback) {
 			return
 		}
 	}
-	if !r.superseded || mutant.KeepsOvertaken {
+	if !r.superseded || mutant.KeepsFenced {
 		return
 	}
 	rep.stats.RolledBack.Add(1)
@@ -92,7 +92,7 @@ func (rep *replica) rollBack(r *rollback) error {
 		theirs, err := rep.fetchOthers(r)
 		if err == nil {
 			t := &rollbackTask{key: r.key, reqID: r.reqID, theirs: theirs, until: r.until, rep: rep}
-			t.Slot, t.Body = r.key.Slot(), t
+			t.Slot, t.Func = r.key.Slot(), t
 			rep.apply(&t.Task)
 			if t.unreplicated {
 				return errUnreplicated
@@ -188,7 +188,7 @@ type rollbackTask struct {
 	unreplicated bool // nothing was rolled back: the others may miss a change that only this store acknowledged
 }
 
-// Run implements engine.Body.
+// Run implements engine.Func.
 func (r *rollbackTask) Run(access *engine.Access) {
 	own := access.Raw(r.key)
 	r.unreplicated = r.until == 0 && r.rep.unreplicated.missing(r.rep.Store.Node(), r.Slot, r.reqID, own, r.theirs)
@@ -196,7 +196,7 @@ func (r *rollbackTask) Run(access *engine.Access) {
 		return
 	}
 	had := slices.Clone(contextOf(own))
-	r.taken = access.Retake(r.key, r.theirs, r.rep.Store.Node(), r.until)
+	r.taken = access.RollBack(r.key, r.theirs, r.rep.Store.Node(), r.until)
 	if !r.taken {
 		return
 	}
@@ -211,7 +211,7 @@ func (r *rollbackTask) Run(access *engine.Access) {
 	}
 }
 
-// Keys implements engine.Body.
+// Keys implements engine.Func.
 func (r *rollbackTask) Keys(yield func(object.Key) bool) { yield(r.key) }
 
 func contextOf(o *object.Object) causal.Context {

@@ -39,7 +39,7 @@ func (p latePeers) CallParts(_ string, _ uint8, _ uint64, _ [][]byte, _ time.Dur
 func run(t *testing.T, s *engine.Store, key object.Key, bodies ...bodyOf) {
 	t.Helper()
 	for _, body := range bodies {
-		task, done := &engine.Task{Slot: key.Slot(), Body: body}, make(chan struct{})
+		task, done := &engine.Task{Slot: key.Slot(), Func: body}, make(chan struct{})
 		if !s.Do([]*engine.Task{task}, func() { close(done) }) {
 			<-done
 		}
@@ -139,7 +139,7 @@ func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 			c.Peers = supersedingPeers{latePeers{object: theirs}}
 			command := &Command{
 				RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1,
-				LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
+				LastKey: 1, KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 				Mode: Write, Quorum: quorum.Choice{R: 1, W: w, Strict: quorum.Strict},
 			}
 			done := make(chan struct{})
@@ -184,7 +184,7 @@ func TestRollbackNeedsNothingOfTheCommand(t *testing.T) {
 		command := &Command{
 			RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")},
 			FirstKey: 1, LastKey: 1,
-			Step: 1, Slot: key.Slot(), DB: key.DB,
+			KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 			Mode: Write, Quorum: quorum.Choice{R: 1, W: 2, Strict: quorum.Strict},
 		}
 		told := make(chan error, 1)

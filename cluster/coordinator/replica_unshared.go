@@ -37,7 +37,7 @@ func (rep *replica) settleUnshared(keys map[dedup.RequestID][]object.Key) {
 // piggyback returns the ids to send with an object for the command own, or nil.
 func (rep *replica) piggyback(at peerKey, encoding []byte, own dedup.RequestID) *dedup.Piggyback {
 	r := rep.unshared.Piggyback(at.key, encoding, own, string(at.peer))
-	if r == nil || !rep.Peers.SpeaksV20(string(at.peer)) || mutant.HidesRiders {
+	if r == nil || !rep.Peers.SpeaksV20(string(at.peer)) || mutant.OmitsPiggybackedIDs {
 		return nil
 	}
 	return r
@@ -124,7 +124,7 @@ func (rep *replica) whenShared(all []exposed, then func(kept bool)) {
 
 // respondWhenShared responds to a coordinator once the exposed changes are shared, and refuses if any was rolled back.
 func (rep *replica) respondWhenShared(request *transport.Request, status uint8, reply []byte, all []exposed) {
-	if len(all) == 0 || mutant.ShowsUnshared {
+	if len(all) == 0 || mutant.ShowsUnreplicated {
 		rep.respond(request, status, reply)
 		return
 	}

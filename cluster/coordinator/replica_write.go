@@ -60,11 +60,11 @@ func (w *replicaWork) submit() {
 		for j := r.from; j < r.to; j++ {
 			if r.isReplicate() {
 				in := &w.changes[j]
-				in.Slot, in.Body = in.key.Slot(), in
+				in.Slot, in.Func = in.key.Slot(), in
 				w.tasks = append(w.tasks, &in.Task)
 			} else {
 				q := &w.queries[j]
-				q.Slot, q.Body = q.key.Slot(), q
+				q.Slot, q.Func = q.key.Slot(), q
 				w.tasks = append(w.tasks, &q.Task)
 			}
 		}
@@ -102,7 +102,7 @@ func (w *replicaWork) done() {
 
 // sent is called after a response. A long reply buffer now belongs to the transport and cannot be reused.
 func (w *replicaWork) sent() {
-	if len(w.reply) > transport.Short {
+	if len(w.reply) > transport.MaxShort {
 		w.reply = nil
 	}
 }
@@ -137,7 +137,7 @@ type incoming struct {
 // Run merges the change.
 func (i *incoming) Run(access *engine.Access) {
 	admitted := i.admits()
-	if !admitted && !mutant.TakesOvertaken {
+	if !admitted && !mutant.AcceptsFenced {
 		return
 	}
 	if i.delta != nil {
@@ -150,7 +150,7 @@ func (i *incoming) Run(access *engine.Access) {
 	}
 }
 
-// Keys implements engine.Body.
+// Keys implements engine.Func.
 func (i *incoming) Keys(yield func(object.Key) bool) { yield(i.key) }
 
 // context returns the context of the object after the change.
@@ -163,7 +163,7 @@ func (i *incoming) context() causal.Context {
 
 func (i *incoming) status() byte {
 	switch {
-	case errors.Is(i.Err, engine.ErrNoRoom):
+	case errors.Is(i.Err, engine.ErrDiskFull):
 		return replicaFull
 	case i.Err != nil:
 		return replicaRefuse

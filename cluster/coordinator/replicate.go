@@ -150,7 +150,7 @@ func (d *delivery) post() {
 // expectLate sets lateAt and returns the delay for the hedger, or 0 for no hedging. mu must be held.
 func (b *batch) expectLate(deliveries []*delivery) (delay time.Duration) {
 	for _, d := range deliveries {
-		arrival := transport.Arrival(d.message.size())
+		arrival := transport.TransferTime(d.message.size())
 		b.arrival = max(b.arrival, arrival)
 		delay = max(delay, b.hedgeAfter(d.peer)+arrival)
 	}

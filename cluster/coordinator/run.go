@@ -83,7 +83,7 @@ func errorOf(err error) error {
 		return ErrClosed
 	case errors.Is(err, engine.ErrFailed):
 		return ErrIndeterminate
-	case errors.Is(err, engine.ErrNoRoom):
+	case errors.Is(err, engine.ErrDiskFull):
 		return ErrNoRoom
 	}
 	return err
@@ -104,17 +104,17 @@ func (o *op) Run(access *engine.Access) {
 		o.b.anyLate.Store(true)
 		return
 	}
-	if o.command.Near && o.expiresSoon(access) {
+	if o.command.FollowerRead && o.expiresSoon(access) {
 		o.b.nearExpiry.Store(true)
 		return
 	}
-	if access.Alone() && o.command.Mode&Paged != 0 {
+	if access.InBackground() && o.command.Mode&Paged != 0 {
 		o.runPaged(access)
 		return
 	}
 	if o.b.diskFull.Load() &&
-		o.followsMoved(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrNoRoom) }) {
-		access.Refuse(engine.ErrNoRoom)
+		o.followsMoved(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrDiskFull) }) {
+		access.Refuse(engine.ErrDiskFull)
 		return
 	}
 	for _, m := range o.read.overlay {
@@ -122,7 +122,7 @@ func (o *op) Run(access *engine.Access) {
 	}
 	o.b.c.Runner.Run(access, o.command)
 	o.noteEvents(access)
-	if errors.Is(access.Refused(), engine.ErrNoRoom) {
+	if errors.Is(access.Refused(), engine.ErrDiskFull) {
 		o.b.diskFull.Store(true)
 	}
 	o.noteUnreplicated(access)
@@ -159,7 +159,7 @@ func (o *op) Element() (key object.Key, name []byte, ok bool) {
 // wasStandalone reports whether the store had no peers when the command ran, whatever the ring is now.
 func (o *op) wasStandalone() bool {
 	for i := range o.Changes {
-		if o.Changes[i].Sole {
+		if o.Changes[i].Standalone {
 			return true
 		}
 	}
@@ -170,13 +170,13 @@ func (o *op) wasStandalone() bool {
 // reused, once the first page is emitted.
 func (o *op) runPaged(access *engine.Access) {
 	command, runner := o.command, o.b.c.Runner
-	command.Rest = nil
+	command.Remainder = nil
 	command.Reply = bytes.Clone(command.Reply) // release the capacity that the stopped run used
 	p := &pages{access: access, queue: make(chan []byte), gone: make(chan struct{})}
 	p.first = func(page []byte) {
 		command.Reply = append(command.Reply, page...)
-		command.Rest = p
-		access.Answered()
+		command.Remainder = p
+		access.FinishEarly()
 	}
 	own := *command
 	own.Reply, own.pages = nil, p
@@ -197,7 +197,7 @@ func (o *op) runPaged(access *engine.Access) {
 	switch {
 	case p.first != nil:
 		command.Reply = append(command.Reply, own.Reply...)
-		command.Rest = own.Rest
+		command.Remainder = own.Remainder
 	case access.Failed() == nil:
 		p.send(own.Reply)
 		if access.Failed() == nil {
@@ -290,7 +290,7 @@ func trackInDoubt(u *inDoubtSet, ops []op) *inDoubtEntry {
 
 // noteUnreplicated records the command's changes if this store alone may acknowledge them.
 func (o *op) noteUnreplicated(access *engine.Access) {
-	if o.choice.W != 1 || !o.writes || o.StandsFor != nil || len(o.primaries) < 2 || access.Refused() != nil {
+	if o.choice.W != 1 || !o.writes || o.FallbackFor != nil || len(o.primaries) < 2 || access.Refused() != nil {
 		return
 	}
 	for key := range o.Keys {

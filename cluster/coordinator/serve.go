@@ -136,7 +136,7 @@ func RunParts(commands []*Command, within time.Duration, supportsIDs bool) (kind
 // the peer.
 func DecodeOutcomes(payload []byte, commands []*Command, peers Caller, peer string) error {
 	r := wire.NewReader(payload)
-	remote := func(id uint64) Rest { return newRemoteRemainder(peers, peer, id) }
+	remote := func(id uint64) Remainder { return newRemoteRemainder(peers, peer, id) }
 	for _, command := range commands {
 		readOutcome(&r, command, remote)
 	}

@@ -95,7 +95,7 @@ func (c *caller) content(t testing.TB) string {
 		all.Add(slot)
 	}
 	var b []byte
-	err := c.replicaWork.Store.Scan(all, engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
+	err := c.replicaWork.Store.Scan(all, engine.Cursor{}, func(_ engine.Cursor, key object.Key, o *object.Object) bool {
 		b = object.Append(wire.AppendKey(b, key), o)
 		return true
 	})

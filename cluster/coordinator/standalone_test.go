@@ -21,13 +21,13 @@ func (then pushing) Run(access *engine.Access, c *Command) {
 // gets it by bootstrap.
 func TestTheChangeOfAStandaloneStoreIsNotSent(t *testing.T) {
 	c := standalone(t)
-	c.Store.SetSole(true)
+	c.Store.SetStandalone(true)
 	key, _, _ := sampleChange()
 	both := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 3)
 	for i, then := range []pushing{func() {}, func() { c.Ring = func() *ring.Table { return both } }} {
 		c.Runner = then
 		command := &Command{
-			Args: [][]byte{[]byte("lpush"), []byte(key.Name)}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(),
+			Args: [][]byte{[]byte("lpush"), []byte(key.Name)}, FirstKey: 1, LastKey: 1, KeyStep: 1, Slot: key.Slot(),
 			DB: key.DB, Mode: Write,
 		}
 		done := make(chan struct{})

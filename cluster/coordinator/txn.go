@@ -17,7 +17,7 @@ import (
 // otherwise done is called once, later, from another goroutine.
 //
 // The caller must hold the keys' locks, or concurrent writes create siblings.
-func (c *Coordinator) ExecuteTxn(parts []*Command, body engine.Body, done func()) bool {
+func (c *Coordinator) ExecuteTxn(parts []*Command, body engine.Func, done func()) bool {
 	if c.replica.inDoubt.overdue() {
 		ready := func(bool) {
 			c.running.resume(parts, done, func() {
@@ -33,9 +33,9 @@ func (c *Coordinator) ExecuteTxn(parts []*Command, body engine.Body, done func()
 
 // txn is the transaction that a batch runs in place of its commands. It is reused with its batch.
 type txn struct {
-	engine.Step
+	engine.Txn
 	b     *batch
-	body  engine.Body
+	body  engine.Func
 	parts []partKey
 	of    map[partKey]int // index into parts; nil for up to fewParts
 }
@@ -44,10 +44,10 @@ type txn struct {
 const fewParts = 32
 
 // beginTxn makes the batch a transaction on the keys of its commands.
-func (b *batch) beginTxn(parts []*Command, body engine.Body) {
+func (b *batch) beginTxn(parts []*Command, body engine.Func) {
 	if b.spareTxn == nil {
 		b.spareTxn = &txn{b: b}
-		b.spareTxn.Body, b.spareTxn.Part = b.spareTxn, b.spareTxn.part
+		b.spareTxn.Func, b.spareTxn.Part = b.spareTxn, b.spareTxn.part
 	}
 	s := b.spareTxn
 	b.txn, s.body, s.parts, s.Tasks = s, body, s.parts[:0], s.Tasks[:0]
@@ -113,7 +113,7 @@ func (b *batch) commitTxn() {
 			return
 		}
 	}
-	callIfFinished(b.c.Store.Together(&b.txn.Step, b.resume), b.resume)
+	callIfFinished(b.c.Store.Transact(&b.txn.Txn, b.resume), b.resume)
 }
 
 // Run runs the transaction function on the local store, overlaid with the replicas' objects for keys of which this node
@@ -205,7 +205,7 @@ func (b *batch) writeBatchLogTo(logNodes []ring.NodeID, id uint64, m *message) {
 		return
 	}
 	logNode := logNodes[0]
-	timeout := prepareTimeoutFactor*b.hedgeAfter(logNode) + transport.Arrival(m.size())
+	timeout := prepareTimeoutFactor*b.hedgeAfter(logNode) + transport.TransferTime(m.size())
 	b.c.Peers.CallParts(string(logNode), KindBatchLog, 0, m.parts(nil), timeout, func(reply transport.Reply) {
 		if reply.Err != nil || reply.Status != StatusOK {
 			b.writeBatchLogTo(logNodes[1:], id, m)

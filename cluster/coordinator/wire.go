@@ -184,7 +184,7 @@ func (m *message) command(c *Command) {
 	b = append(b, c.DB, c.Proto, byte(c.Mode), c.Quorum.R, c.Quorum.W, byte(c.Quorum.Strict))
 	b = binary.AppendUvarint(b, uint64(c.FirstKey))
 	b = binary.AppendVarint(b, int64(c.LastKey))
-	b = binary.AppendUvarint(b, uint64(c.Step))
+	b = binary.AppendUvarint(b, uint64(c.KeyStep))
 	m.b = binary.AppendUvarint(b, uint64(len(c.Args)))
 	for _, arg := range c.Args {
 		if len(arg) < StableArg {
@@ -202,7 +202,7 @@ func readCommand(r *wire.Reader) *Command {
 	c.FirstKey = int(r.UvarintMax(maxPosition))
 	last := r.Varint()
 	c.LastKey = int(last)
-	c.Step = int(r.UvarintMax(maxPosition))
+	c.KeyStep = int(r.UvarintMax(maxPosition))
 	count := r.Uvarint()
 	if count > uint64(r.Len()) || count == 0 || c.Slot >= object.Slots || last > int64(count) {
 		r.Fail()
@@ -220,11 +220,11 @@ const maxPosition = 1 << 20
 
 // appendOutcome appends an item of a run reply: the outcome code, then the RESP reply or the text of an unnumbered
 // error. If the reply has a remainder, its id follows.
-func appendOutcome(b []byte, c *Command, keep func(Rest) uint64) []byte {
+func appendOutcome(b []byte, c *Command, keep func(Remainder) uint64) []byte {
 	code := outcomeOf(c.Err)
-	if code == outcomeReply && c.Rest != nil {
+	if code == outcomeReply && c.Remainder != nil {
 		b = wire.AppendBytes(append(b, outcomeBegun), c.Reply)
-		return binary.BigEndian.AppendUint64(b, keep(c.Rest))
+		return binary.BigEndian.AppendUint64(b, keep(c.Remainder))
 	}
 	c.Drop()
 	b = append(b, code)
@@ -239,14 +239,14 @@ func appendOutcome(b []byte, c *Command, keep func(Rest) uint64) []byte {
 }
 
 // readOutcome decodes one item into its command. remote returns the Remainder for an id.
-func readOutcome(r *wire.Reader, c *Command, remote func(uint64) Rest) {
+func readOutcome(r *wire.Reader, c *Command, remote func(uint64) Remainder) {
 	switch code := r.Byte(); code {
 	case outcomeReply:
 		c.Reply = append(c.Reply, r.Bytes()...)
 	case outcomeBegun:
 		c.Reply = append(c.Reply, r.Bytes()...)
 		if id := r.Uint64(); !r.Failed() {
-			c.Rest = remote(id)
+			c.Remainder = remote(id)
 		}
 	case outcomeOther:
 		c.Err = errors.New(r.Text())

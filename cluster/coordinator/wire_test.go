@@ -80,7 +80,7 @@ func someCommand(t *rapid.T) *Command {
 		DB:       rapid.Byte().Draw(t, "db"),
 		FirstKey: rapid.IntRange(0, 1<<20).Draw(t, "first"),
 		LastKey:  rapid.IntRange(math.MinInt32, len(args)).Draw(t, "last"),
-		Step:     rapid.IntRange(0, 1<<20).Draw(t, "step"), Proto: rapid.Byte().Draw(t, "proto"),
+		KeyStep:  rapid.IntRange(0, 1<<20).Draw(t, "step"), Proto: rapid.Byte().Draw(t, "proto"),
 		Mode: Mode(rapid.Byte().Draw(t, "mode")),
 		Quorum: quorum.Choice{
 			R: rapid.Byte().Draw(t, "r"), W: rapid.Byte().Draw(t, "w"),
@@ -92,7 +92,7 @@ func someCommand(t *rapid.T) *Command {
 func sampleCommand() *Command {
 	return &Command{
 		Args: [][]byte{[]byte("SET"), []byte("k"), {}}, Slot: object.SlotOf("k"), FirstKey: 1,
-		LastKey: 1, Step: 1, Proto: 3,
+		LastKey: 1, KeyStep: 1, Proto: 3,
 		Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 	}
 }
@@ -323,8 +323,8 @@ func decoders() map[string]struct {
 			return err
 		}},
 		"reply": {appendOutcome(nil, &Command{Reply: []byte("+OK\r\n")}, nil), outcome},
-		"begun": {appendOutcome(nil, &Command{Reply: []byte("$9"), Rest: &Pieces{}},
-			func(Rest) uint64 { return 7 }), outcome},
+		"begun": {appendOutcome(nil, &Command{Reply: []byte("$9"), Remainder: &Pieces{}},
+			func(Remainder) uint64 { return 7 }), outcome},
 		"named error": {appendOutcome(nil, &Command{Err: ErrNoQuorum}, nil), outcome},
 		"other error": {appendOutcome(nil, &Command{Err: errors.New("no")}, nil), outcome},
 	}

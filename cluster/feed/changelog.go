@@ -29,7 +29,7 @@ type ChangeLogOptions struct {
 	// Nodes returns the reachable nodes, including this one, in a fixed order.
 	Nodes func() []ring.NodeID
 	// Request sends a request to another node's Serve. The error is ErrOldNode if that node has no change log.
-	Ask func(id ring.NodeID, request []byte) (response []byte, err error)
+	Request func(id ring.NodeID, request []byte) (response []byte, err error)
 }
 
 // ChangeLog serves one node's change log, and opens cursors over the logs of all reachable nodes, to feed Redis

@@ -52,7 +52,7 @@ func (c *Cursor) Close() {
 }
 
 // LogBatch is what one node returned in a round.
-type News struct {
+type LogBatch struct {
 	Node    ring.NodeID
 	Records []changelog.Record
 	Barrier uint64 // its latest; 0 if it did not respond
@@ -60,11 +60,11 @@ type News struct {
 
 // Poll makes one round. If the error is nil, the cursor has returned every record that was in a log when Poll was
 // called. After an error other than ErrLost it may be called again. The batches are valid either way.
-func (c *Cursor) Poll(replica *Replica, confirmed map[ring.NodeID]Confirmed) ([]News, error) {
+func (c *Cursor) Poll(replica *Replica, confirmed map[ring.NodeID]Confirmed) ([]LogBatch, error) {
 	if !slices.Equal(c.nodes, c.s.o.Nodes()) {
 		return nil, ErrLost
 	}
-	all := make([]News, len(c.nodes))
+	all := make([]LogBatch, len(c.nodes))
 	err := c.each(func(i int) error {
 		batch := &all[i]
 		batch.Node = c.nodes[i]
@@ -100,7 +100,7 @@ func (c *Cursor) each(do func(i int) error) error {
 
 func (c *Cursor) poll(i int, q logRequest) (logResponse, error) {
 	q.Cursor = c.id
-	send := c.s.o.Ask
+	send := c.s.o.Request
 	if c.nodes[i] == c.s.o.Self {
 		send = c.s.Serve
 	}

@@ -29,7 +29,7 @@ type Store interface {
 }
 
 // KeyFeedOptions configures a KeyFeed.
-type KeysOptions struct {
+type KeyFeedOptions struct {
 	// Changed is called with the keys that change in any store while this node follows. It must not block, or retain
 	// the slice.
 	Changed func([]Change)
@@ -56,8 +56,8 @@ type KeysOptions struct {
 // A following node long-polls each reachable node (KindChanges). A store's changes go to its own node at once, and are
 // kept for a while for followers. If a node does not respond, has dropped changes that a follower missed, or has had
 // its store cleared, any cached value may be stale, and Lost is called.
-type Keys struct {
-	o         KeysOptions
+type KeyFeed struct {
+	o         KeyFeedOptions
 	following atomic.Bool                          // written with mu held
 	receiving atomic.Pointer[map[ring.NodeID]bool] // the nodes whose changes all arrive; copy-on-write under mu
 
@@ -73,21 +73,21 @@ type Keys struct {
 }
 
 // NewKeyFeed returns a KeyFeed that observes o.Store.
-func NewKeys(o KeysOptions) *Keys {
+func NewKeyFeed(o KeyFeedOptions) *KeyFeed {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Keys{o: o, source: newKeySource()}
+	s := &KeyFeed{o: o, source: newKeySource()}
 	s.receiving.Store(&map[ring.NodeID]bool{})
 	o.Store.SetObserver(s.observe)
 	return s
 }
 
 // observe receives the changes to this node's store.
-func (s *Keys) observe(changed []engine.Observed, all bool) {
+func (s *KeyFeed) observe(changed []engine.Observed, all bool) {
 	changes := make([]Change, len(changed))
 	for i, c := range changed {
 		changes[i] = Change{Name: c.Key.Name, Digest: uint64(c.Digest), By: c.By}
@@ -96,17 +96,17 @@ func (s *Keys) observe(changed []engine.Observed, all bool) {
 }
 
 // InvalidateAll invalidates every client's cache, on this node and on its followers.
-func (s *Keys) Forget() { s.publish(nil, true) }
+func (s *KeyFeed) InvalidateAll() { s.publish(nil, true) }
 
 // InvalidateLocal invalidates the caches of this node's clients.
-func (s *Keys) ForgetHere() {
+func (s *KeyFeed) InvalidateLocal() {
 	if s.following.Load() {
 		s.o.Lost()
 	}
 }
 
 // publish reports local changes to this node and its followers. all means that everything has changed.
-func (s *Keys) publish(changes []Change, all bool) {
+func (s *KeyFeed) publish(changes []Change, all bool) {
 	if s.following.Load() {
 		if all {
 			s.o.Lost()
@@ -131,7 +131,7 @@ func (s *Keys) publish(changes []Change, all bool) {
 
 // isUrgent reports whether followers should get a change to this store at once. They drop or hold back a replica's
 // report, and responding for one would leave no poll pending here when this node has a change as coordinator.
-func (s *Keys) isUrgent(c Change) bool {
+func (s *KeyFeed) isUrgent(c Change) bool {
 	if s.o.Route == nil || c.Digest == 0 {
 		return true
 	}
@@ -140,7 +140,7 @@ func (s *Keys) isUrgent(c Change) bool {
 }
 
 // scheduleFlush sets the timer when changes have been deferred. mu is held.
-func (s *Keys) scheduleFlush() {
+func (s *KeyFeed) scheduleFlush() {
 	if s.flushing || s.source.deferred == 0 {
 		return
 	}
@@ -158,7 +158,7 @@ func (s *Keys) scheduleFlush() {
 }
 
 // Serve handles a request from another node. It does not block.
-func (s *Keys) Serve(from ring.NodeID, r *transport.Request) {
+func (s *KeyFeed) Serve(from ring.NodeID, r *transport.Request) {
 	if err := s.serve(r.Payload, func(payload []byte) { r.Respond(statusOK, payload) }); err != nil {
 		s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind, "error", err)
 		r.Respond(statusRefused)
@@ -166,7 +166,7 @@ func (s *Keys) Serve(from ring.NodeID, r *transport.Request) {
 }
 
 // serve calls reply once, perhaps later, or returns an error.
-func (s *Keys) serve(payload []byte, reply func([]byte)) error {
+func (s *KeyFeed) serve(payload []byte, reply func([]byte)) error {
 	r := wire.NewReader(payload)
 	pos := readPosition(&r)
 	if !r.Done() {
@@ -188,7 +188,7 @@ func (s *Keys) serve(payload []byte, reply func([]byte)) error {
 
 // scheduleExpiry sets a timer that responds to expired polls, and stops recording once the lease has expired. mu must
 // be held.
-func (s *Keys) scheduleExpiry(after time.Duration) {
+func (s *KeyFeed) scheduleExpiry(after time.Duration) {
 	time.AfterFunc(after, func() {
 		now := s.o.Now()
 		s.mu.Lock()

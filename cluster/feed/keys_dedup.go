@@ -28,7 +28,7 @@ type Route struct {
 	// Coordinator is empty when reports of the key are not to be deduplicated.
 	Coordinator ring.NodeID
 	// Bypasses changes whenever a command on the key is sent to a node other than Coordinator.
-	Detours uint32
+	Bypasses uint32
 }
 
 // keyState identifies the state of a key after a change.
@@ -104,7 +104,7 @@ func (d *dedup) release() (overdue []Change) {
 }
 
 // report delivers a store's changes to Changed, without duplicates.
-func (s *Keys) report(from ring.NodeID, changes []Change) {
+func (s *KeyFeed) report(from ring.NodeID, changes []Change) {
 	if s.o.Route == nil {
 		s.o.Changed(changes)
 		return
@@ -113,7 +113,7 @@ func (s *Keys) report(from ring.NodeID, changes []Change) {
 	s.dedupMu.Lock()
 	for _, c := range changes {
 		route := s.o.Route(c.Name)
-		if route.Coordinator != s.o.Self && !s.Hears(route.Coordinator) {
+		if route.Coordinator != s.o.Self && !s.Receives(route.Coordinator) {
 			route = Route{} // its report will not come
 		}
 		if c, pass := s.dedup.admit(from, c, route); pass {
@@ -128,7 +128,7 @@ func (s *Keys) report(from ring.NodeID, changes []Change) {
 }
 
 // scheduleRelease sets the timer while reports are held back. dedupMu is held.
-func (s *Keys) scheduleRelease() {
+func (s *KeyFeed) scheduleRelease() {
 	if s.releasing || !s.dedup.holding() {
 		return
 	}

@@ -30,10 +30,10 @@ type keysPeerState struct {
 type keysPeer = polledPeer[keysPeerState]
 
 // begin starts polling a node. mu must be held.
-func (s *Keys) begin(p *keysPeer, generation uint64) { go s.poll(p, generation) }
+func (s *KeyFeed) begin(p *keysPeer, generation uint64) { go s.poll(p, generation) }
 
 // Follow starts or stops reporting changes to this node.
-func (s *Keys) Follow(on bool) {
+func (s *KeyFeed) Follow(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.following.Load() == on {
@@ -47,17 +47,17 @@ func (s *Keys) Follow(on bool) {
 
 // Ready reports whether every reachable node has been polled since Follow. If not, done, unless nil, is called once
 // when they have.
-func (s *Keys) Settled(done func()) bool {
+func (s *KeyFeed) Ready(done func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.peers.Settled(done)
+	return s.peers.Ready(done)
 }
 
 // Receives reports whether this node receives all changes to another node's store.
-func (s *Keys) Hears(id ring.NodeID) bool { return (*s.receiving.Load())[id] }
+func (s *KeyFeed) Receives(id ring.NodeID) bool { return (*s.receiving.Load())[id] }
 
 // setReceiving records whether all of a node's changes arrive. mu must be held.
-func (s *Keys) setReceiving(id ring.NodeID, does bool) {
+func (s *KeyFeed) setReceiving(id ring.NodeID, does bool) {
 	receiving := maps.Clone(*s.receiving.Load())
 	if does {
 		receiving[id] = true
@@ -68,16 +68,16 @@ func (s *Keys) setReceiving(id ring.NodeID, does bool) {
 }
 
 // Up reports that a node which understands this service's requests is reachable. For one node, Up and Down alternate.
-func (s *Keys) Up(id ring.NodeID) {
+func (s *KeyFeed) Up(id ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peers.Up(id, keysPeerState{missed: true}, s.begin)
 }
 
 // Down reports that a node is no longer reachable.
-func (s *Keys) Down(id ring.NodeID) {
+func (s *KeyFeed) Down(id ring.NodeID) {
 	s.mu.Lock()
-	lost := s.Hears(id) && !mutant.KeepsCaches
+	lost := s.Receives(id) && !mutant.KeepsCaches
 	if lost {
 		s.setReceiving(id, false)
 	}
@@ -89,7 +89,7 @@ func (s *Keys) Down(id ring.NodeID) {
 }
 
 // poll polls a node for changes.
-func (s *Keys) poll(p *keysPeer, generation uint64) {
+func (s *KeyFeed) poll(p *keysPeer, generation uint64) {
 	s.mu.Lock()
 	current, at := s.peers.Current(p, generation), p.State.at
 	s.mu.Unlock()
@@ -101,7 +101,7 @@ func (s *Keys) poll(p *keysPeer, generation uint64) {
 }
 
 // handleReply handles a response and schedules the next poll.
-func (s *Keys) handleReply(p *keysPeer, generation uint64, r transport.Reply) {
+func (s *KeyFeed) handleReply(p *keysPeer, generation uint64, r transport.Reply) {
 	var n keysUpdate
 	err := r.Err
 	if err == nil && r.Status != statusOK {
@@ -115,7 +115,7 @@ func (s *Keys) handleReply(p *keysPeer, generation uint64, r transport.Reply) {
 		s.mu.Unlock()
 		return
 	}
-	receiving := s.Hears(p.ID)
+	receiving := s.Receives(p.ID)
 	lost := ((receiving && (err != nil || n.lost)) || (err == nil && p.State.missed)) && !mutant.KeepsCaches
 	p.State = keysPeerState{at: n.position}
 	if err != nil {

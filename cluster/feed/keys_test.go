@@ -19,7 +19,7 @@ import (
 type keysHarness struct {
 	mu    sync.Mutex // guards all of it
 	rng   *rand.Rand
-	nodes []*Keys
+	nodes []*KeyFeed
 	down  map[[2]int]bool
 	cuts  int
 	mute  int // this node is unresponsive, although it is connected
@@ -38,7 +38,7 @@ func newKeysHarness(seed uint64, nodes int) *keysHarness {
 	}
 	for i := range nodes {
 		w.stale = append(w.stale, map[string]bool{})
-		w.nodes = append(w.nodes, NewKeys(KeysOptions{
+		w.nodes = append(w.nodes, NewKeyFeed(KeyFeedOptions{
 			Changed: func(changes []Change) {
 				w.mu.Lock()
 				defer w.mu.Unlock()
@@ -175,7 +175,7 @@ func TestNothingStaysStale(t *testing.T) {
 					w.mu.Unlock()
 					w.nodes[a].Follow(on)
 					settled := make(chan struct{})
-					if !w.nodes[a].Settled(func() { close(settled) }) {
+					if !w.nodes[a].Ready(func() { close(settled) }) {
 						<-settled
 					}
 				case a != b:
@@ -200,9 +200,9 @@ func TestNothingStaysStale(t *testing.T) {
 				}
 				w.mu.Unlock()
 				for j := range 3 {
-					if i != j && s.following.Load() != s.Hears(id(j)) {
+					if i != j && s.following.Load() != s.Receives(id(j)) {
 						t.Errorf("seed %d: node %d follows: %v, and hears node %d: %v",
-							seed, i, s.following.Load(), j, s.Hears(id(j)))
+							seed, i, s.following.Load(), j, s.Receives(id(j)))
 					}
 				}
 				s.Follow(false)

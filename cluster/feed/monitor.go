@@ -83,7 +83,7 @@ func (s *Monitor) Wanted() bool { return s.wanted.Load() }
 func (s *Monitor) updateWanted() { s.wanted.Store(s.shows || len(s.followers) > 0) }
 
 // Publish reports a command of this node as a complete line, which must not be modified afterwards.
-func (s *Monitor) Tell(line []byte) {
+func (s *Monitor) Publish(line []byte) {
 	s.mu.Lock()
 	shows := s.shows
 	var responses []func()

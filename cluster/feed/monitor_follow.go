@@ -31,10 +31,10 @@ func (s *Monitor) Follow(here, everywhere bool) {
 }
 
 // Ready reports whether every reachable node has been polled. If not, done, unless nil, is called once when they have.
-func (s *Monitor) Settled(done func()) bool {
+func (s *Monitor) Ready(done func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.peers.Settled(done)
+	return s.peers.Ready(done)
 }
 
 // Up reports that a node which understands KindCommands is reachable.

@@ -97,7 +97,7 @@ func (w *monitorHarness) call(from, to int, payload []byte, timeout time.Duratio
 func (w *monitorHarness) run(node int, numbers []int) {
 	numbers[node]++
 	if s := w.nodes[node]; s.Wanted() {
-		s.Tell(fmt.Appendf(nil, "+%d:%d\r\n", node, numbers[node]))
+		s.Publish(fmt.Appendf(nil, "+%d:%d\r\n", node, numbers[node]))
 	}
 }
 
@@ -110,7 +110,7 @@ func TestCommandsAreShownOnce(t *testing.T) {
 			rng, numbers := rand.New(rand.NewPCG(seed, 1)), make([]int, 3)
 			w.nodes[0].Follow(true, true)
 			settled := make(chan struct{})
-			if !w.nodes[0].Settled(func() { close(settled) }) {
+			if !w.nodes[0].Ready(func() { close(settled) }) {
 				<-settled
 			}
 			for range 3000 {
@@ -170,7 +170,7 @@ func TestLinesAreBounded(t *testing.T) {
 		}
 		send(true)
 		for range 40 {
-			s.Tell(line)
+			s.Publish(line)
 		}
 		whole := 0
 		for got := send(false); got != nil; got = send(false) {

@@ -73,7 +73,7 @@ func (s *pollSet[S]) MarkPolled(p *polledPeer[S]) {
 
 // Ready reports whether every node has been polled in this generation. If not, done, unless nil, is called once when
 // they have, on another goroutine.
-func (s *pollSet[S]) Settled(done func()) bool {
+func (s *pollSet[S]) Ready(done func()) bool {
 	if s.allPolled() {
 		return true
 	}

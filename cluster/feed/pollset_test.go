@@ -15,7 +15,7 @@ func TestPollSetReady(t *testing.T) {
 			polled[string(p.ID)], generations[string(p.ID)] = p, generation
 		}
 		peers.Up("a", 1, begin)
-		if len(polled) > 0 || !peers.Settled(nil) {
+		if len(polled) > 0 || !peers.Ready(nil) {
 			t.Fatal("a node was asked that need not tell")
 		}
 		peers.SetActive(true, begin)
@@ -26,7 +26,7 @@ func TestPollSetReady(t *testing.T) {
 		}
 		settled := 0
 		wait := func() {
-			if peers.Settled(func() { settled++ }) {
+			if peers.Ready(func() { settled++ }) {
 				t.Fatal("settled, before all have answered")
 			}
 		}

@@ -224,7 +224,7 @@ type bodyFunc func(*engine.Access)
 func (f bodyFunc) Run(access *engine.Access) { f(access) }
 
 func (w *harness) run(s *engine.Store, key object.Key, f func(*engine.Access)) {
-	task := &engine.Task{Slot: key.Slot(), Body: bodyFunc(f)}
+	task := &engine.Task{Slot: key.Slot(), Func: bodyFunc(f)}
 	done := make(chan struct{})
 	if !s.Do([]*engine.Task{task}, func() { close(done) }) {
 		<-done

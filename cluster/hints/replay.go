@@ -60,7 +60,7 @@ type triage struct {
 
 // replay makes one pass over the hints of an owner. It continues after failed batches, unless the owner is lost.
 func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
-	var position engine.HintPlace
+	var position engine.HintCursor
 	var g batchSizer
 	for more := true; more; {
 		if err := r.limiter.Wait(ctx); err != nil {
@@ -96,8 +96,8 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 
 // gather reads the next hints of an owner, up to limit per category.
 func (r *Replayer) gather(
-	id engine.Owner, from engine.HintPlace, limit int, s *triage,
-) (next engine.HintPlace, err error) {
+	id engine.Owner, from engine.HintCursor, limit int, s *triage,
+) (next engine.HintCursor, err error) {
 	table, up := r.o.Ring(), r.o.Peers.Up(string(id))
 	s.present.ring = table.Version()
 	old := r.o.Now().Add(-r.o.Settings().MaxAge).UnixMilli()
@@ -131,7 +131,7 @@ func isPrimary(t *ring.Table, slot object.Slot, id ring.NodeID) bool {
 	if isGone(t, id) {
 		return false
 	}
-	return slices.Contains(t.Lasting(slot), id) || (!t.Settling() && slices.Contains(t.Next(slot), id))
+	return slices.Contains(t.Surviving(slot), id) || (!t.Settling() && slices.Contains(t.Next(slot), id))
 }
 
 // isGone reports whether a node is not in the ring, or is permanently lost.
@@ -169,7 +169,7 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch) error
 func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *batch) (has []bool, err error) {
 	r.limiter.Spend(max(len(l.payload), len(l.items)*minCost))
 	replies := make(chan transport.Reply, 1)
-	timeout := r.o.Settings().Timeout + transport.Arrival(len(l.payload))
+	timeout := r.o.Settings().Timeout + transport.TransferTime(len(l.payload))
 	r.o.Peers.CallBy(string(id), coordinator.KindReplicate, l.ring, l.payload, timeout,
 		func(reply transport.Reply) { replies <- reply })
 	var reply transport.Reply
@@ -254,14 +254,14 @@ func (l *batch) forPrimary(table *ring.Table, id ring.NodeID) *batch {
 }
 
 // run runs n txn functions on the shards of their slots, and waits for them.
-func (r *Replayer) run(n int, body func(i int) (object.Slot, engine.Body)) []*engine.Task {
+func (r *Replayer) run(n int, body func(i int) (object.Slot, engine.Func)) []*engine.Task {
 	if n == 0 {
 		return nil
 	}
 	tasks := make([]*engine.Task, n)
 	for i := range tasks {
 		tasks[i] = &engine.Task{}
-		tasks[i].Slot, tasks[i].Body = body(i)
+		tasks[i].Slot, tasks[i].Func = body(i)
 	}
 	done := make(chan struct{})
 	if !r.o.Store.Do(tasks, func() { close(done) }) {
@@ -273,7 +273,7 @@ func (r *Replayer) run(n int, body func(i int) (object.Slot, engine.Body)) []*en
 // release removes an owner from acknowledged hints that are unchanged, and returns their number.
 func (r *Replayer) release(id engine.Owner, items []item) (released int) {
 	bodies := make([]releaseTxn, len(items))
-	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) {
+	tasks := r.run(len(items), func(i int) (object.Slot, engine.Func) {
 		bodies[i] = releaseTxn{item: items[i], owner: id}
 		return items[i].key.Slot(), &bodies[i]
 	})
@@ -292,13 +292,13 @@ type releaseTxn struct {
 }
 
 func (s *releaseTxn) Run(access *engine.Access) {
-	s.released = access.StrikeHint(s.key, s.owner, s.digest)
+	s.released = access.AckHint(s.key, s.owner, s.digest)
 }
 
 // adopt merges hints into this store, which is a primary of their slots, and counts it as a holder.
 func (r *Replayer) adopt(items []item, holders map[object.Key]int) {
 	tasks := r.run(len(items),
-		func(i int) (object.Slot, engine.Body) { return items[i].key.Slot(), adoptTxn{items[i].key} })
+		func(i int) (object.Slot, engine.Func) { return items[i].key.Slot(), adoptTxn{items[i].key} })
 	for i, t := range tasks {
 		if t.Err == nil {
 			holders[items[i].key]++
@@ -318,10 +318,10 @@ func (a adoptTxn) Run(access *engine.Access) {
 // of them, it merges the hints itself.
 func (r *Replayer) reassign(id engine.Owner, keys []object.Key) error {
 	table := r.o.Ring()
-	tasks := r.run(len(keys), func(i int) (object.Slot, engine.Body) {
+	tasks := r.run(len(keys), func(i int) (object.Slot, engine.Func) {
 		p := &reassignTxn{key: keys[i], from: id}
 		slot := p.key.Slot()
-		for _, to := range append(slices.Clone(table.Lasting(slot)), table.Next(slot)...) {
+		for _, to := range append(slices.Clone(table.Surviving(slot)), table.Next(slot)...) {
 			if !isPrimary(table, slot, to) {
 				continue
 			}
@@ -355,5 +355,5 @@ func (p *reassignTxn) Run(access *engine.Access) {
 	if p.adopt {
 		adoptTxn{p.key}.Run(access)
 	}
-	access.PassHint(p.key, p.from, p.to)
+	access.ReassignHint(p.key, p.from, p.to)
 }

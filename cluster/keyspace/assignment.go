@@ -61,7 +61,7 @@ func (k *Keyspace) Assignment() *Assignment {
 		for _, id := range primaries {
 			a.Replicated[id] += count
 		}
-		a.reach[reach{len(primaries), k.peers.Reachable(primaries)}] += count
+		a.reach[reach{len(primaries), k.peers.CountReachable(primaries)}] += count
 		if id := k.peers.PrimaryOf(table, first, nil); id != "" {
 			setOf(a.Slots, id).AddRun(first, end)
 			continue

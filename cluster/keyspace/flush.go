@@ -57,15 +57,15 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 
 // serveFlush deletes this node's keys in the requested slots.
 func (k *Keyspace) serveFlush(payload []byte) error {
-	set, remainder, err := peers.TakeSlots(payload)
+	set, remainder, err := peers.DecodeSlots(payload)
 	if err != nil || len(remainder) != 2 {
 		return coordinator.ErrMalformed
 	}
 	var keys []object.Key
-	from, more := engine.Place{}, true
+	from, more := engine.Cursor{}, true
 	for more {
 		keys, more = keys[:0], false
-		err := k.store.Scan(set, from, func(p engine.Place, key object.Key, o *object.Object) bool {
+		err := k.store.Scan(set, from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 			if len(keys) >= flushBatch && p != from {
 				from, more = p, true
 				return false
@@ -112,7 +112,7 @@ func (k *Keyspace) awaitReplicas() {
 func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator.Command {
 	return &coordinator.Command{
 		Args:     [][]byte{[]byte(name), []byte(key.Name)},
-		FirstKey: 1, LastKey: 1, Step: 1,
+		FirstKey: 1, LastKey: 1, KeyStep: 1,
 		Slot: key.Slot(), DB: key.DB, Proto: 2, Mode: mode,
 	}
 }

@@ -74,8 +74,8 @@ func (k *Keyspace) timeoutFor(kind uint8) time.Duration {
 
 // Local serves a keyspace request from this node's store.
 func (k *Keyspace) Local(kind uint8, payload []byte) ([]byte, error) {
-	if k.peers.Lacks() {
-		return nil, peers.ErrLacks
+	if k.peers.NeedsBootstrap() {
+		return nil, peers.ErrBootstrapping
 	}
 	switch kind {
 	case peers.KindScan, peers.KindScanHints:
@@ -90,12 +90,12 @@ func (k *Keyspace) Local(kind uint8, payload []byte) ([]byte, error) {
 }
 
 // scanFunc visits the objects of a set of slots, from a position on, until the visitor returns false.
-type scanFunc func(*engine.SlotSet, engine.Place, func(engine.Place, object.Key, *object.Object) bool) error
+type scanFunc func(*engine.SlotSet, engine.Cursor, func(engine.Cursor, object.Key, *object.Object) bool) error
 
 // scanner returns the function that scans this node's replicas, or its hints.
 func (k *Keyspace) scanner(hints bool) scanFunc {
 	if hints {
-		return k.store.WalkHints
+		return k.store.ScanHintObjects
 	}
 	return k.store.Scan
 }
@@ -132,7 +132,7 @@ func (k *Keyspace) Count(
 }
 
 func (k *Keyspace) serveCount(hints bool, payload []byte) ([]byte, error) {
-	set, remainder, err := peers.TakeSlots(payload)
+	set, remainder, err := peers.DecodeSlots(payload)
 	if err != nil || len(remainder) != 1 {
 		return nil, coordinator.ErrMalformed
 	}

@@ -16,7 +16,7 @@ const maxSummaryDots = 100
 
 // Summary describes a store's copy of one key, without the values. The zero value means that the store has no trace of
 // the key.
-type Holding struct {
+type Summary struct {
 	// Context is what the store has applied. Equal contexts mean equal objects.
 	Context causal.Context
 	// Kind is the type according to this store alone: None if the key was deleted or has expired.
@@ -32,11 +32,11 @@ type Holding struct {
 }
 
 // summarize describes an object as of now, in Unix milliseconds.
-func summarize(o *object.Object, now int64) Holding {
+func summarize(o *object.Object, now int64) Summary {
 	if o == nil {
-		return Holding{}
+		return Summary{}
 	}
-	h := Holding{
+	h := Summary{
 		Context: slices.Clone(o.Context), Kind: o.Kind(), Deadline: o.Deadline(), Cells: o.NumCells(), Bytes: o.Size(),
 	}
 	if o.Expired(now) {
@@ -58,7 +58,7 @@ func summarize(o *object.Object, now int64) Holding {
 }
 
 // localSummary summarizes this node's copy of a key.
-func (x *Inspector) localSummary(key object.Key) (Holding, error) {
+func (x *Inspector) localSummary(key object.Key) (Summary, error) {
 	body := &summaryTxn{key: key}
 	err := x.store.View(body)
 	return body.summary, err
@@ -67,7 +67,7 @@ func (x *Inspector) localSummary(key object.Key) (Holding, error) {
 // summaryTxn is the txn function of localSummary.
 type summaryTxn struct {
 	key     object.Key
-	summary Holding
+	summary Summary
 }
 
 func (b *summaryTxn) Run(access *engine.Access) {
@@ -75,7 +75,7 @@ func (b *summaryTxn) Run(access *engine.Access) {
 }
 
 // appendSummary appends the encoding of h: context, kind, deadline, cells, versions, bytes, number of dots, dots.
-func appendSummary(b []byte, h *Holding) []byte {
+func appendSummary(b []byte, h *Summary) []byte {
 	b = causal.AppendContext(b, h.Context)
 	b = append(b, byte(h.Kind))
 	b = binary.AppendVarint(b, h.Deadline)
@@ -91,13 +91,13 @@ func appendSummary(b []byte, h *Holding) []byte {
 }
 
 // decodeSummary is the inverse of appendSummary.
-func decodeSummary(b []byte) (Holding, error) {
+func decodeSummary(b []byte) (Summary, error) {
 	context, remainder, err := causal.DecodeContext(nil, b)
 	if err != nil {
-		return Holding{}, coordinator.ErrMalformed
+		return Summary{}, coordinator.ErrMalformed
 	}
 	r := wire.NewReader(remainder)
-	h := Holding{Context: context, Kind: object.Kind(r.Byte()), Deadline: r.Varint()}
+	h := Summary{Context: context, Kind: object.Kind(r.Byte()), Deadline: r.Varint()}
 	for _, count := range []*int{&h.Cells, &h.Versions, &h.Bytes} {
 		*count = int(r.UvarintMax(maxCount))
 	}
@@ -106,7 +106,7 @@ func decodeSummary(b []byte) (Holding, error) {
 		h.Dots = append(h.Dots, causal.Dot{Actor: actor, Time: causal.Time(r.Uint64())})
 	}
 	if !r.Done() {
-		return Holding{}, coordinator.ErrMalformed
+		return Summary{}, coordinator.ErrMalformed
 	}
 	return h, nil
 }

@@ -19,7 +19,7 @@ func dotAt(node causal.Node, at causal.Time) causal.Dot {
 }
 
 // someSummary generates the summary of an object after a few writes.
-func someSummary(t *rapid.T) Holding {
+func someSummary(t *rapid.T) Summary {
 	var o *object.Object
 	for i := range rapid.IntRange(0, 200).Draw(t, "edits") {
 		e := object.NewEdit(o, dotAt(causal.Node(rapid.Uint64Range(1, 5).Draw(t, "node")), causal.Time(100+i)))
@@ -100,7 +100,7 @@ func FuzzDecodeSummary(f *testing.F) {
 	o, _ := e.Finish()
 	h := summarize(o, 0)
 	f.Add(appendSummary(nil, &h))
-	f.Add(appendSummary(nil, &Holding{}))
+	f.Add(appendSummary(nil, &Summary{}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		h, err := decodeSummary(b)
 		if err != nil {

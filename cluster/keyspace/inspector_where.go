@@ -30,7 +30,7 @@ type Replica struct {
 	Role Role
 	// Err is set if the node did not report.
 	Err     error
-	Holding Holding
+	Summary Summary
 }
 
 // Where queries every node of a key's preference list concurrently, without repairing anything. The result lists
@@ -39,7 +39,7 @@ func (x *Inspector) Where(ctx context.Context, key object.Key) []Replica {
 	replicas := x.replicasOf(key.Slot())
 	type response struct {
 		i       int
-		holding Holding
+		holding Summary
 		err     error
 	}
 	responses := make(chan response, len(replicas))
@@ -59,7 +59,7 @@ func (x *Inspector) Where(ctx context.Context, key object.Key) []Replica {
 	for range replicas {
 		select {
 		case a := <-responses:
-			replicas[a.i].Holding, replicas[a.i].Err = a.holding, a.err
+			replicas[a.i].Summary, replicas[a.i].Err = a.holding, a.err
 		case <-ctx.Done():
 			return replicas
 		case <-x.peers.Context().Done():
@@ -88,12 +88,12 @@ func (x *Inspector) replicasOf(slot object.Slot) []Replica {
 	return out
 }
 
-func summaryReply(r transport.Reply) (Holding, error) {
+func summaryReply(r transport.Reply) (Summary, error) {
 	switch {
 	case r.Err != nil:
-		return Holding{}, r.Err
+		return Summary{}, r.Err
 	case r.Status != coordinator.StatusOK:
-		return Holding{}, errors.New(string(r.Payload))
+		return Summary{}, errors.New(string(r.Payload))
 	default:
 		return decodeSummary(r.Payload)
 	}

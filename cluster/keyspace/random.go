@@ -12,7 +12,7 @@ import (
 
 // serveRandom responds with the byte 1 and a key name, or with nothing. Slots are weighted by their key count.
 func (k *Keyspace) serveRandom(hints bool, payload []byte) ([]byte, error) {
-	set, remainder, err := peers.TakeSlots(payload)
+	set, remainder, err := peers.DecodeSlots(payload)
 	if err != nil || len(remainder) != 1 {
 		return nil, coordinator.ErrMalformed
 	}
@@ -37,11 +37,11 @@ const drawnFrom = 32
 // draw picks one of the keys that follow a random position in a slot, wrapping around. It returns nil if the whole set
 // has none.
 func (k *Keyspace) draw(hints bool, set *engine.SlotSet, slot object.Slot, db uint8) ([]byte, error) {
-	start := engine.Place{Slot: slot, At: merkle.Position(rand.Uint64N(1 << merkle.PositionBits))}
+	start := engine.Cursor{Slot: slot, At: merkle.Position(rand.Uint64N(1 << merkle.PositionBits))}
 	now, around := k.now().UnixMilli(), false
 	var out []byte
 	seen := 0
-	visit := func(at engine.Place, key object.Key, o *object.Object) bool {
+	visit := func(at engine.Cursor, key object.Key, o *object.Object) bool {
 		if around && (at.Slot > start.Slot || (at.Slot == start.Slot && at.At >= start.At)) {
 			return false
 		}
@@ -58,7 +58,7 @@ func (k *Keyspace) draw(hints bool, set *engine.SlotSet, slot object.Slot, db ui
 	err := scan(set, start, visit)
 	around = true
 	if err == nil && seen < drawnFrom {
-		err = scan(set, engine.Place{}, visit)
+		err = scan(set, engine.Cursor{}, visit)
 	}
 	return out, err
 }

@@ -134,7 +134,7 @@ const (
 
 // serveScan responds with the position at which it stopped and the keys before it, each with its position.
 func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
-	set, b, err := peers.TakeSlots(payload)
+	set, b, err := peers.DecodeSlots(payload)
 	r := wire.NewReader(b)
 	db, kind := r.Byte(), object.Kind(r.Byte())
 	start, budget, match := r.Uint64(), int(r.Uint32()), string(r.Rest())
@@ -150,7 +150,7 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	out := binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)
 	last := uint64(peers.EndOfKeys)
 	others := max(scanSkipBudget, budget)
-	err = k.scanner(hints)(set, from, func(p engine.Place, key object.Key, o *object.Object) bool {
+	err = k.scanner(hints)(set, from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		cursor := peers.CursorAt(p)
 		if (budget <= 0 || others <= 0) && cursor>>droppedBits != last>>droppedBits {
 			// Keys that a client's cursor cannot distinguish must be on the same page.
@@ -189,5 +189,5 @@ func decodeScan(b []byte) (stopped uint64, keys []foundKey, err error) {
 
 // isGone reports whether an object is invisible to clients: it was deleted, or it or all its fields have expired.
 func isGone(o *object.Object, now int64) bool {
-	return o.Tombstone() || o.Expired(now) || kind.Shown(o, now).Tombstone()
+	return o.Tombstone() || o.Expired(now) || kind.WithoutExpiredFields(o, now).Tombstone()
 }

@@ -73,7 +73,7 @@ func (d disputedKeys) resolve(ctx context.Context, k *Keyspace, choice quorum.Ch
 	}
 	batch := make([]*coordinator.Command, len(d))
 	for i, key := range d {
-		batch[i] = KeyCommand("EXISTS", key, coordinator.Read|coordinator.Idempotent|coordinator.Untouched)
+		batch[i] = KeyCommand("EXISTS", key, coordinator.Read|coordinator.Idempotent|coordinator.NoTouch)
 		batch[i].Quorum = choice
 	}
 	done := make(chan struct{})

@@ -11,5 +11,5 @@ func SlotOfCursor(cursor uint64) object.Slot { return peers.PositionOf(fromClien
 
 // CursorOfSlot returns the cursor of a scan that starts at a slot.
 func CursorOfSlot(slot object.Slot) uint64 {
-	return toClientCursor(peers.CursorAt(engine.Place{Slot: slot}))
+	return toClientCursor(peers.CursorAt(engine.Cursor{Slot: slot}))
 }

@@ -70,9 +70,9 @@ func (w *Sweeper) Evict() {
 		select {
 		case <-w.peers.Context().Done():
 			return
-		case <-w.store.Pressed():
+		case <-w.store.MemoryPressure():
 		}
-		for missed := 0; w.peers.Context().Err() == nil && w.store.Room() < 0; {
+		for missed := 0; w.peers.Context().Err() == nil && w.store.FreeMemory() < 0; {
 			if w.evictSome() {
 				missed = 0
 				w.exhausted.Store(false)
@@ -137,7 +137,7 @@ func (w *Sweeper) sample(policy Eviction, slots *engine.SlotSet, standalone bool
 	if !everything && !standalone {
 		return s, nil
 	}
-	var positions [evictSample / evictRun]engine.Place
+	var positions [evictSample / evictRun]engine.Cursor
 	for i := range positions {
 		positions[i].Slot = object.Slot(rand.IntN(object.Slots))
 	}
@@ -154,22 +154,23 @@ func (w *Sweeper) sample(policy Eviction, slots *engine.SlotSet, standalone bool
 
 // sampleVolatile finds keys with a deadline, starting at the earliest deadline or at a random one.
 func (w *Sweeper) sampleVolatile(policy Eviction, slots *engine.SlotSet) (found []candidate, err error) {
-	first, last, some, err := w.store.DueRange()
+	first, last, some, err := w.store.DeadlineRange()
 	if err != nil || !some {
 		return nil, err
 	}
-	var from engine.DuePlace
+	var from engine.ExpiryCursor
 	if policy.By != SoonestDeadline {
-		from = engine.DueAt(first + rand.Int64N(last-first+1))
+		from = engine.ExpiryCursorAt(first + rand.Int64N(last-first+1))
 	}
 	// Other nodes coordinate some of the keys, so more are read than are needed.
 	wrapped := from == nil
 	for pages := 0; pages < 4 && len(found) < evictSample; pages++ {
-		from, err = w.store.ScanDue(nil, math.MaxInt64-1, from, evictSample, func(key object.Key, o *object.Object) {
-			if slots.Has(key.Slot()) && o.Deadline() != object.NoDeadline && !o.Tombstone() {
-				found = append(found, candidate{key, w.score(policy, key, o)})
-			}
-		})
+		from, err = w.store.ScanExpired(nil, math.MaxInt64-1, from, evictSample,
+			func(key object.Key, o *object.Object) {
+				if slots.Has(key.Slot()) && o.Deadline() != object.NoDeadline && !o.Tombstone() {
+					found = append(found, candidate{key, w.score(policy, key, o)})
+				}
+			})
 		if err != nil || (from == nil && wrapped) {
 			break
 		}
@@ -239,7 +240,7 @@ func (w *Sweeper) purge(keys []object.Key) (gone []object.Key) {
 	tasks := make([]*engine.Task, len(keys))
 	for i, key := range keys {
 		f := &purges[i]
-		f.key, f.Slot, f.Body = key, key.Slot(), f
+		f.key, f.Slot, f.Func = key, key.Slot(), f
 		tasks[i] = &f.Task
 	}
 	done := make(chan struct{})

@@ -61,7 +61,7 @@ func (w *Sweeper) expireWithin(limit time.Duration) time.Duration {
 // expirePass makes one pass over the expired keys, pausing after each batch.
 func (w *Sweeper) expirePass() (err error) {
 	worker := expireDutyCycle.Start()
-	for pos := engine.DuePlace(nil); w.peers.Context().Err() == nil && !w.paused() && !w.isHeld(); {
+	for pos := engine.ExpiryCursor(nil); w.peers.Context().Err() == nil && !w.paused() && !w.isHeld(); {
 		pos, err = w.expireSome(pos)
 		if err != nil || pos == nil {
 			return err
@@ -73,16 +73,16 @@ func (w *Sweeper) expirePass() (err error) {
 
 // expireSome removes one batch and returns the position of the next, or nil if there is none. A standalone store purges
 // the keys. Otherwise they are removed by ordinary quorum deletes, so that replicas stay equal.
-func (w *Sweeper) expireSome(pos engine.DuePlace) (next engine.DuePlace, err error) {
+func (w *Sweeper) expireSome(pos engine.ExpiryCursor) (next engine.ExpiryCursor, err error) {
 	until := w.now().Add(-w.expireGrace()).UnixMilli()
 	var expired []object.Key
-	if w.store.Sole() {
+	if w.store.Standalone() {
 		var gone []object.Key
-		gone, expired, next, err = w.store.ForgetDue(until, pos, expireBatch)
+		gone, expired, next, err = w.store.ForgetExpired(until, pos, expireBatch)
 		w.Expired.Add(uint64(len(gone)))
 		w.events.Ended(events.Expired, "expired", gone)
 	} else if slots := w.keyspace.Assignment().Slots[w.peers.Self]; slots != nil {
-		expired, next, err = w.store.DueIn(slots, until, pos, expireRound)
+		expired, next, err = w.store.ExpiredKeysIn(slots, until, pos, expireRound)
 	}
 	w.removeExpired(expired)
 	return next, err

@@ -49,7 +49,7 @@ func (m *Membership) ClusterID() ClusterID {
 }
 
 // IsCompatible reports whether a node with the given cluster id may belong to this node's cluster.
-func (m *Membership) Fits(id ClusterID) bool {
+func (m *Membership) IsCompatible(id ClusterID) bool {
 	_, ok := m.ClusterID().merge(id)
 	return ok
 }

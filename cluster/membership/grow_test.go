@@ -126,7 +126,7 @@ func startGrown(t *testing.T, w *wires, i int, known []Record) *grown {
 	if g.Membership, err = Start(o); err != nil {
 		t.Fatal(err)
 	}
-	g.Tell()
+	g.Notify()
 	return g
 }
 

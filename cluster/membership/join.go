@@ -14,7 +14,7 @@ import (
 
 // JoinFailure explains to operators why this node has not reached another yet. It is empty if it has, or if the cause
 // is unknown.
-func (m *Membership) Trouble() string {
+func (m *Membership) JoinFailure() string {
 	if why := m.joinFailure.Load(); why != nil && !m.Joined() {
 		return *why
 	}

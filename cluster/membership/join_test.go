@@ -32,7 +32,7 @@ func TestOwnNameComesLater(t *testing.T) {
 		})
 		defer stop(first, late)
 		time.Sleep(time.Minute) // of the bubble's fake clock
-		if why := late.Trouble(); late.Joined() || !strings.Contains(why, "advertise is pod-2") ||
+		if why := late.JoinFailure(); late.Joined() || !strings.Contains(why, "advertise is pod-2") ||
 			!strings.Contains(why, "no such host") {
 			t.Errorf("it says %q", why)
 		}
@@ -41,7 +41,7 @@ func TestOwnNameComesLater(t *testing.T) {
 		}
 		known["pod-2"] = host(2)
 		awaitTogether(t, []*node{first, late})
-		if why := late.Trouble(); why != "" {
+		if why := late.JoinFailure(); why != "" {
 			t.Errorf("among others it says %q", why)
 		}
 	})
@@ -90,8 +90,8 @@ func TestJoinFailureNamesConfiguredAddress(t *testing.T) {
 				test.change(o)
 			})
 			defer stop(first, n)
-			await(t, "trouble", func() bool { return n.Trouble() != "" })
-			if got := n.Trouble(); got != test.says {
+			await(t, "trouble", func() bool { return n.JoinFailure() != "" })
+			if got := n.JoinFailure(); got != test.says {
 				t.Errorf("it says %q, not %q", got, test.says)
 			}
 		})

@@ -182,7 +182,7 @@ func (m *Membership) Records() []Record {
 }
 
 // Notify calls Events.Databases and Events.Changed with the current state.
-func (m *Membership) Tell() {
+func (m *Membership) Notify() {
 	m.changes.Lock()
 	defer m.changes.Unlock()
 	m.notifyDatabases(m.Databases())

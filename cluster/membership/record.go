@@ -45,7 +45,7 @@ type Record struct {
 	Ready uint64 `json:"ready,omitempty"`
 	// Incomplete means that the node's store is new and has not been bootstrapped yet. The node itself may be an old
 	// member.
-	Lacks bool `json:"lacks,omitempty"`
+	Incomplete bool `json:"lacks,omitempty"`
 	// Replicas and Vnodes must be the same on all nodes of a cluster.
 	Replicas uint16 `json:"replicas"`
 	Vnodes   uint16 `json:"vnodes"`
@@ -116,7 +116,7 @@ func (r *Record) adopt(o *Record) {
 	r.Change, r.Phase, r.NextWeight, r.NextZone, r.Replaces = o.Change, o.Phase, o.NextWeight, o.NextZone, o.Replaces
 	r.Removal, r.Follows = o.Removal, o.Follows
 	if r.Store == o.Store && o.State == ring.Member { // a founding member that still has the same store
-		r.Lacks = r.Lacks && o.Lacks
+		r.Incomplete = r.Incomplete && o.Incomplete
 	}
 }
 

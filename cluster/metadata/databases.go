@@ -45,7 +45,7 @@ func (d *Databases) same(other *Databases) bool {
 }
 
 // Swap returns the mapping with two databases swapped.
-func (d *Databases) Exchange(a, b uint8) *Databases { return mappingOf(d.swapped(a, b)) }
+func (d *Databases) Swap(a, b uint8) *Databases { return mappingOf(d.swapped(a, b)) }
 
 // swapped is Swap in the format of membership.Databases.Stored.
 func (d *Databases) swapped(a, b uint8) []byte {

@@ -21,10 +21,10 @@ func TestDatabases(t *testing.T) {
 			if err := (&membership.Databases{Version: 1, Stored: d.swapped(a, b)}).Validate(); err != nil {
 				t.Fatal(err)
 			}
-			if again := d.Exchange(a, b).Exchange(a, b); again == nil != (d == nil) || d != nil && *again != *d {
+			if again := d.Swap(a, b).Swap(a, b); again == nil != (d == nil) || d != nil && *again != *d {
 				t.Fatalf("%d and %d exchanged twice: %v, want %v", a, b, again, d)
 			}
-			d = d.Exchange(a, b)
+			d = d.Swap(a, b)
 			model[a], model[b] = model[b], model[a]
 		}
 		for db, stored := range model {

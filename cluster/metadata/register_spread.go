@@ -86,7 +86,7 @@ func (r *Register) compare(id string) {
 }
 
 // Synced returns a channel that is closed after the first full sync with a peer.
-func (r *Register) Told() <-chan struct{} { return r.synced }
+func (r *Register) Synced() <-chan struct{} { return r.synced }
 
 func (r *Register) markSynced() {
 	r.mu.Lock()

@@ -6,7 +6,7 @@ import (
 )
 
 // Standalone returns an in-memory register without peers, for tests and for a node that has not joined its cluster yet.
-func Alone() *Register {
+func Standalone() *Register {
 	r, err := Open(Options{
 		Storage: noStorage{}, Peers: noPeers{}, Stamp: func() uint64 { return 0 }, Go: func(f func()) { go f() },
 		Logger: slog.New(slog.DiscardHandler),

@@ -57,7 +57,7 @@ var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members,
 // Swap swaps two databases, given by their client-visible numbers. On success all reachable nodes use the new mapping.
 // ErrClusterDown means that nothing was done.
 func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
-	id := e.peers.Steward(e.peers.Ring())
+	id := e.peers.Claimant(e.peers.Ring())
 	if id == e.peers.Self {
 		return e.coordinate(a, b)
 	}
@@ -95,7 +95,7 @@ func (e *Swapper) coordinate(a, b uint8) error {
 	}
 	above := e.peers.Members.Databases().Version
 	for range promiseTries {
-		version := e.peers.Stamp()
+		version := e.peers.NewChangeID()
 		if version <= above {
 			version = (above>>16+1)<<16 | version&0xffff
 		}
@@ -133,7 +133,7 @@ func (e *Swapper) poll(msg []byte) (p pollResult) {
 	for _, node := range nodes {
 		if node.ID != e.peers.Self && e.peers.Up(string(node.ID)) {
 			replies := e.peers.Send(node.ID, peers.KindDatabases, msg, e.peers.Settings().Timeout/2)
-			responses[node.ID] = func() ([]byte, error) { return e.peers.Answer(replies) }
+			responses[node.ID] = func() ([]byte, error) { return e.peers.AwaitReply(replies) }
 		}
 	}
 	members, votes, unresponsive := 0, 0, false
@@ -149,7 +149,7 @@ func (e *Swapper) poll(msg []byte) (p pollResult) {
 		switch err := p.add(response()); {
 		case err != nil:
 			unresponsive = unresponsive || node.ID == e.peers.Self || e.peers.Up(string(node.ID))
-		case isMember && !e.peers.IsLacking(node.ID):
+		case isMember && !e.peers.IsBootstrapping(node.ID):
 			votes++
 		}
 	}
@@ -217,7 +217,7 @@ func (e *Swapper) promise(version uint64) []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	held := e.peers.Members.Databases()
-	above := max(e.promised, held.Version, uint64(e.peers.Begun.UnixMilli())<<16)
+	above := max(e.promised, held.Version, uint64(e.peers.StartTime.UnixMilli())<<16)
 	if version <= above {
 		return appendDatabases(binary.BigEndian.AppendUint64([]byte{no}, above), held)
 	}
@@ -240,7 +240,7 @@ func (e *Swapper) accept(d membership.Databases) []byte {
 }
 
 // Announce sends the mapping to a node that has just connected, unless no databases were ever swapped.
-func (e *Swapper) Tell(id ring.NodeID) {
+func (e *Swapper) Announce(id ring.NodeID) {
 	if !e.peers.Started() {
 		return
 	}

@@ -37,7 +37,7 @@ func NewSwapper(p *peers.Peers, h SwapHooks) *Swapper {
 func (e *Swapper) Mapping() *Databases { return e.mapping.Load() }
 
 // Install makes a mapping current. Clients blocked on a key of a remapped database check its new location.
-func (e *Swapper) Take(d membership.Databases) {
+func (e *Swapper) Install(d membership.Databases) {
 	after := mappingOf(d.Stored)
 	before := e.mapping.Swap(after)
 	if !after.same(before) {

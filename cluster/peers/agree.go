@@ -37,7 +37,7 @@ type failedExchange struct {
 func (p *Peers) Agree(peer ring.NodeID, done func(same bool)) {
 	a := &p.agreements
 	a.mu.Lock()
-	if v, ok := a.failed[peer]; ok && v.version == p.Ring().Version() && time.Since(v.at) < FillPause {
+	if v, ok := a.failed[peer]; ok && v.version == p.Ring().Version() && time.Since(v.at) < RetryInterval {
 		a.mu.Unlock()
 		done(false)
 		return
@@ -57,7 +57,7 @@ func (p *Peers) exchangeRecords(peer ring.NodeID) {
 	same, err := false, error(nil)
 	for try := 0; try < agreeTries && !same && err == nil && p.started.Load(); try++ {
 		var response []byte
-		response, err = p.Ask(peer, KindRecords, p.Members.Encoded(), p.Settings().Timeout/2)
+		response, err = p.Request(peer, KindRecords, p.Members.Encoded(), p.Settings().Timeout/2)
 		if err == nil {
 			same, err = p.learnFrom(response)
 		}

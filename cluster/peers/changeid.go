@@ -7,10 +7,10 @@ import (
 
 // ChangeIDAt returns an id for a ring change requested at now. Changes run in roughly the order in which they were
 // requested.
-func StampAt(now time.Time) uint64 { return uint64(now.UnixMilli())<<16 | rand.Uint64N(1<<16) }
+func ChangeIDAt(now time.Time) uint64 { return uint64(now.UnixMilli())<<16 | rand.Uint64N(1<<16) }
 
 // NewChangeID returns an id for a ring change requested now.
-func (p *Peers) Stamp() uint64 { return StampAt(p.options.Now()) }
+func (p *Peers) NewChangeID() uint64 { return ChangeIDAt(p.options.Now()) }
 
 // ChangeTime returns when a ring change was requested.
-func Stamped(change uint64) time.Time { return time.UnixMilli(int64(change >> 16)) }
+func ChangeTime(change uint64) time.Time { return time.UnixMilli(int64(change >> 16)) }

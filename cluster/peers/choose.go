@@ -17,7 +17,7 @@ func (p *Peers) FallbackOf(table *ring.Table, slot object.Slot) ring.NodeID {
 }
 
 // CountReachable returns how many of the nodes are reachable.
-func (p *Peers) Reachable(nodes []ring.NodeID) (up int) {
+func (p *Peers) CountReachable(nodes []ring.NodeID) (up int) {
 	for _, id := range nodes {
 		if id == p.Self || p.Up(string(id)) {
 			up++
@@ -32,7 +32,7 @@ func (p *Peers) PrimaryOf(table *ring.Table, slot object.Slot, tried []ring.Node
 }
 
 // SetCoordinating records whether a node coordinates the slots of which it is the first primary.
-func (p *Peers) SetLeading(id ring.NodeID, coordinates bool) {
+func (p *Peers) SetCoordinating(id ring.NodeID, coordinates bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	coordinating := maps.Clone(*p.coordinating.Load())
@@ -45,7 +45,7 @@ func (p *Peers) SetLeading(id ring.NodeID, coordinates bool) {
 }
 
 // IsCoordinating reports whether a node coordinates the slots of which it is the first primary.
-func (p *Peers) Leading(id ring.NodeID) bool { return (*p.coordinating.Load())[id] }
+func (p *Peers) IsCoordinating(id ring.NodeID) bool { return (*p.coordinating.Load())[id] }
 
 // FirstOf returns the first of the nodes that is reachable and not in tried. Nodes that do not coordinate yet, or that
 // have been unresponsive for too long (see silenceLimit), are chosen last. Bootstrapping nodes are skipped.
@@ -62,7 +62,8 @@ func (p *Peers) FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) (f
 		if !up {
 			continue
 		}
-		if (coordinating[id] || mutant.LeadsAtOnce) && (silence == 0 || silence <= p.silenceLimit(id, maxSilence)) {
+		if (coordinating[id] || mutant.CoordinatesAtOnce) &&
+			(silence == 0 || silence <= p.silenceLimit(id, maxSilence)) {
 			return id
 		}
 		if first == "" {
@@ -80,18 +81,18 @@ func (p *Peers) silenceLimit(id ring.NodeID, maxSilence time.Duration) time.Dura
 		return maxSilence
 	}
 	settings := p.Settings()
-	usual := settings.Patience(p.Late(string(id)))
-	return min(maxSilence, max(settings.HedgeDelay, (WritePatience-1)*usual))
+	usual := settings.HedgeAfter(p.Late(string(id)))
+	return min(maxSilence, max(settings.HedgeDelay, (WriteHedgeFactor-1)*usual))
 }
 
 // WriteHedgeFactor is how many times longer than a read a write waits for its coordinator.
-const WritePatience = 5
+const WriteHedgeFactor = 5
 
 // IsClaimant reports whether this node is the claimant.
-func (p *Peers) IsSteward(table *ring.Table) bool { return p.Steward(table) == p.Self }
+func (p *Peers) IsClaimant(table *ring.Table) bool { return p.Claimant(table) == p.Self }
 
 // Claimant returns the node that drives ring changes: the reachable node with the lowest id.
-func (p *Peers) Steward(table *ring.Table) ring.NodeID {
+func (p *Peers) Claimant(table *ring.Table) ring.NodeID {
 	for _, node := range table.Nodes() {
 		if !node.Gone() && (node.ID == p.Self || p.Up(string(node.ID))) {
 			return node.ID
@@ -101,4 +102,4 @@ func (p *Peers) Steward(table *ring.Table) ring.NodeID {
 }
 
 // IsReachable reports whether a node is reachable. This node always is.
-func (p *Peers) Reaches(id ring.NodeID) bool { return id == p.Self || p.Up(string(id)) }
+func (p *Peers) IsReachable(id ring.NodeID) bool { return id == p.Self || p.Up(string(id)) }

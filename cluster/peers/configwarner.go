@@ -10,7 +10,7 @@ import (
 
 // ConfigWarner logs, once each, the problems with this node's configuration that other nodes' records reveal, and that
 // an operator would otherwise discover late.
-type Oddities struct {
+type ConfigWarner struct {
 	Self   ring.NodeID
 	Logger *slog.Logger
 
@@ -19,7 +19,7 @@ type Oddities struct {
 }
 
 // first marks a warning as logged and reports whether it is new. mu must be held.
-func (o *Oddities) first(what string) bool {
+func (o *ConfigWarner) first(what string) bool {
 	if o.logged[what] {
 		return false
 	}
@@ -31,7 +31,7 @@ func (o *Oddities) first(what string) bool {
 }
 
 // Check compares this node's record with the others.
-func (o *Oddities) Look(records []membership.Record) {
+func (o *ConfigWarner) Check(records []membership.Record) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var own *membership.Record
@@ -62,7 +62,7 @@ func (o *Oddities) Look(records []membership.Record) {
 // warnPredecessor warns of another node that is registered at this node's address. A node that lost its directory and
 // restarted with the same configuration has joined under a new id, and its old id counts as down until an operator
 // removes or replaces it.
-func (o *Oddities) warnPredecessor(own, other *membership.Record) {
+func (o *ConfigWarner) warnPredecessor(own, other *membership.Record) {
 	remedy := "RING REMOVE " + string(other.ID)
 	if own.State == ring.Joining && own.Change == 0 { // on standby
 		remedy = "RING REPLACE " + string(other.ID) + " " + string(own.ID)

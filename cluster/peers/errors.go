@@ -24,7 +24,7 @@ func (p *Peers) Down() error {
 
 // joinStatus describes, for operators, why the cluster has not been found yet.
 func (p *Peers) joinStatus() string {
-	switch why := p.Members.Trouble(); {
+	switch why := p.Members.JoinFailure(); {
 	case why != "":
 		return why
 	case !p.Members.Joined():
@@ -34,4 +34,4 @@ func (p *Peers) joinStatus() string {
 }
 
 // ErrNoContact means that this node knows of members but cannot tell yet whether they are up.
-var ErrUnmet = errors.New("this node has not met another yet")
+var ErrNoContact = errors.New("this node has not met another yet")

@@ -15,7 +15,7 @@ func (g *Guard) WatchClock() {
 	defer ticker.Stop()
 	for warned := false; ; {
 		behind := g.peers.ClockBehind()
-		g.store.SetClockBehind(behind)
+		g.store.SetClockLag(behind)
 		if far := behind > g.maxDrift; far != warned {
 			warned = far
 			if far {

@@ -24,7 +24,7 @@ type refusers struct {
 }
 
 // RefusedAsDuplicate records that a peer is connected to another process with this node's id. detail describes the two.
-func (g *Guard) Taken(peer, detail string) {
+func (g *Guard) RefusedAsDuplicate(peer, detail string) {
 	others := 0
 	for _, r := range g.peers.Records() {
 		if r.ID != g.peers.Self && r.State != ring.Removed {
@@ -53,7 +53,7 @@ func (g *Guard) Accepted(peer string) {
 }
 
 // ReportDuplicate notifies a peer that a second process with its id was refused.
-func (g *Guard) TellDuplicate(peer, detail string) {
+func (g *Guard) ReportDuplicate(peer, detail string) {
 	g.peers.Call(peer, KindDuplicate, []byte(detail), 0, func(transport.Reply) {})
 }
 

@@ -68,14 +68,14 @@ func (g *Guard) WatchLineages() {
 	for g.peers.Sleep(max(time.Second, lineageIntervalPerNode*time.Duration(len(g.peers.Ring().Nodes())))) {
 		for _, node := range g.peers.Ring().Nodes() {
 			if node.ID != g.peers.Self && g.peers.Up(string(node.ID)) {
-				g.AskLineage(node.ID)
+				g.RequestLineage(node.ID)
 			}
 		}
 	}
 }
 
 // RequestLineage polls one peer without waiting for the response.
-func (g *Guard) AskLineage(id ring.NodeID) {
+func (g *Guard) RequestLineage(id ring.NodeID) {
 	seen, ago := g.lineages.of(id)
 	requestedAt, payload := time.Now(), appendLineage(binary.BigEndian.AppendUint64(nil, uint64(ago)), seen)
 	g.peers.Call(string(id), KindLineage, payload, 0, func(r transport.Reply) {
@@ -100,7 +100,7 @@ func (g *Guard) ServeLineage(request *transport.Request) {
 		request.Respond(coordinator.StatusRefused)
 		return
 	case g.lineages.isRestored(own, seen, ago):
-		g.store.Condemn(fmt.Errorf(
+		g.store.MarkBroken(fmt.Errorf(
 			"%w: it has nothing after %s, but node %s has seen it at %s. It is quarantined at the next start, "+
 				"and this node bootstraps from the others. To restore all nodes from copies, stop all of them first",
 			errRestored, wallTime(own.Found), request.From, wallTime(seen.Ceiling)))

@@ -15,7 +15,7 @@ const (
 	KindFlush  uint8 = 19
 
 	// KindBootstrap requests the objects of slots that a node gains.
-	KindFill uint8 = 20
+	KindBootstrap uint8 = 20
 	// KindRingVersion requests the ring version.
 	KindRingVersion uint8 = 21
 	// KindRecords carries a node's member records. The reply is the receiver's ring version after merging them, and its
@@ -43,9 +43,9 @@ const (
 	// KindRegister carries the register messages of package metadata. Since protocol version 20.
 	KindRegister uint8 = 64
 	// KindForward carries commands that a node runs on behalf of a user. Since protocol version 20.
-	KindErrand uint8 = 65
+	KindForward uint8 = 65
 	// KindHandover carries the handover messages of package route. Since protocol version 20.
-	KindLead uint8 = 67
+	KindHandover uint8 = 67
 	// KindChangeLog polls a node's change log. See package feed.
-	KindTail uint8 = 90
+	KindChangeLog uint8 = 90
 )

@@ -30,11 +30,11 @@ type Options struct {
 	// Backlog is the initial limit, in bytes, on the store's memory for recent changes to large collections.
 	Backlog int64
 	// NeedsBootstrap is set if the store does not have all the data it should.
-	Lacks bool
+	NeedsBootstrap bool
 	// OnUpdate is called with all member records when one of them changes.
-	News   func([]membership.Record)
-	Now    func() time.Time
-	Logger *slog.Logger
+	OnUpdate func([]membership.Record)
+	Now      func() time.Time
+	Logger   *slog.Logger
 }
 
 // Peers is this node's view of the other nodes. It is safe for concurrent use.
@@ -49,7 +49,7 @@ type Peers struct {
 	// Members holds all member records. It is set once the node has started.
 	Members *membership.Membership
 	// StartTime is when the node started, according to Options.Now.
-	Begun time.Time
+	StartTime time.Time
 
 	backlog        atomic.Int64
 	started        atomic.Bool // Members is set
@@ -86,8 +86,8 @@ type Peers struct {
 
 // New returns the Peers of a node that knows only itself.
 func New(o Options, self membership.Record) *Peers {
-	p := &Peers{options: o, Self: o.Self, Settings: o.Settings, Begun: o.Now(), updated: make(chan struct{})}
-	p.needsBootstrap.Store(o.Lacks)
+	p := &Peers{options: o, Self: o.Self, Settings: o.Settings, StartTime: o.Now(), updated: make(chan struct{})}
+	p.needsBootstrap.Store(o.NeedsBootstrap)
 	p.backlog.Store(o.Backlog)
 	p.coordinating.Store(&map[ring.NodeID]bool{})
 	p.ctx, p.cancel = context.WithCancel(context.Background())

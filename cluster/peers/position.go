@@ -11,11 +11,11 @@ import (
 
 // CursorAt encodes a scan position as one number: the slot above 48 bits of hash position. It means the same on every
 // node and across ring changes, so no node keeps state for a scan. Clients get a shorter form: see package keyspace.
-func CursorAt(p engine.Place) uint64 { return uint64(p.Slot)<<merkle.PositionBits | uint64(p.At) }
+func CursorAt(p engine.Cursor) uint64 { return uint64(p.Slot)<<merkle.PositionBits | uint64(p.At) }
 
 // PositionOf is the inverse of CursorAt.
-func PositionOf(cursor uint64) engine.Place {
-	return engine.Place{
+func PositionOf(cursor uint64) engine.Cursor {
+	return engine.Cursor{
 		Slot: object.Slot(cursor >> merkle.PositionBits),
 		At:   merkle.Position(cursor & (1<<merkle.PositionBits - 1)),
 	}
@@ -33,7 +33,7 @@ func AppendSlots(b []byte, set *engine.SlotSet) []byte {
 }
 
 // DecodeSlots decodes a set of slots from the start of a request and returns the remainder.
-func TakeSlots(b []byte) (*engine.SlotSet, []byte, error) {
+func DecodeSlots(b []byte) (*engine.SlotSet, []byte, error) {
 	set := &engine.SlotSet{}
 	if len(b) < len(set)*8 {
 		return nil, nil, coordinator.ErrMalformed

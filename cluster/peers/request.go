@@ -14,17 +14,17 @@ import (
 func (p *Peers) Sleep(d time.Duration) bool { return throttle.Sleep(p.Context(), d) == nil }
 
 // ErrUnreachable means that a node cannot be reached.
-var ErrAway = errors.New("the node cannot be reached")
+var ErrUnreachable = errors.New("the node cannot be reached")
 
 // RetryInterval is how long a node waits before it repeats a request.
-const FillPause = 100 * time.Millisecond
+const RetryInterval = 100 * time.Millisecond
 
 // ErrNotYet means that a primary does not know of a ring change yet, or still has writes in flight from before it.
 var ErrNotYet = errors.New("not yet")
 
 // Request sends a request to a peer and waits for the response.
-func (p *Peers) Ask(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration) ([]byte, error) {
-	return p.Answer(p.Send(id, kind, payload, timeout))
+func (p *Peers) Request(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration) ([]byte, error) {
+	return p.AwaitReply(p.Send(id, kind, payload, timeout))
 }
 
 // Send sends a request to a peer. The caller need not read the response.
@@ -35,7 +35,7 @@ func (p *Peers) Send(id ring.NodeID, kind uint8, payload []byte, timeout time.Du
 }
 
 // AwaitReply waits for the response to a Send.
-func (p *Peers) Answer(replies <-chan transport.Reply) ([]byte, error) {
+func (p *Peers) AwaitReply(replies <-chan transport.Reply) ([]byte, error) {
 	select {
 	case r := <-replies:
 		switch {
@@ -53,7 +53,7 @@ func (p *Peers) Answer(replies <-chan transport.Reply) ([]byte, error) {
 }
 
 // ErrBootstrapping means that this node cannot serve a request because its store is incomplete.
-var ErrLacks = errors.New("this node has lost its store and is bootstrapping")
+var ErrBootstrapping = errors.New("this node has lost its store and is bootstrapping")
 
 // AllSpeakV20 reports whether all connected peers speak protocol version 20 or later.
 func (p *Peers) AllSpeakV20() bool { return p.allV20.Load() }

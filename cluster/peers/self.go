@@ -29,17 +29,17 @@ func (p *Peers) IsMember() bool {
 func (p *Peers) Holds(slot object.Slot) bool {
 	table := p.Ring()
 	return slices.Contains(table.Primaries(slot), p.Self) || slices.Contains(table.Next(slot), p.Self) ||
-		slices.Contains(table.Lasting(slot), p.Self)
+		slices.Contains(table.Surviving(slot), p.Self)
 }
 
 // NeedsBootstrap reports whether this node's store does not yet have all the data it should.
-func (p *Peers) Lacks() bool { return p.needsBootstrap.Load() }
+func (p *Peers) NeedsBootstrap() bool { return p.needsBootstrap.Load() }
 
 // MarkBootstrapped records that the store is complete.
-func (p *Peers) Whole() { p.needsBootstrap.Store(false) }
+func (p *Peers) MarkBootstrapped() { p.needsBootstrap.Store(false) }
 
 // IsStandalone reports whether no other node is known.
-func (p *Peers) Alone() bool { return p.standalone.Load() }
+func (p *Peers) IsStandalone() bool { return p.standalone.Load() }
 
 // storeIsStandalone reports whether this node is the only one in the cluster and its store is complete.
 func (p *Peers) storeIsStandalone(records []membership.Record) bool {

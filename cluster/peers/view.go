@@ -15,11 +15,11 @@ func (p *Peers) Ring() *ring.Table { return p.table.Load() }
 // Changed applies the member records. They alone determine the ring, regardless of which nodes are up.
 func (p *Peers) Changed(records []membership.Record) {
 	if !p.storeIsStandalone(records) {
-		p.options.Store.SetSole(false) // before any peer is served from it
+		p.options.Store.SetStandalone(false) // before any peer is served from it
 	}
 	p.applyRecords(records)
-	if p.options.News != nil {
-		p.options.News(records)
+	if p.options.OnUpdate != nil {
+		p.options.OnUpdate(records)
 	}
 }
 
@@ -35,7 +35,7 @@ func (p *Peers) applyRecords(records []membership.Record) {
 		r := &records[i]
 		members = append(members, r.Node())
 		removed[r.ID] = r.State == ring.Removed
-		if r.Lacks && r.State != ring.Removed {
+		if r.Incomplete && r.State != ring.Removed {
 			bootstrapping[r.ID] = true
 		}
 		if r.ID == p.Self {
@@ -53,7 +53,7 @@ func (p *Peers) applyRecords(records []membership.Record) {
 	p.standalone.Store(len(remote) == 0)
 	p.applyBacklog()
 	if p.started.Load() && p.storeIsStandalone(records) {
-		p.options.Store.SetSole(true)
+		p.options.Store.SetStandalone(true)
 	}
 	p.notifyLocked()
 	p.generation.Add(1)
@@ -110,7 +110,7 @@ func GoneOf(table *ring.Table) (out []ring.NodeID) {
 func (p *Peers) IsRemoved(id ring.NodeID) bool { return (*p.removed.Load())[id] }
 
 // IsBootstrapping reports whether a node's record says that its data is incomplete.
-func (p *Peers) IsLacking(id ring.NodeID) bool {
+func (p *Peers) IsBootstrapping(id ring.NodeID) bool {
 	return (*p.bootstrapping.Load())[id]
 }
 
@@ -126,7 +126,7 @@ func (p *Peers) HasOthers(table *ring.Table, down int) bool {
 }
 
 // TableAge returns how long table has been in effect, or 0 if it is not the current one.
-func (p *Peers) TableFor(table *ring.Table) time.Duration {
+func (p *Peers) TableAge(table *ring.Table) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.Ring() != table {
@@ -151,14 +151,14 @@ func (p *Peers) ChangingSince() time.Time {
 }
 
 // Updates returns a channel that is closed when a record changes, or a peer connects or disconnects.
-func (p *Peers) News() <-chan struct{} {
+func (p *Peers) Updates() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.updated
 }
 
 // NotifyUpdate wakes the goroutines that wait on Updates.
-func (p *Peers) Tell() {
+func (p *Peers) NotifyUpdate() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.notifyLocked()
@@ -171,7 +171,7 @@ func (p *Peers) notifyLocked() {
 }
 
 // ConnectionsChanged records that a peer has connected or disconnected.
-func (p *Peers) Moved() {
+func (p *Peers) ConnectionsChanged() {
 	p.allV20.Store(p.AllSpeak(transport.Version20))
 	p.options.Store.SetRevisions(p.AllSpeak(transport.VersionClusterAdmin))
 	p.generation.Add(1)

@@ -44,8 +44,8 @@ func newHarness(t *testing.T, seed uint64, nodes int) *harness {
 			Call: func(to ring.NodeID, kind uint8, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
 				w.call(id, to, kind, parts, timeout, done)
 			},
-			Patience: func(ring.NodeID) time.Duration { return 100 * time.Millisecond },
-			Deliver:  w.deliver,
+			Timeout: func(ring.NodeID) time.Duration { return 100 * time.Millisecond },
+			Deliver: w.deliver,
 		})
 	}
 	for a := range w.nodes {
@@ -112,7 +112,7 @@ func (w *harness) call(
 	breaks := l.breaks
 	latency := time.Duration(w.rng.IntN(2000)) * time.Microsecond
 	at := time.Now().Add(latency)
-	if len(payload) <= transport.Short { // these keep their order
+	if len(payload) <= transport.MaxShort { // these keep their order
 		if !at.After(l.arrival) {
 			at = l.arrival.Add(1)
 		}
@@ -172,7 +172,7 @@ func (w *harness) publish(node int, k subscription.Kind, channel, payload string
 func (w *harness) subscribe(node int, s *subscription.Subscriber, k subscription.Kind, name string) {
 	w.node(node).Subscribe(s, k, name)
 	known := make(chan struct{})
-	if !w.node(node).Known(func() { close(known) }) {
+	if !w.node(node).Propagated(func() { close(known) }) {
 		<-known
 	}
 }

@@ -78,7 +78,7 @@ func (p *peer) drain() {
 		for i := range batch {
 			parts[i] = batch[i].record
 		}
-		p.s.o.Call(p.id, KindPublish, parts, p.s.o.Patience(p.id), func(r transport.Reply) { p.handleReply(batch, r) })
+		p.s.o.Call(p.id, KindPublish, parts, p.s.o.Timeout(p.id), func(r transport.Reply) { p.handleReply(batch, r) })
 		b.mu.Lock()
 	}
 	b.sending = false
@@ -86,16 +86,16 @@ func (p *peer) drain() {
 
 // next dequeues the messages of the next request, or returns nil if there are none or they must wait. mu must be held.
 func (b *outbox) next() []queuedMessage {
-	if len(b.queue) == 0 || (b.long && !mutant.OvertakesLong) || b.inFlight >= maxInFlight {
+	if len(b.queue) == 0 || (b.long && !mutant.ReordersLong) || b.inFlight >= maxInFlight {
 		return nil
 	}
 	n, size := 0, 0
-	for n < len(b.queue) && size+len(b.queue[n].record) <= transport.Short {
+	for n < len(b.queue) && size+len(b.queue[n].record) <= transport.MaxShort {
 		size += len(b.queue[n].record)
 		n++
 	}
 	if n == 0 {
-		if b.inFlight > 0 && !mutant.OvertakesLong {
+		if b.inFlight > 0 && !mutant.ReordersLong {
 			return nil
 		}
 		n, size, b.long = 1, len(b.queue[0].record), true

@@ -33,7 +33,7 @@ type Options struct {
 	// Call sends a request to another node, as transport.CallParts does.
 	Call func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply))
 	// Timeout returns how long to wait for a node's receiver count.
-	Patience func(id ring.NodeID) time.Duration
+	Timeout func(id ring.NodeID) time.Duration
 	// Self is this node. KnowsForeign reports whether another node's version understands Message.Foreign.
 	Self         ring.NodeID
 	KnowsForeign func(id ring.NodeID) bool
@@ -131,7 +131,7 @@ func (s *Service) unlock() {
 
 // Propagated reports whether all publishing nodes know of the subscriptions made before the call. If not, done, unless
 // nil, is called once when they do.
-func (s *Service) Known(done func()) bool {
+func (s *Service) Propagated(done func()) bool {
 	s.mu.Lock()
 	known := true
 	if !mutant.SubscribesEarly {
@@ -172,7 +172,7 @@ func (s *Service) Publish(m Message, done func(receivers int64)) (receivers int6
 
 // PublishLocal is Publish for a message that only this node's clients subscribe to. If another node may have
 // subscribers, it does nothing and returns false.
-func (s *Service) PublishHere(m Message) (receivers int64, here bool) {
+func (s *Service) PublishLocal(m Message) (receivers int64, here bool) {
 	for _, p := range *s.peers.Load() {
 		if p.wants(m.Kind, m.Channel) {
 			return 0, false

@@ -9,7 +9,7 @@ import (
 )
 
 // TopicQuery selects topics that clients subscribe to.
-type Question struct {
+type TopicQuery struct {
 	Kind subscription.Kind
 	// Names lists the topics. If it is nil, the query selects all that match Pattern.
 	Names   []string
@@ -23,10 +23,10 @@ type Topic struct {
 }
 
 // LocalTopics returns the selected topics of this node's clients. Every topic in q.Names is included, in order.
-func (s *Service) TopicsHere(q Question) []Topic { return s.topics(q) }
+func (s *Service) LocalTopics(q TopicQuery) []Topic { return s.topics(q) }
 
 // AllTopics is like LocalTopics, summed over all nodes that respond. Pattern matches are in no order.
-func (s *Service) AllTopics(ctx context.Context, q Question) []Topic {
+func (s *Service) AllTopics(ctx context.Context, q TopicQuery) []Topic {
 	peers := *s.peers.Load()
 	responses := make(chan []Topic, len(peers))
 	for _, p := range peers {
@@ -64,7 +64,7 @@ func (s *Service) AllTopics(ctx context.Context, q Question) []Topic {
 	return all
 }
 
-func (s *Service) topics(q Question) (topics []Topic) {
+func (s *Service) topics(q TopicQuery) (topics []Topic) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if q.Names != nil {

@@ -186,7 +186,7 @@ func decodeUpdate(b []byte) (n update, err error) {
 }
 
 // A query is a topic kind and a flag, followed by names if the flag is set, or else by a pattern.
-func appendQuery(b []byte, q Question) []byte {
+func appendQuery(b []byte, q TopicQuery) []byte {
 	b = wire.AppendBool(append(b, byte(q.Kind)), q.Names != nil)
 	if q.Names != nil {
 		for _, name := range q.Names {
@@ -197,7 +197,7 @@ func appendQuery(b []byte, q Question) []byte {
 	return wire.AppendBytes(b, q.Pattern)
 }
 
-func decodeQuery(b []byte) (q Question, err error) {
+func decodeQuery(b []byte) (q TopicQuery, err error) {
 	r := wire.NewReader(b)
 	q.Kind = subscription.Kind(r.Byte())
 	if r.Bool() {
@@ -209,7 +209,7 @@ func decodeQuery(b []byte) (q Question, err error) {
 		q.Pattern = r.Text()
 	}
 	if r.Failed() || q.Kind > subscription.Shard {
-		return Question{}, ErrMalformed
+		return TopicQuery{}, ErrMalformed
 	}
 	return q, nil
 }

@@ -18,8 +18,8 @@ func FuzzMessages(f *testing.F) {
 			{Kind: subscription.Pattern, Pattern: "a*"}, {Kind: subscription.Channel, Hash: 7, Gone: true},
 		},
 	}))
-	f.Add(appendQuery(nil, Question{Kind: subscription.Shard, Names: []string{"a", "", "b"}}))
-	f.Add(appendQuery(nil, Question{Pattern: "a*"}))
+	f.Add(appendQuery(nil, TopicQuery{Kind: subscription.Shard, Names: []string{"a", "", "b"}}))
+	f.Add(appendQuery(nil, TopicQuery{Pattern: "a*"}))
 	f.Add(appendTopics(nil, []Topic{{"a", 1}, {"", 1 << 40}}))
 	f.Add(appendReceivers(nil, []int64{0, 1, 1 << 40}))
 	f.Fuzz(func(t *testing.T, b []byte) {

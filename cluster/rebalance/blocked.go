@@ -105,9 +105,9 @@ func (b *Rebalancer) ringVersionOf(id ring.NodeID) (uint64, error) {
 	response, err := b.ServeRingVersion(), error(nil)
 	if id != b.peers.Self {
 		if !b.peers.Up(string(id)) {
-			return 0, peers.ErrAway
+			return 0, peers.ErrUnreachable
 		}
-		if response, err = b.peers.Ask(id, peers.KindRingVersion, nil, b.peers.Settings().Timeout); err != nil {
+		if response, err = b.peers.Request(id, peers.KindRingVersion, nil, b.peers.Settings().Timeout); err != nil {
 			return 0, err
 		}
 	}

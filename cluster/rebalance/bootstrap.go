@@ -52,7 +52,7 @@ func (f *bootstrapState) add(id ring.NodeID, set *engine.SlotSet) {
 func (b *Rebalancer) changeLoop() {
 	f := &bootstrapState{}
 	for b.peers.Context().Err() == nil {
-		updates := b.peers.News()
+		updates := b.peers.Updates()
 		table := b.peers.Ring()
 		if !table.Changing() || table.Settling() || f.id != table.ChangeID() {
 			b.transfers.reset()
@@ -65,15 +65,15 @@ func (b *Rebalancer) changeLoop() {
 		}
 		switch {
 		case b.peers.Joining() && !b.peers.HasMember():
-			pause = peers.FillPause
+			pause = peers.RetryInterval
 			b.maybeFound()
 		case table.Settling():
 			if !b.finalHandoff(table) {
-				pause = peers.FillPause
+				pause = peers.RetryInterval
 			}
 		case table.Changing():
 			if !b.doPart(f, table) {
-				pause = peers.FillPause
+				pause = peers.RetryInterval
 			}
 		}
 		timer := time.NewTimer(pause)
@@ -137,7 +137,7 @@ func (b *Rebalancer) ready(table *ring.Table, gains map[ring.NodeID]*engine.Slot
 // announceReady gossips that this node has done its part in a change. The store of a joining node is then complete.
 func (b *Rebalancer) announceReady(change uint64) error {
 	return b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
-		r.Ready, r.Lacks = change, r.Lacks && r.State != ring.Joining
+		r.Ready, r.Incomplete = change, r.Incomplete && r.State != ring.Joining
 		return r
 	})
 }
@@ -146,7 +146,7 @@ func (b *Rebalancer) announceReady(change uint64) error {
 // the primary's cursor are left to the tree comparison.
 func (f *bootstrapState) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet) *engine.SlotSet {
 	if f.blank == nil {
-		f.blank = store.Holding()
+		f.blank = store.NonEmptySlots()
 		for i := range f.blank {
 			f.blank[i] = ^f.blank[i]
 		}
@@ -191,7 +191,7 @@ func (b *Rebalancer) takesPart(table *ring.Table, state ring.State) bool {
 
 // handOffAll makes the owners cover all data on this node, and reports whether they do.
 func (b *Rebalancer) handOffAll(table *ring.Table, owners func(object.Slot) []ring.NodeID) bool {
-	held := slices.Collect(b.store.Holding().All())
+	held := slices.Collect(b.store.NonEmptySlots().All())
 	for len(held) > 0 {
 		some := held[:min(len(held), dropSlots)]
 		if failed := b.cover(table, some, owners); *failed != (engine.SlotSet{}) {
@@ -212,7 +212,7 @@ func (b *Rebalancer) finalHandoff(table *ring.Table) bool {
 	if b.store.HintStats().Keys > 0 {
 		return false
 	}
-	if !b.handOffAll(table, table.Lasting) {
+	if !b.handOffAll(table, table.Surviving) {
 		return false
 	}
 	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() { // its store was replaced
@@ -229,7 +229,7 @@ func (b *Rebalancer) bootstrap(f *bootstrapState, table *ring.Table, mine *engin
 	sources := b.sources(f, table, mine)
 	down := 0
 	for id, set := range sources {
-		if !b.peers.Up(string(id)) || b.peers.IsLacking(id) {
+		if !b.peers.Up(string(id)) || b.peers.IsBootstrapping(id) {
 			down++
 		} else if b.bootstrapFrom(f, table, id, set) {
 			f.add(id, set)

@@ -35,11 +35,11 @@ const (
 // claimantLoop advances ring changes whenever this node is a claimant, until the node stops.
 func (b *Rebalancer) claimantLoop() {
 	for b.peers.Context().Err() == nil {
-		updates, pause := b.peers.News(), time.Hour
+		updates, pause := b.peers.Updates(), time.Hour
 		if table := b.peers.Ring(); table.Changing() || slices.ContainsFunc(table.Nodes(), table.IsStale) {
-			age := b.peers.TableFor(table)
+			age := b.peers.TableAge(table)
 			pause = min(max(age, debounceDelay), claimantInterval)
-			if !b.peers.IsSteward(table) && !b.takesPart(table, ring.Joining) {
+			if !b.peers.IsClaimant(table) && !b.takesPart(table, ring.Joining) {
 				pause = claimantTimeout
 			}
 			if pause < claimantTimeout || age >= claimantTimeout {

@@ -8,7 +8,7 @@ import (
 // depart runs when this node has been removed from the ring. Its data is dropped only after a graceful leave, because
 // otherwise the other nodes may be missing some of it.
 func (b *Rebalancer) depart(own membership.Record) {
-	if !own.Left() && b.removed != nil && peers.Stamped(own.Change).Before(b.peers.Begun) {
+	if !own.Left() && b.removed != nil && peers.ChangeTime(own.Change).Before(b.peers.StartTime) {
 		b.removed()
 		return
 	}

@@ -48,7 +48,7 @@ func (b *Rebalancer) dropLoop() {
 // placement.
 func (b *Rebalancer) unownedSlots(table *ring.Table) []object.Slot {
 	var out []object.Slot
-	for slot := range b.store.Holding().All() {
+	for slot := range b.store.NonEmptySlots().All() {
 		if primaries := table.Primaries(slot); len(primaries) > 0 && !slices.Contains(primaries, b.peers.Self) &&
 			!slices.Contains(table.Next(slot), b.peers.Self) {
 			out = append(out, slot)
@@ -114,7 +114,7 @@ func (b *Rebalancer) cover(
 
 func (b *Rebalancer) coverBy(table *ring.Table, id ring.NodeID, part *engine.SlotSet) error {
 	if !b.peers.Up(string(id)) {
-		return peers.ErrAway
+		return peers.ErrUnreachable
 	}
 	return b.handoff.Cover(b.peers.Context(), id, part, table.Version())
 }

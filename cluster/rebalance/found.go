@@ -28,7 +28,7 @@ const (
 func (b *Rebalancer) maybeFound() {
 	table := b.peers.Ring()
 	rank := slices.IndexFunc(table.Nodes(), func(o ring.Node) bool { return o.ID == b.peers.Self })
-	waited := b.peers.TableFor(table)
+	waited := b.peers.TableAge(table)
 	pause := time.Duration(min(rank, maxFoundRank)) * foundDelay
 	if rank == 0 && !b.gathered(table) {
 		pause = gatherDelay
@@ -48,7 +48,7 @@ func (b *Rebalancer) maybeFound() {
 // gathered reports whether all seeds have responded and all known nodes are reachable.
 func (b *Rebalancer) gathered(table *ring.Table) bool {
 	return b.peers.Members.SeedsReached() &&
-		!slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.Reaches(o.ID) })
+		!slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.IsReachable(o.ID) })
 }
 
 // foundWith founds the cluster with all reachable nodes that want to join. There has been no member, so none of them
@@ -56,7 +56,7 @@ func (b *Rebalancer) gathered(table *ring.Table) bool {
 func (b *Rebalancer) foundWith(table *ring.Table) {
 	with := map[ring.NodeID]bool{}
 	for _, o := range table.Nodes() {
-		with[o.ID] = b.peers.Reaches(o.ID)
+		with[o.ID] = b.peers.IsReachable(o.ID)
 	}
 	begun := 0
 	err := b.peers.Members.Change(func(records membership.Records) (out []membership.Record, err error) {
@@ -69,7 +69,7 @@ func (b *Rebalancer) foundWith(table *ring.Table) {
 				continue
 			}
 			r.Advance(ring.Done)
-			r.Lacks = false
+			r.Incomplete = false
 			out = append(out, r)
 		}
 		begun = len(out)

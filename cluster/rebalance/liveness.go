@@ -31,7 +31,7 @@ func (p *Planner) livenessFor(changes []Change) liveness {
 			}
 		}
 		for id, reply := range pending {
-			_, err := p.peers.Answer(reply)
+			_, err := p.peers.AwaitReply(reply)
 			responded[id] = err == nil
 		}
 	}

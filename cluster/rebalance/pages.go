@@ -25,7 +25,7 @@ import (
 func (b *Rebalancer) fetchPages(f *bootstrapState, id ring.NodeID, set *engine.SlotSet) error {
 	pending := b.requestPage(f.id, id, set, f.cursor[id])
 	for {
-		page, err := b.peers.Answer(pending)
+		page, err := b.peers.AwaitReply(pending)
 		if err != nil {
 			return err
 		}
@@ -108,23 +108,23 @@ func (b *Rebalancer) requestPage(
 ) <-chan transport.Reply {
 	payload := binary.BigEndian.AppendUint64(peers.AppendSlots(nil, set), cursor)
 	payload = binary.BigEndian.AppendUint64(payload, change)
-	return b.peers.Send(id, peers.KindFill, payload, 5*b.peers.Settings().Timeout)
+	return b.peers.Send(id, peers.KindBootstrap, payload, 5*b.peers.Settings().Timeout)
 }
 
 // ServeFill responds with one page of the objects of the requested slots, starting at a cursor.
 func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
-	set, rest, err := peers.TakeSlots(payload)
+	set, rest, err := peers.DecodeSlots(payload)
 	if err != nil || len(rest) != 16 {
 		return nil, coordinator.ErrMalformed
 	}
 	change := binary.BigEndian.Uint64(rest[8:])
-	if b.peers.Lacks() || !b.mayServe(change) {
+	if b.peers.NeedsBootstrap() || !b.mayServe(change) {
 		return nil, peers.ErrNotYet
 	}
 	cursor := binary.BigEndian.Uint64(rest)
 	page, worker := transfer.NewPage(peers.EndOfKeys), b.pageWorker(change)
 	var failed error
-	err = b.store.Scan(set, peers.PositionOf(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
+	err = b.store.Scan(set, peers.PositionOf(cursor), func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		worker.Yield(b.peers.Context())
 		switch {
 		case b.store.InPages(o):

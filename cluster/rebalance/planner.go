@@ -72,7 +72,7 @@ func (p *Planner) records() membership.Records {
 // planned returns the records as they would be after committing changes.
 func (p *Planner) planned(changes []Change) (membership.Records, error) {
 	records := p.records()
-	changed, err := compose(records, changes, p.peers.Stamp(), p.livenessFor(changes))
+	changed, err := compose(records, changes, p.peers.NewChangeID(), p.livenessFor(changes))
 	for _, r := range changed {
 		records[r.ID] = r
 	}
@@ -91,7 +91,7 @@ func (p *Planner) Commit(changes ...Change) error {
 	case len(changes) == 0:
 		changes = staged
 	}
-	live, stamp := p.livenessFor(changes), p.peers.Stamp()
+	live, stamp := p.livenessFor(changes), p.peers.NewChangeID()
 	err := p.peers.Members.Change(func(records membership.Records) ([]membership.Record, error) {
 		return compose(records, changes, stamp, live)
 	})
@@ -121,7 +121,7 @@ func (p *Planner) bytesPerSlot() float64 {
 	if slots == 0 {
 		return 0
 	}
-	positions := make([]engine.Place, samplePositions)
+	positions := make([]engine.Cursor, samplePositions)
 	for i := range positions {
 		positions[i].Slot = object.Slot(i * object.Slots / samplePositions)
 	}

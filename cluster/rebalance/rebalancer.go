@@ -69,7 +69,7 @@ func (b *Rebalancer) Run() {
 	b.peers.Go(b.dropLoop)
 	b.peers.Go(b.changeLoop)
 	b.peers.Go(b.claimantLoop)
-	if b.peers.Lacks() {
+	if b.peers.NeedsBootstrap() {
 		b.peers.Go(b.rebuild)
 	}
 }

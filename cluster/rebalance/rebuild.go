@@ -29,7 +29,7 @@ const metaComplete = "whole"
 
 // DetectIncomplete reports whether a node's store needs a bootstrap, and if so sets self.Incomplete. The store of a
 // node that starts as a member, with no peers to fetch from, is complete.
-func FindLacking(store *engine.Store, self *membership.Record) (bool, error) {
+func DetectIncomplete(store *engine.Store, self *membership.Record) (bool, error) {
 	whole, err := store.LoadMeta(metaComplete)
 	if err != nil || whole != nil {
 		return false, err
@@ -37,7 +37,7 @@ func FindLacking(store *engine.Store, self *membership.Record) (bool, error) {
 	if self.State == ring.Member {
 		return false, store.SaveMeta(metaComplete, []byte{1})
 	}
-	self.Lacks = true
+	self.Incomplete = true
 	return true, nil
 }
 
@@ -46,7 +46,7 @@ func (b *Rebalancer) markComplete() error {
 	if err := b.store.SaveMeta(metaComplete, []byte{1}); err != nil {
 		return fmt.Errorf("mark the store complete: %w", err)
 	}
-	b.peers.Whole()
+	b.peers.MarkBootstrapped()
 	return nil
 }
 
@@ -54,8 +54,8 @@ func (b *Rebalancer) markComplete() error {
 // node stops.
 func (b *Rebalancer) rebuild() {
 	f := newBootstrapState(0)
-	for logged := false; b.peers.Lacks() && b.peers.Context().Err() == nil; {
-		updates := b.peers.News()
+	for logged := false; b.peers.NeedsBootstrap() && b.peers.Context().Err() == nil; {
+		updates := b.peers.Updates()
 		if b.isFoundingMember() {
 			if err := b.markComplete(); err == nil {
 				return
@@ -72,7 +72,7 @@ func (b *Rebalancer) rebuild() {
 			}
 		}
 		select {
-		case <-time.After(peers.FillPause):
+		case <-time.After(peers.RetryInterval):
 		case <-updates:
 		case <-b.peers.Context().Done():
 		}
@@ -83,7 +83,7 @@ func (b *Rebalancer) rebuild() {
 // a complete member, which it never does after the loss of a store.
 func (b *Rebalancer) isFoundingMember() bool {
 	r, _ := b.peers.Record(b.peers.Self)
-	return r.State == ring.Member && !r.Lacks
+	return r.State == ring.Member && !r.Incomplete
 }
 
 // rebuildFrom fetches from the remaining primaries. It reports whether the rebuild is finished: everything was fetched,
@@ -94,7 +94,7 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 	down, incomplete := 0, 0
 	for id, set := range sources {
 		switch {
-		case b.peers.IsLacking(id):
+		case b.peers.IsBootstrapping(id):
 			incomplete++
 		case !b.peers.Up(string(id)):
 			down++
@@ -137,7 +137,7 @@ func (b *Rebalancer) announceComplete() {
 	err := b.markComplete()
 	if err == nil {
 		err = b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
-			r.Lacks = false
+			r.Incomplete = false
 			return r
 		})
 	}

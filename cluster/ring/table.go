@@ -143,7 +143,7 @@ func (t *Table) Next(slot object.Slot) []NodeID { return t.next.primaries(slot) 
 // Surviving returns the nodes to which a slot's data is handed off. These are its primaries, except for lost nodes
 // whose removal waits for the settling change. If that leaves none, it returns the primaries that the slot will have
 // after the removal. The slice must not be modified.
-func (t *Table) Lasting(slot object.Slot) []NodeID {
+func (t *Table) Surviving(slot object.Slot) []NodeID {
 	primaries := t.Primaries(slot)
 	if t.survivors == nil {
 		return primaries

@@ -92,7 +92,7 @@ func (a *attempt) settle(err error) {
 		case result == nil:
 			if a.commands[i] != e.command {
 				e.command.Reply = append(e.command.Reply, a.commands[i].Reply...)
-				e.command.Rest = a.commands[i].Rest
+				e.command.Remainder = a.commands[i].Remainder
 				e.command.Err = nil // this node may have refused it
 			}
 			e.replied = true
@@ -171,7 +171,7 @@ func (e *routed) copyCommand() *coordinator.Command {
 	c := e.command
 	own := &coordinator.Command{
 		RequestID: e.reqID,
-		FirstKey:  c.FirstKey, LastKey: c.LastKey, Step: c.Step, Slot: c.Slot,
+		FirstKey:  c.FirstKey, LastKey: c.LastKey, KeyStep: c.KeyStep, Slot: c.Slot,
 		DB: c.DB, Proto: c.Proto, Mode: c.Mode, Quorum: c.Quorum, Args: make([][]byte, len(c.Args)),
 	}
 	for j, arg := range c.Args {

@@ -131,7 +131,7 @@ func (g *dispatch) hedgeDelay(attempts []*attempt) (delay time.Duration) {
 	settings := g.router.peers.Settings()
 	for _, a := range attempts {
 		if a.peer != g.router.peers.Self {
-			delay = max(delay, settings.Patience(g.router.peers.Late(string(a.peer))))
+			delay = max(delay, settings.HedgeAfter(g.router.peers.Late(string(a.peer))))
 		}
 	}
 	return delay
@@ -141,7 +141,7 @@ func (g *dispatch) hedgeDelay(attempts []*attempt) (delay time.Duration) {
 // or of the configured hedge delay, whichever is longer. A process on a busy machine can stall for one or two hedge
 // delays by itself. mu must be held.
 func (g *dispatch) writeFailoverDelay() time.Duration {
-	return peers.WritePatience * max(g.delay, g.router.peers.Settings().HedgeDelay)
+	return peers.WriteHedgeFactor * max(g.delay, g.router.peers.Settings().HedgeDelay)
 }
 
 // beginWithin returns the time within which a coordinator must start writes that may fail over. It returns 0, for no

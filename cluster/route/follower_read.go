@@ -20,10 +20,10 @@ func (r *Router) chooseFollowerReads(table *ring.Table, batch []*coordinator.Com
 	}
 	for i, c := range batch {
 		id, _ := r.CoordinatorOf(table, c, nil, 0)
-		c.Near = id != r.peers.Self
-		if c.Mode&coordinator.Atomic != 0 || (c.Near && !r.canFollowerRead(table, c, id)) {
+		c.FollowerRead = id != r.peers.Self
+		if c.Mode&coordinator.Atomic != 0 || (c.FollowerRead && !r.canFollowerRead(table, c, id)) {
 			for _, flagged := range batch[:i+1] {
-				flagged.Near = false
+				flagged.FollowerRead = false
 			}
 			return false
 		}
@@ -34,7 +34,7 @@ func (r *Router) chooseFollowerReads(table *ring.Table, batch []*coordinator.Com
 // canFollowerRead reports whether this node and the coordinator form the read's quorum, and both are healthy.
 func (r *Router) canFollowerRead(table *ring.Table, c *coordinator.Command, id ring.NodeID) bool {
 	settings, primaries := r.peers.Settings(), table.Primaries(c.Slot)
-	return c.MayBeNear && c.Mode&coordinator.Untouched == 0 && c.Quorum.Or(settings.Quorum).R == 2 &&
+	return c.AllowFollowerRead && c.Mode&coordinator.NoTouch == 0 && c.Quorum.Or(settings.Quorum).R == 2 &&
 		settings.HedgeDelay > 0 && slices.Contains(primaries, r.peers.Self) && id == primaries[0] &&
 		!r.coordinator.Incomplete() && r.peers.SpeaksV20(string(id))
 }
@@ -53,10 +53,10 @@ func (r *Router) executeFollowerReads(batch []*coordinator.Command, done func())
 func (r *Router) finishFollowerReads(batch []*coordinator.Command, done func()) bool {
 	var unconfirmed []*coordinator.Command
 	for _, c := range batch {
-		if c.Near && c.Err != nil {
+		if c.FollowerRead && c.Err != nil {
 			c.Err, unconfirmed = nil, append(unconfirmed, c)
 		}
-		c.Near = false
+		c.FollowerRead = false
 	}
 	if len(unconfirmed) == 0 {
 		return true

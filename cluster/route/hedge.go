@@ -177,7 +177,7 @@ func arrival(commands []*coordinator.Command) time.Duration {
 		}
 		bytes += max(size, minArgumentBytes*(len(c.Args)-fewArguments))
 	}
-	return transport.Arrival(bytes)
+	return transport.TransferTime(bytes)
 }
 
 // arrivalOf is arrival for routed commands. mu must be held: the commands belong to the client once they are settled.

@@ -30,7 +30,7 @@ func TestArrival(t *testing.T) {
 		{"a short one", command(3, "k"), 0, 0},
 		{"a few hundred fields", command(800, "field"), 0, 0},
 		{"a pipeline of short ones", slices.Repeat(command(3, "k"), 2000), 0, 0},
-		{"a large value", command(1, value), transport.Arrival(len(value)), transport.Arrival(len(value))},
+		{"a large value", command(1, value), transport.TransferTime(len(value)), transport.TransferTime(len(value))},
 		{"half a million members", command(500_000, "member"), 3 * time.Second, 10 * time.Second},
 	} {
 		if got := arrival(test.commands); got < test.atLeast || got > test.atMost {

@@ -48,7 +48,7 @@ func New(o Options) *Router {
 // reached. It returns true when all are done; otherwise done is called once, later, from another goroutine.
 func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 	table, maxSilence := r.peers.Ring(), r.MaxSilence(batch)
-	others := r.store.Short() || r.coordinator.MayBlock() // another node may have to take over
+	others := r.store.DiskNearlyFull() || r.coordinator.MayBlock() // another node may have to take over
 	for _, c := range batch {
 		if id, _ := r.CoordinatorOf(table, c, nil, maxSilence); id != r.peers.Self || others {
 			if !others && !slices.ContainsFunc(batch, writes) {
@@ -84,7 +84,7 @@ func writes(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 
 // create siblings.
 func (r *Router) MaxSilence(batch []*coordinator.Command) time.Duration {
 	if slices.ContainsFunc(batch, writes) {
-		return (peers.WritePatience - 1) * r.peers.Settings().HedgeDelay
+		return (peers.WriteHedgeFactor - 1) * r.peers.Settings().HedgeDelay
 	}
 	return 0
 }

@@ -123,8 +123,8 @@ func notify(members []*waiting, s *Txn) bool {
 	ran := s.Err == nil || errors.Is(s.Err, coordinator.ErrNoQuorum) || errors.Is(s.Err, coordinator.ErrIndeterminate)
 	for _, w := range members {
 		w.txn.Err = s.Err
-		if ran && w.txn.Happened != nil {
-			w.txn.Happened()
+		if ran && w.txn.OnCommit != nil {
+			w.txn.OnCommit()
 		}
 		w.over <- ran
 	}
@@ -132,9 +132,9 @@ func notify(members []*waiting, s *Txn) bool {
 }
 
 // bodies runs transaction functions in order, and stops at the first that aborts.
-type bodies []engine.Body
+type bodies []engine.Func
 
-// Run implements engine.Body.
+// Run implements engine.Func.
 func (all bodies) Run(access *engine.Access) {
 	for _, body := range all {
 		body.Run(access)

@@ -67,7 +67,7 @@ func TestOutcomeInGroup(t *testing.T) {
 		var c groups
 		happened := 0
 		s := txnOn("a")
-		s.Happened = func() { happened++ }
+		s.OnCommit = func() { happened++ }
 		w := c.join(s)
 		owner := txnOn("a")
 		members := c.take(owner)

@@ -13,7 +13,7 @@ import (
 // run is one execution of a transaction by the coordinator, with one part per slot and database.
 type run struct {
 	txn     *Txn
-	body    engine.Body
+	body    engine.Func
 	refused error // why the last run aborted: a transaction without keys has no part to report that
 	parts   []*coordinator.Command
 	done    func()
@@ -28,7 +28,7 @@ type run struct {
 }
 
 // run executes body on the keys of a transaction. Its result and done are as in Start.
-func (r *Runner) run(s *Txn, body engine.Body, done func()) bool {
+func (r *Runner) run(s *Txn, body engine.Func, done func()) bool {
 	if s.run == nil {
 		s.run = &run{}
 		s.run.later = s.run.endLater
@@ -43,7 +43,7 @@ func (r *Runner) run(s *Txn, body engine.Body, done func()) bool {
 	return true
 }
 
-// Run implements engine.Body.
+// Run implements engine.Func.
 func (u *run) Run(access *engine.Access) {
 	u.body.Run(access)
 	u.refused = access.Refused()
@@ -73,9 +73,9 @@ func (u *run) end() {
 	u.keys.Clear()
 	u.args.Clear()
 	u.names.Clear()
-	if s.Happened != nil &&
+	if s.OnCommit != nil &&
 		(s.Err == nil || errors.Is(s.Err, coordinator.ErrNoQuorum) || errors.Is(s.Err, coordinator.ErrIndeterminate)) {
-		s.Happened()
+		s.OnCommit()
 	}
 }
 
@@ -129,7 +129,7 @@ func (u *run) commandOf(p part, at map[part]*coordinator.Command) *coordinator.C
 	c := u.commands.New()
 	c.Slot, c.DB, c.Mode = p.slot, p.db, coordinator.Read
 	c.Quorum, c.By = u.txn.Quorum, u.txn.By
-	c.Step, c.LastKey = 1, -1
+	c.KeyStep, c.LastKey = 1, -1
 	if !u.txn.ReadOnly {
 		c.Mode |= coordinator.Write
 	}

@@ -42,11 +42,11 @@ type Txn struct {
 	// By identifies the client, as in coordinator.Command.
 	By uint64
 	// Body is the transaction function. It may run more than once; only the last run has an effect.
-	Body engine.Body
+	Body engine.Func
 	// AtFirstPrimary is set before Body runs if every key was locked at its first primary.
-	Leads bool
+	AtFirstPrimary bool
 	// OnCommit, if set, is called after Body has taken effect and before the locks are released.
-	Happened func()
+	OnCommit func()
 	// Err is the outcome. An error means that nothing was done, except for ErrNoQuorum and ErrIndeterminate, which
 	// leave the transaction in doubt.
 	Err error
@@ -102,7 +102,7 @@ var errLocksExpired = errors.New("a transaction has waited for too long")
 // goroutine.
 func (r *Runner) Start(ctx context.Context, s *Txn, done func()) bool {
 	if r.Standalone() {
-		s.Leads = true
+		s.AtFirstPrimary = true
 		return r.run(s, s.Body, done)
 	}
 	go func() {
@@ -157,7 +157,7 @@ func (r *Runner) runLocked(ctx context.Context, s *Txn) error {
 func (r *Runner) runWith(s *Txn, members []*waiting, until time.Time) {
 	all := bodies{s.Body}
 	for _, w := range members {
-		w.txn.Leads = s.Leads
+		w.txn.AtFirstPrimary = s.AtFirstPrimary
 		all = append(all, w.txn.Body)
 	}
 	over := make(chan struct{})
@@ -168,17 +168,17 @@ func (r *Runner) runWith(s *Txn, members []*waiting, until time.Time) {
 
 // withDeadline aborts a transaction function whose locks may have expired.
 type withDeadline struct {
-	engine.Body
+	engine.Func
 	until time.Time
 }
 
-// Run implements engine.Body.
+// Run implements engine.Func.
 func (t withDeadline) Run(access *engine.Access) {
 	if time.Now().After(t.until) {
 		access.Refuse(errLocksExpired)
 		return
 	}
-	t.Body.Run(access)
+	t.Func.Run(access)
 }
 
 // lock requests locks from the coordinators of a transaction's keys, and waits until all are granted or one is refused.
@@ -187,10 +187,10 @@ func (r *Runner) lock(
 	ctx context.Context, id locks.ID, s *Txn, deadline time.Time,
 ) (held []ring.NodeID, granted bool, err error) {
 	of := map[ring.NodeID][]object.Key{}
-	s.Leads = true
+	s.AtFirstPrimary = true
 	for _, key := range s.Keys {
 		owner, first := r.CoordinatorOf(key.Slot())
-		s.Leads = s.Leads && first
+		s.AtFirstPrimary = s.AtFirstPrimary && first
 		if owner == "" {
 			return nil, false, coordinator.ErrClusterDown
 		}
@@ -211,7 +211,7 @@ func (r *Runner) lock(
 			lost := errors.Is(reply.Err, transport.ErrLost) || errors.Is(reply.Err, transport.ErrNotSent)
 			// If the node was lost, retry: another one now coordinates its keys. Any other failure counts as granted,
 			// so that the node blocks nobody; only the ordering at that node is lost.
-			answers <- (!lost || mutant.RunsWithoutLostTurns) &&
+			answers <- (!lost || mutant.RunsWithLostLocks) &&
 				(reply.Err != nil || reply.Status != coordinator.StatusOK || !slices.Equal(reply.Payload, []byte{0}))
 		}
 		if !r.Call(node, coordinator.LockRequest(id, of[node]), time.Until(deadline), took) {

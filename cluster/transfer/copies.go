@@ -48,7 +48,7 @@ type Options struct {
 	// Kind is the message kind of the requests.
 	Kind uint8
 	// Owns reports whether this node should hold a slot.
-	Takes func(object.Slot) bool
+	Owns func(object.Slot) bool
 	// Go starts a background goroutine.
 	Go     func(func())
 	Logger *slog.Logger
@@ -208,7 +208,7 @@ func (c *Copies) Push(ctx context.Context, peer ring.NodeID, key object.Key) (se
 
 // serveTake fetches a key from the requesting peer, and responds whether the store covers it yet.
 func (c *Copies) serveTake(from ring.NodeID, key object.Key, context causal.Context) ([]byte, error) {
-	if !c.Takes(key.Slot()) {
+	if !c.Owns(key.Slot()) {
 		return nil, fmt.Errorf("slot %d: %w", key.Slot(), errNotHeld)
 	}
 	if covers, err := c.covers(key, context); covers || err != nil {

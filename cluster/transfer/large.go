@@ -8,12 +8,12 @@ import (
 )
 
 // FetchAsync runs Fetch in the background.
-func (c *Copies) FetchBeside(peer ring.NodeID, key object.Key, done func(error)) {
+func (c *Copies) FetchAsync(peer ring.NodeID, key object.Key, done func(error)) {
 	c.Go(func() { done(c.Fetch(c.ctx, peer, key, nil)) })
 }
 
 // PushAsync runs Push in the background.
-func (c *Copies) PushBeside(peer ring.NodeID, key object.Key, done func(error)) {
+func (c *Copies) PushAsync(peer ring.NodeID, key object.Key, done func(error)) {
 	c.Go(func() {
 		_, err := c.Push(c.ctx, peer, key)
 		done(err)

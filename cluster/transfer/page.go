@@ -96,7 +96,7 @@ func DecodePage(b []byte) (next uint64, items []*Item, err error) {
 func Merge(store *engine.Store, items []*Item) error {
 	tasks := make([]*engine.Task, len(items))
 	for i, item := range items {
-		item.Slot, item.Body = item.Key.Slot(), item
+		item.Slot, item.Func = item.Key.Slot(), item
 		tasks[i] = &item.Task
 	}
 	done := make(chan struct{})

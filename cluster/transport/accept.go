@@ -106,7 +106,7 @@ func (t *Transport) register(conn, secured net.Conn, from dialerInfo, clock stop
 	}
 	logged := t.refusals.log("accept", from.id, err, "remote", conn.RemoteAddr().String())
 	if detail := duplicateOf(err, false); logged && detail != "" {
-		t.options.Events.Second(from.id, detail)
+		t.options.Events.DuplicateRefused(from.id, detail)
 	}
 	return nil
 }

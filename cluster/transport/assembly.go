@@ -44,7 +44,7 @@ func (a *assemblies) find(id uint64) *assembly {
 
 // begin opens an assembly. onGrant is called, from any goroutine and possibly at once, when the sender may continue.
 func (a *assemblies) begin(id uint64, length, limit int, onGrant func()) error {
-	if length <= Short || length > limit || a.find(id) != nil {
+	if length <= MaxShort || length > limit || a.find(id) != nil {
 		return errFrameBody
 	}
 	if len(a.open) == maxOpen {
@@ -88,7 +88,7 @@ func (m *assembly) grown(n int) []byte {
 	if maxGrowth*needed >= m.length {
 		size = m.length
 	}
-	grown := mem.Room(size)[:len(m.body)]
+	grown := mem.Uninitialized(size)[:len(m.body)]
 	mem.Copy(grown, m.body)
 	return grown
 }

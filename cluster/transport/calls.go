@@ -138,8 +138,8 @@ const minThroughput = 8 << 20
 
 // TransferTime returns the extra time, compared with a short message, to allow for sending or serving a message of this
 // size.
-func Arrival(bytes int) time.Duration {
-	if bytes <= Short {
+func TransferTime(bytes int) time.Duration {
+	if bytes <= MaxShort {
 		return 0
 	}
 	return time.Duration(bytes) * time.Second / minThroughput

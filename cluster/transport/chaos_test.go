@@ -36,7 +36,7 @@ func chaos(t *testing.T, rnd *rand.Rand) {
 		for _, r := range batch {
 			n := number(r.Payload)
 			served[n]++
-			if len(r.Payload) <= transport.Short {
+			if len(r.Payload) <= transport.MaxShort {
 				if n < last {
 					t.Errorf("%d was served after %d", n, last)
 				}

@@ -24,7 +24,7 @@ func TestDuplicate(t *testing.T) {
 				n := memnet.New()
 				detailA, detailC := "", "" // each written by one goroutine, and read when all are idle
 				a, b := connected(t, n, func(o *transport.Options) {
-					o.Events.Second = func(id, detail string) { detailA = id + ": " + detail }
+					o.Events.DuplicateRefused = func(id, detail string) { detailA = id + ": " + detail }
 				}, nil)
 				b.SetPeers([]transport.Peer{peerOf("a")})
 				c := start(t, n, "c", func(o *transport.Options) {

@@ -53,10 +53,10 @@ func FuzzFrames(f *testing.F) {
 	f.Add(appendNumber(two, frameHeartbeat, 1<<62), []byte{255})
 	f.Add(appendNumber(appendReply(nil, 1<<32, 1, 2, [][]byte{{1}, {2}}), frameFailed, 3), []byte{})
 	f.Add([]byte{0xff, 0xff, 0xff, 0x1f, 1, 1, 1}, []byte{1, 2})
-	inParts := newLong(appendRequestHead(nil, requestHeader{kind: 1, id: 9}), Short+1)
+	inParts := newLong(appendRequestHead(nil, requestHeader{kind: 1, id: 9}), MaxShort+1)
 	f.Add(append(inParts, two...), []byte{255, 1})
 	f.Add(appendNumber(inParts[:40<<10], frameCancel, 9), []byte{200})
-	f.Add(newLong(appendReplyHead(nil, 0, 1), Short+1), []byte{255})
+	f.Add(newLong(appendReplyHead(nil, 0, 1), MaxShort+1), []byte{255})
 	f.Add(appendNumber(appendBegin(appendBegin(nil, 1, 1<<29), 2, 1<<29), frameStop, 1), []byte{3})
 	f.Fuzz(func(t *testing.T, data, sizes []byte) {
 		whole := serveBytes(t, bytes.NewReader(data), len(data))

@@ -64,7 +64,7 @@ func (t *Transport) handshaker() handshaker {
 	o := &t.options
 	return handshaker{
 		id: o.ID, cluster: o.Cluster, secret: o.Secret, timeout: o.HandshakeTimeout, walls: t.walls,
-		clusterID: o.ClusterID, isCompatible: o.Fits, process: t.process, port: portOf(t.listener.Addr()),
+		clusterID: o.ClusterID, isCompatible: o.IsCompatible, process: t.process, port: portOf(t.listener.Addr()),
 		duplicate: t.duplicate, lowestVersion: t.lowestVersion(),
 	}
 }

@@ -69,7 +69,8 @@ func TestRefusals(t *testing.T) {
 		{"no secret", Options{ID: "node-b", Cluster: "blue"}, reasonSecret},
 		{"other cluster", Options{ID: "node-b", Cluster: "red", Secret: []byte("hunter2")}, reasonCluster},
 		{"cluster begun apart", Options{
-			ID: "node-b", Cluster: "blue", Secret: []byte("hunter2"), Fits: func(id uint64) bool { return id != 7 },
+			ID: "node-b", Cluster: "blue", Secret: []byte("hunter2"),
+			IsCompatible: func(id uint64) bool { return id != 7 },
 		}, reasonClusterID},
 		{"other node", Options{ID: "node-c", Cluster: "blue", Secret: []byte("hunter2")}, reasonNode},
 	} {
@@ -126,7 +127,7 @@ var (
 		lowestVersion: minVersion,
 	}
 	testAcceptor = handshaker{
-		id: "b", cluster: "c", secret: []byte("s"), timeout: time.Second, isCompatible: anyCluster.Fits,
+		id: "b", cluster: "c", secret: []byte("s"), timeout: time.Second, isCompatible: anyCluster.IsCompatible,
 		lowestVersion: minVersion,
 	}
 )

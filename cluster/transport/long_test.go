@@ -102,8 +102,8 @@ func TestStalledRequest(t *testing.T) {
 		begun := time.Now()
 		a.Call("b", 1, make([]byte, 9<<20), 2*time.Second, func(r transport.Reply) { ends <- r.Err })
 		time.Sleep(5 * time.Second) // of the bubble's fake clock
-		if len(ends) > 0 || !a.Lingering(time.Second) {
-			t.Fatalf("after 5 s: %d ends, lingering %v", len(ends), a.Lingering(time.Second))
+		if len(ends) > 0 || !a.HasSlowTransfer(time.Second) {
+			t.Fatalf("after 5 s: %d ends, lingering %v", len(ends), a.HasSlowTransfer(time.Second))
 		}
 		n.Cut("a", "b", memnet.Silent)
 		if err := <-ends; !errors.Is(err, transport.ErrNotSent) ||
@@ -116,7 +116,7 @@ func TestStalledRequest(t *testing.T) {
 			t.Errorf("the next: %v, %d bytes were served", err, served.Load())
 		}
 		time.Sleep(5 * time.Second) // of the bubble's fake clock
-		if a.Lingering(4*time.Second) || !a.Lingering(time.Minute) {
+		if a.HasSlowTransfer(4*time.Second) || !a.HasSlowTransfer(time.Minute) {
 			t.Error("a request that was long on its way counts for another time than it should")
 		}
 	})

@@ -27,7 +27,7 @@ type Events struct {
 	Down func(id string)
 	// DuplicateRefused is called when this node refuses a second process with a connected peer's id. It is rate-limited
 	// like the log. detail describes both processes.
-	Second func(id, detail string)
+	DuplicateRefused func(id, detail string)
 	// Duplicate is called when a peer refuses this process because another live one has this node's id.
 	Duplicate func(id, detail string)
 }
@@ -57,8 +57,8 @@ type Options struct {
 	// ClusterID distinguishes this cluster from others of the same name, or returns 0 while unknown. IsCompatible
 	// reports whether a node with the given cluster id can be a peer. Both are called during handshakes, and may delay
 	// them. Default: any node is compatible.
-	ClusterID func() uint64
-	Fits      func(clusterID uint64) bool
+	ClusterID    func() uint64
+	IsCompatible func(clusterID uint64) bool
 
 	// MaxMessage is the maximum message size in bytes, including the header. Default 1 GiB: two concurrent 500 MB
 	// values.
@@ -112,8 +112,8 @@ func (o Options) withDefaults() Options {
 	if o.ClusterID == nil {
 		o.ClusterID = func() uint64 { return 0 }
 	}
-	if o.Fits == nil {
-		o.Fits = func(uint64) bool { return true }
+	if o.IsCompatible == nil {
+		o.IsCompatible = func(uint64) bool { return true }
 	}
 	if o.Events.Up == nil {
 		o.Events.Up = func(string) {}
@@ -121,8 +121,8 @@ func (o Options) withDefaults() Options {
 	if o.Events.Down == nil {
 		o.Events.Down = func(string) {}
 	}
-	if o.Events.Second == nil {
-		o.Events.Second = func(string, string) {}
+	if o.Events.DuplicateRefused == nil {
+		o.Events.DuplicateRefused = func(string, string) {}
 	}
 	if o.Events.Duplicate == nil {
 		o.Events.Duplicate = func(string, string) {}

@@ -53,7 +53,7 @@ func (o *outgoing) send(
 	now := o.clock.micros()
 	h.stamp = now + o.acceptor.ahead.Load()
 	c := call{done: done, start: now, timeout: timeout.Microseconds(), deadline: now + timeout.Microseconds()}
-	long := size-requestHead > Short
+	long := size-requestHead > MaxShort
 
 	o.mu.Lock()
 	if o.closed {
@@ -314,7 +314,7 @@ func (o *outgoing) fail() {
 	left := o.calls.drain()
 	written := o.written
 	if s, ok := o.conn.(*tlsConn); ok {
-		written += uint64(s.stream.Owed())
+		written += uint64(s.stream.InFlight())
 	}
 	o.mu.Unlock()
 	if o.discardStreams() > 0 {

@@ -44,7 +44,7 @@ func (r *Request) Respond(status uint8, payload ...[]byte) {
 	size := replyHead + sizeOf(payload)
 	in := r.conn
 	options := &in.transport.options
-	long := size-replyHead > Short
+	long := size-replyHead > MaxShort
 
 	in.mu.Lock()
 	if r.responded || in.closed {

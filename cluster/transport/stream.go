@@ -13,7 +13,7 @@ import (
 
 // MaxShort is the largest payload, in bytes, that is sent in one frame. Call copies such short payloads, and short
 // requests keep their order.
-const Short = 60 << 10
+const MaxShort = 60 << 10
 
 const (
 	// partBytes is the maximum size of a part.

@@ -90,14 +90,14 @@ func (t *Transport) tlsHandshake(conn net.Conn, dialed bool) (*tlsConn, error) {
 	var stream *tlsstream.Stream
 	var err error
 	if dialed {
-		stream, err = tlsstream.Begin(conn, config, t.options.HandshakeTimeout)
+		stream, err = tlsstream.ClientHandshake(conn, config, t.options.HandshakeTimeout)
 	} else {
 		stream, err = tlsstream.Handshake(conn, nil, config, t.options.HandshakeTimeout)
 	}
 	if err != nil {
 		return nil, err
 	}
-	stream.Outline = keptBuffer
+	stream.MaxKeptBuffer = keptBuffer
 	s := &tlsConn{Conn: conn, stream: stream, from: receiverOf(conn), quick: newSender(conn)}
 	stream.Use(s)
 	return s, nil

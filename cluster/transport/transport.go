@@ -232,7 +232,7 @@ func (t *Transport) call(
 
 // HasSlowTransfer reports whether a long message has been sending for more than half the timeout of a short one, now or
 // within the given window. The objects in such a message may be older on arrival than those in other messages.
-func (t *Transport) Lingering(window time.Duration) bool {
+func (t *Transport) HasSlowTransfer(window time.Duration) bool {
 	if at := t.lastSlowTransfer.Load(); at > 0 && time.Since(t.begun)-time.Duration(at)*time.Microsecond < window {
 		return true
 	}

@@ -63,7 +63,7 @@ func TestOrder(t *testing.T) {
 					t.Errorf("call %d arrived damaged", number(r.Payload))
 				}
 				n := number(r.Payload)
-				if len(r.Payload) > transport.Short {
+				if len(r.Payload) > transport.MaxShort {
 					long.Add(1)
 					continue
 				}
@@ -98,7 +98,7 @@ func TestOrder(t *testing.T) {
 						}
 						left.Done()
 					})
-					if size <= transport.Short {
+					if size <= transport.MaxShort {
 						clear(sent) // it was copied
 					}
 				}

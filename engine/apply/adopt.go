@@ -18,7 +18,7 @@ func (r *copyRows) adopt(limit int) (adopted bool, err error) {
 			return
 		}
 		a := &adoption{sh: sh, rows: r, limit: limit}
-		task := &Task{Slot: r.Slot, Body: a, submission: &submission{}}
+		task := &Task{Slot: r.Slot, Func: a, submission: &submission{}}
 		task.submission.left.Store(1)
 		sh.runBatch([]*Task{task})
 		adopted, err = a.adopted, task.Err

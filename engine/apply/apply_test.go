@@ -65,7 +65,7 @@ func open(t *testing.T, shards int) (*apply.Shards, *txn.Base) {
 
 // appends returns a task that appends a letter to the value of a key.
 func appends(key object.Key, letter string) *apply.Task {
-	return &apply.Task{Slot: key.Slot(), Body: onKey{func(access *txn.Access) {
+	return &apply.Task{Slot: key.Slot(), Func: onKey{func(access *txn.Access) {
 		value := ""
 		if o := access.Object(key); o != nil {
 			value = string(o.Cell(object.ValueCell).Newest().Value())
@@ -150,7 +150,7 @@ func TestTxns(t *testing.T) {
 		for _, key := range keys {
 			tx.Tasks = append(tx.Tasks, &apply.Task{Slot: key.Slot()})
 		}
-		tx.Body = funcOf(func(access *txn.Access) {
+		tx.Func = funcOf(func(access *txn.Access) {
 			for _, key := range keys {
 				access.Edit(key).Put(object.ValueCell, []byte("v"))
 			}
@@ -175,7 +175,7 @@ func TestSlowPath(t *testing.T) {
 	all, base := open(t, 1)
 	key, other := object.Key{Name: "{s}large"}, object.Key{Name: "{s}other"}
 	began, goOn := make(chan struct{}), make(chan struct{})
-	large := &apply.Task{Slot: key.Slot(), Large: true, Body: onKey{func(access *txn.Access) {
+	large := &apply.Task{Slot: key.Slot(), Large: true, Func: onKey{func(access *txn.Access) {
 		if access.Edit(key).Put(object.ValueCell, make([]byte, 5000)); all.SlowRuns() > 0 {
 			close(began)
 			<-goOn

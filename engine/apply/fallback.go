@@ -35,7 +35,7 @@ func (sh *shard) addHints(t *Task, out *txn.Outcome) {
 	for _, h := range out.Hints {
 		sh.batch.PutHint(h.Key, h.Hint)
 	}
-	if t.StandsFor == nil {
+	if t.FallbackFor == nil {
 		return
 	}
 	for i := range out.Edits {
@@ -45,7 +45,7 @@ func (sh *shard) addHints(t *Task, out *txn.Outcome) {
 		if h, _ := sh.batch.Hint(e.Key); h != nil { // already loaded, so this cannot fail
 			debts = h.Debts
 		}
-		k := sh.batch.PutHint(e.Key, &row.Hint{Debts: row.Owe(debts, t.StandsFor, out.Now), Object: o})
+		k := sh.batch.PutHint(e.Key, &row.Hint{Debts: row.Owe(debts, t.FallbackFor, out.Now), Object: o})
 		k.Record = cache.NewRecord(e.Key, o.Context.Digest(), row.Append(nil, sh.all.base.Disk.Epoch(), o))
 		c := txn.Change{Key: e.Key}
 		c.Bind(k)

@@ -133,9 +133,9 @@ func (g *commitGroup) runTxn(tx *Txn, scanLimit int) (err error) {
 func (g *commitGroup) runFunc(tx *Txn, scanLimit int) (*changelog.Record, error) {
 	g.runner.Begin(g.all.base, (*txnSource)(tx), txn.Options{
 		Now: g.all.base.Now().UnixMilli(), MultiCommand: true, ScanLimit: scanLimit,
-		MayForget: !slices.ContainsFunc(tx.Tasks, func(t *Task) bool { return t.StandsFor != nil }),
+		MayForget: !slices.ContainsFunc(tx.Tasks, func(t *Task) bool { return t.FallbackFor != nil }),
 	})
-	record, err := g.runner.DoLogged(tx.Body, &g.all.changeLog)
+	record, err := g.runner.DoLogged(tx.Func, &g.all.changeLog)
 	if err != nil {
 		g.all.base.Logger.Error("a transaction failed", "error", err)
 		return nil, err
@@ -154,7 +154,7 @@ func (g *commitGroup) distribute(tx *Txn, fn *txn.Runner) error {
 	edits := g.edits.divide(len(tx.Tasks), out.Edits, func(e *txn.Edited) int { return tx.Part(e.Key) })
 	merges := g.merges.divide(len(tx.Tasks), out.Merged, func(m *txn.Merged) int { return tx.Part(m.Key) })
 	part := func(i int) *txn.Outcome {
-		g.part = txn.Outcome{Now: out.Now, Fallback: tx.Tasks[i].StandsFor != nil, Edits: edits[i], Merged: merges[i]}
+		g.part = txn.Outcome{Now: out.Now, Fallback: tx.Tasks[i].FallbackFor != nil, Edits: edits[i], Merged: merges[i]}
 		return &g.part
 	}
 	for i, t := range tx.Tasks {
@@ -166,7 +166,7 @@ func (g *commitGroup) distribute(tx *Txn, fn *txn.Runner) error {
 		}
 	}
 	if len(tx.Tasks) > 0 {
-		fn.ForgetRemoved(tx.Tasks[0].By)
+		fn.ForgetRemoved(tx.Tasks[0].Origin)
 	}
 	for i, t := range tx.Tasks {
 		g.all.shard(t.Slot).addOutcome(t, part(i))
@@ -234,7 +234,7 @@ var errNoPart = errors.New("the key is not part of the transaction")
 func (st *txnSource) source(part int) txn.Source {
 	t := st.Tasks[part]
 	sh := st.group.all.shard(t.Slot)
-	if t.StandsFor != nil {
+	if t.FallbackFor != nil {
 		return (*hintSource)(sh)
 	}
 	return (*shardSource)(sh)

@@ -30,7 +30,7 @@ var _, _ txn.Optimistic = (*txnSource)(nil), (*optimistic)(nil)
 // fallback task.
 func (st *txnSource) RunOptimistically() error {
 	if st.ranOptimistic || len(st.Tasks) == 0 ||
-		slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
+		slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.FallbackFor != nil }) {
 		return nil
 	}
 	return errOptimistic
@@ -69,7 +69,7 @@ func (all *Shards) runOptimistically(tx *Txn) {
 func (o *optimistic) runFunc() (err error) {
 	base := o.all.base
 	o.runner.Begin(base, o, txn.Options{Now: base.Now().UnixMilli(), MultiCommand: true, ScanLimit: txn.NoScanLimit})
-	o.record, err = o.runner.DoLogged(o.tx.Body, &o.all.changeLog)
+	o.record, err = o.runner.DoLogged(o.tx.Func, &o.all.changeLog)
 	out := o.runner.Outcome()
 	switch {
 	case o.runner.Refused() != nil:

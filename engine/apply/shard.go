@@ -264,13 +264,13 @@ func (sh *shard) runTask(t *Task, now int64) {
 		return
 	}
 	base := sh.all.base
-	if t.StandsFor != nil {
+	if t.FallbackFor != nil {
 		sh.runner.Begin(base, (*hintSource)(sh), txn.Options{Now: now, Fallback: true})
 	} else {
 		sh.runner.Begin(base, (*shardSource)(sh), txn.Options{Now: now, Batch: sh.batch, MayForget: true})
 	}
 	sh.batch.Begin(canRunSlow)
-	record, err := sh.runner.DoLogged(t.Body, &sh.all.changeLog)
+	record, err := sh.runner.DoLogged(t.Func, &sh.all.changeLog)
 	t.Err = err
 	sh.batch.Begin(false)
 	refused, out := sh.runner.Refused(), sh.runner.Outcome()
@@ -289,7 +289,7 @@ func (sh *shard) runTask(t *Task, now int64) {
 		base.CountRefused(t.Err)
 		return
 	}
-	sh.runner.ForgetRemoved(t.By)
+	sh.runner.ForgetRemoved(t.Origin)
 	sh.addOutcome(t, out)
 	sh.writes.add(record)
 }
@@ -298,16 +298,16 @@ func (sh *shard) runTask(t *Task, now int64) {
 func (sh *shard) addOutcome(t *Task, out *txn.Outcome) {
 	t.Changes = t.oneChange[:0]
 	if n := len(out.Edits) + len(out.Merged); n > len(t.oneChange) {
-		t.Changes = slices.Grow(t.Room[:0], n)
+		t.Changes = slices.Grow(t.ChangeBuf[:0], n)
 	}
-	if len(out.Hints) > 0 || t.StandsFor != nil {
+	if len(out.Hints) > 0 || t.FallbackFor != nil {
 		sh.addHints(t, out)
-		if t.StandsFor != nil {
+		if t.FallbackFor != nil {
 			return
 		}
 	}
 	base, keepsBacklog := sh.all.base, sh.all.keepsBacklog.Load()
-	standalone := !keepsBacklog && base.Sole()
+	standalone := !keepsBacklog && base.Standalone()
 	for i := range out.Edits {
 		e := &out.Edits[i]
 		o := e.Result(base, sh.batch)
@@ -320,7 +320,7 @@ func (sh *shard) addOutcome(t *Task, out *txn.Outcome) {
 		if o.Outline != nil && keepsBacklog {
 			sh.batch.Log(backlog.Entry{Key: e.Key, Dot: e.Edit.Dot(), Delta: c.Delta})
 		}
-		c.Bind(e.Put(sh.batch, t.By))
+		c.Bind(e.Put(sh.batch, t.Origin))
 		t.Changes = append(t.Changes, c)
 	}
 	for _, m := range out.Merged {
@@ -330,7 +330,7 @@ func (sh *shard) addOutcome(t *Task, out *txn.Outcome) {
 			k.ReleaseRows()
 		}
 		c := txn.Change{Key: m.Key, Delta: m.Delta}
-		c.Bind(sh.batch.Put(m.Key, m.Object, nil, t.By))
+		c.Bind(sh.batch.Put(m.Key, m.Object, nil, t.Origin))
 		t.Changes = append(t.Changes, c)
 	}
 	if keepsBacklog {
@@ -369,7 +369,7 @@ func (a *shardSource) Batch(object.Key) *batch.Batch { return a.batch }
 func (sh *shard) prefetch(tasks []*Task) {
 	for _, t := range tasks {
 		sh.prefetchKeys(t)
-		if fn, ok := t.Body.(txn.ElementKeyed); ok {
+		if fn, ok := t.Func.(txn.ElementKeyed); ok {
 			if key, name, ok := fn.Element(); ok {
 				sh.batch.PrefetchElement(key, name)
 			}
@@ -380,7 +380,7 @@ func (sh *shard) prefetch(tasks []*Task) {
 
 // prefetchKeys adds a task's keys to the batch's next prefetch.
 func (sh *shard) prefetchKeys(t *Task) {
-	if fn, ok := t.Body.(txn.Keyed); ok {
+	if fn, ok := t.Func.(txn.Keyed); ok {
 		fn.Keys(sh.prefetchKey)
 	}
 }

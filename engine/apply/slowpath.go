@@ -35,10 +35,10 @@ var errNeedsShard = errors.New("cells in rows and hints need the shard")
 
 // mayRunSlow reports whether a task may take the slow path.
 func mayRunSlow(t *Task) bool {
-	if t.StandsFor != nil || (t.slow != nil && t.slow.attempts >= maxSlowAttempts) {
+	if t.FallbackFor != nil || (t.slow != nil && t.slow.attempts >= maxSlowAttempts) {
 		return false
 	}
-	_, ok := t.Body.(txn.Keyed)
+	_, ok := t.Func.(txn.Keyed)
 	return ok
 }
 
@@ -61,7 +61,7 @@ func (sh *shard) deferSlow(t *Task) {
 	b := t.slow
 	if b == nil {
 		b = &slowRun{sh: sh, tasks: []*Task{t}}
-		for key := range t.Body.(txn.Keyed).Keys {
+		for key := range t.Func.(txn.Keyed).Keys {
 			b.keys = append(b.keys, key)
 		}
 		t.slow = b
@@ -98,9 +98,9 @@ func (b *slowRun) blocks(t *Task) bool {
 	if t.Slot != b.tasks[0].Slot {
 		return false
 	}
-	fn, ok := t.Body.(txn.Keyed)
-	if !ok || t.Behind {
-		return t.Behind
+	fn, ok := t.Func.(txn.Keyed)
+	if !ok || t.Barrier {
+		return t.Barrier
 	}
 	for key := range fn.Keys {
 		if slices.Contains(b.keys, key) {
@@ -125,8 +125,8 @@ func (sh *shard) startSlowRuns() {
 // absorbWaiting adds waiting tasks to the run, up to the first that uses other keys.
 func (b *slowRun) absorbWaiting() {
 	joins := func(t *Task) bool {
-		fn, ok := t.Body.(txn.Keyed)
-		if !ok || t.StandsFor != nil || t.Slot != b.tasks[0].Slot {
+		fn, ok := t.Func.(txn.Keyed)
+		if !ok || t.FallbackFor != nil || t.Slot != b.tasks[0].Slot {
 			return false
 		}
 		for key := range fn.Keys {
@@ -189,7 +189,7 @@ func (sh *shard) finishSlow(t *Task) bool {
 // acceptSlow adds the results of a slow run to the batch, along with the tasks that the run absorbed.
 func (sh *shard) acceptSlow(b *slowRun) {
 	b.requeueFrom(len(b.done))
-	by := b.tasks[0].By
+	by := b.tasks[0].Origin
 	if len(b.tasks) > 1 {
 		by = 0
 	}

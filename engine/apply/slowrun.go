@@ -77,7 +77,7 @@ func (b *slowRun) execute() {
 func (b *slowRun) runTask(t *Task, now int64) error {
 	s := b.sh.all
 	b.runner.Begin(s.base, (*slowSource)(b), txn.Options{Now: now})
-	record, err := b.runner.DoLogged(t.Body, &s.changeLog)
+	record, err := b.runner.DoLogged(t.Func, &s.changeLog)
 	if refused := b.runner.Refused(); refused != nil {
 		return refused
 	}

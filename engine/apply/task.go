@@ -11,18 +11,18 @@ import (
 // Task is one unit of work on the keys of one slot.
 type Task struct {
 	Slot object.Slot
-	Body txn.Func
+	Func txn.Func
 	// FallbackFor lists the owners for which this node acts as a fallback, or is nil. A fallback task reads and edits
 	// the hints of its keys instead of the objects, and its changes become hints for these owners.
-	StandsFor []row.Owner
+	FallbackFor []row.Owner
 	// Large means that the task writes megabytes. It runs on its own goroutine, so that its submitter does not block.
 	Large bool
 	// Barrier makes the task wait for all earlier tasks of its slot, including slow ones on other keys.
-	Behind bool
+	Barrier bool
 	// Origin identifies the writer to the observer; 0 if nobody needs it.
-	By uint64
+	Origin uint64
 	// ChangeBuf is an optional buffer for Changes, for a task on several keys.
-	Room []txn.Change
+	ChangeBuf []txn.Change
 
 	// Changes has one entry for each key that the task changed by an edit or a merge.
 	Changes []txn.Change

@@ -17,7 +17,7 @@ type Txn struct {
 	// Tasks are the parts of the transaction, one per slot. Their own functions are not run, but they receive the
 	// results.
 	Tasks []*Task
-	Body  txn.Func
+	Func  txn.Func
 	// Part returns the index of the task that a key belongs to, or a negative number if there is none. A read of such a
 	// key may be inconsistent or incomplete, so the function must then abort: see txn.Access.Abort.
 	Part func(object.Key) int

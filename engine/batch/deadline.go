@@ -53,10 +53,10 @@ func (b *Batch) keepsExpiryRow(k *Key, at, after int64) bool {
 // stays until its time, because the previous deadlines of cells in rows are no longer known. unchanged means that the
 // key's own index row has not moved.
 func (b *Batch) stageFieldExpiry(out *disk.Batch, k *Key, unchanged bool) error {
-	next := kind.NextDue(k.Object.OrNone())
+	next := kind.NextFieldDeadline(k.Object.OrNone())
 	b.base.Expiring.NoteFields(k.Key.DB, k.position.Slot(), k.hadFieldDeadlines, next != object.NoDeadline)
 	if next == object.NoDeadline ||
-		(unchanged && k.Before != nil && k.Before.Outline == nil && kind.NextDue(k.Before) == next) {
+		(unchanged && k.Before != nil && k.Before.Outline == nil && kind.NextFieldDeadline(k.Before) == next) {
 		return nil
 	}
 	return out.Set(row.AppendDueKey(nil, next, b.name), nil)

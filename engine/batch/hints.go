@@ -87,7 +87,7 @@ func (b *Batch) hintRow(h *row.Hint) []byte {
 			return stored
 		}
 	}
-	stored, err := b.base.appendLong(append(mem.Room(len(head)+row.PiecesHead+size), head...), h.Object,
+	stored, err := b.base.appendLong(append(mem.Uninitialized(len(head)+row.PiecesHead+size), head...), h.Object,
 		h.Object.Context.Digest())
 	if err != nil {
 		b.Unreadable(err)

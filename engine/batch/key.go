@@ -144,7 +144,7 @@ func (b *Batch) Put(key object.Key, o *object.Object, buf *object.OutlineRoom, o
 		origin = 0
 	}
 	if !k.changed {
-		k.hadFieldDeadlines = kind.NextDue(k.Before) != object.NoDeadline
+		k.hadFieldDeadlines = kind.NextFieldDeadline(k.Before) != object.NoDeadline
 	}
 	k.origin = origin
 	k.writes++

@@ -37,7 +37,7 @@ func NewRecord(key object.Key, digest causal.Digest, row []byte) Record {
 // MakeRecord makes a record with a row that fill appends to what it is given, of about so many bytes. It spares large
 // rows a copy.
 func MakeRecord(key object.Key, digest causal.Digest, size int, fill func([]byte) []byte) Record {
-	r := mem.Room(recordHead + len(key.Name) + size)[:recordHead]
+	r := mem.Uninitialized(recordHead + len(key.Name) + size)[:recordHead]
 	r = fill(append(r, key.Name...))
 	binary.LittleEndian.PutUint64(r, uint64(digest))
 	binary.LittleEndian.PutUint32(r[recordRowLength:], uint32(len(r)-recordHead-len(key.Name)))

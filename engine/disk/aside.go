@@ -21,9 +21,9 @@ var ErrBroken = errors.New("the store is broken")
 // asidePrefix begins the names of the directories with what was set aside.
 const asidePrefix = "set-aside-"
 
-// SetAside moves the files of a store that is not open into a new directory beside them, and returns its name. Files of
-// other names stay: the directory itself may be a mount, or hold a configuration too.
-func SetAside(f vfs.FS, dir string, now time.Time) (string, error) {
+// Quarantine moves the files of a store that is not open into a new directory beside them, and returns its name. Files
+// of other names stay: the directory itself may be a mount, or hold a configuration too.
+func Quarantine(f vfs.FS, dir string, now time.Time) (string, error) {
 	lock, err := lockDirectory(f, dir)
 	if err != nil {
 		return "", err

@@ -17,7 +17,7 @@ func (i *Iterator) Whole(slot object.Slot, stored []byte) ([]byte, error) {
 	if !ok {
 		return stored, nil
 	}
-	return i.AppendPieces(mem.Room(len(stored)+p.Size), p, slot, stored)
+	return i.AppendPieces(mem.Uninitialized(len(stored)+p.Size), p, slot, stored)
 }
 
 // AppendPieces appends the whole of a row in pieces, or with a text in blocks, with its head. It is as it would be in

@@ -204,10 +204,10 @@ func (w *Walk) look(stored []byte) error {
 	return nil
 }
 
-// nextDue is kind.NextDue of an object as of the walk's moment.
+// nextDue is kind.NextFieldDeadline of an object as of the walk's moment.
 func (w *Walk) nextDue(o *object.Object, slot object.Slot) (at int64, err error) {
 	if o.Outline == nil || !o.HasAttributes(object.Hash) {
-		return kind.NextDue(o), nil
+		return kind.NextFieldDeadline(o), nil
 	}
 	iter, err := w.from.Iter(nil, nil)
 	if err != nil {
@@ -215,6 +215,6 @@ func (w *Walk) nextDue(o *object.Object, slot object.Slot) (at int64, err error)
 	}
 	generation := row.Generation{Slot: slot, At: o.Outline.Generation}
 	o.Outline.Rows = disk.Frozen{Of: iter, Generation: generation, Fail: func(failed error) { err = failed }}
-	at = kind.NextDue(o)
+	at = kind.NextFieldDeadline(o)
 	return at, errors.Join(err, iter.Close())
 }

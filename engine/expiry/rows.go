@@ -19,7 +19,7 @@ type Row struct {
 
 // Holds reports whether a key's object still says what the row does.
 func (r Row) Holds(o *object.Object) bool {
-	return o != nil && (r.Deadline == o.Deadline() || r.Deadline == kind.NextDue(o))
+	return o != nil && (r.Deadline == o.Deadline() || r.Deadline == kind.NextFieldDeadline(o))
 }
 
 // Place is where a look at the rows goes on. The zero value is the start.

@@ -35,7 +35,7 @@ func (k *Keeper) WritePieces(g row.Generation, pieces iter.Seq2[int, []byte], pa
 	if err := b.Set(row.DropKey(g), nil); err != nil {
 		return f, err
 	}
-	var turn mem.Turn
+	var turn mem.Yielder
 	written := 0
 	for number, piece := range pieces {
 		if err := b.Set(g.AppendPiece(nil, number), piece); err != nil {
@@ -47,7 +47,7 @@ func (k *Keeper) WritePieces(g row.Generation, pieces iter.Seq2[int, []byte], pa
 		if err := k.disk.ApplyLazily(b); err != nil {
 			return f, err
 		}
-		turn.Pass(b.Len())
+		turn.Add(b.Len())
 		b.Reset()
 		if written++; pause != nil && written%row.PiecesOfRow == 0 {
 			pause()
@@ -73,7 +73,7 @@ func (k *Keeper) Clone(from row.Generation) (f *Filling, err error) {
 	if err = b.Set(row.DropKey(f.Generation), nil); err != nil {
 		return f, err
 	}
-	var turn mem.Turn
+	var turn mem.Yielder
 	key := f.AppendPrefix(nil)
 	for ok := rows.First(); ok; ok = rows.Next() {
 		value, err := rows.Row()
@@ -89,7 +89,7 @@ func (k *Keeper) Clone(from row.Generation) (f *Filling, err error) {
 			if err := k.disk.ApplyLazily(b); err != nil {
 				return f, err
 			}
-			turn.Pass(b.Len())
+			turn.Add(b.Len())
 			b.Reset()
 		}
 	}

@@ -76,7 +76,7 @@ func (c *elementCopies) add(el Element) Element {
 	}
 	name := text(copyInto(&c.bytes, el.cell.Name))
 	c.cells = append(c.cells, object.Cell{Name: object.CellName(name), Versions: c.versions[first:]})
-	return Element{el.Place, name[elementAt:], &c.cells[len(c.cells)-1]}
+	return Element{el.Hash, name[elementAt:], &c.cells[len(c.cells)-1]}
 }
 
 // copyInto copies b to the end of a block, or to a new block when that is full.
@@ -113,8 +113,9 @@ func inInsertionOrder(all []Element, kind object.Kind, list []byte) []Element {
 	unlisted := len(all)
 	for at := len(list) - placeSize; at >= 0; at -= placeSize {
 		place := placeIn(list[at:])
-		i, _ := slices.BinarySearchFunc(all, place, func(el Element, p Place) int { return cmp.Compare(el.Place, p) })
-		for ; i < len(all) && all[i].Place == place && all[i].cell != nil; i++ {
+		i, _ := slices.BinarySearchFunc(all, place,
+			func(el Element, p ElementHash) int { return cmp.Compare(el.Hash, p) })
+		for ; i < len(all) && all[i].Hash == place && all[i].cell != nil; i++ {
 			unlisted--
 			out[unlisted], all[i].cell = all[i], nil
 		}

@@ -64,7 +64,7 @@ func (el Element) clone() Element {
 		v.Payload = append([]byte(nil), v.Payload...)
 		c.Versions = append(c.Versions, v)
 	}
-	return Element{el.Place, string(c.Name[elementAt:]), c}
+	return Element{el.Hash, string(c.Name[elementAt:]), c}
 }
 
 func drawFromAll(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
@@ -93,7 +93,7 @@ func drawFromWindows(o *object.Object, kind object.Kind, n int64, again bool) it
 	return func(yield func(Element) bool) {
 		drawn := map[string]bool{}
 		for left := n; left > 0; {
-			el, ok := drawNear(o, kind, Place(rand.Uint32()))
+			el, ok := drawNear(o, kind, ElementHash(rand.Uint32()))
 			if !ok {
 				return
 			}
@@ -111,7 +111,7 @@ func drawFromWindows(o *object.Object, kind object.Kind, n int64, again bool) it
 }
 
 // drawNear is one of the elements from a place on. Behind the last comes the first.
-func drawNear(o *object.Object, kind object.Kind, from Place) (near Element, ok bool) {
+func drawNear(o *object.Object, kind object.Kind, from ElementHash) (near Element, ok bool) {
 	ahead := rand.IntN(window)
 	for range 2 {
 		for el := range Elements(o, kind, from) {

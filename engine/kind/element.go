@@ -20,10 +20,11 @@ const (
 	attributeAt = 3
 )
 
-// Place is where an element stands in the order in which a collection is scanned: a hash of it, the same on every node.
-type Place uint32
+// ElementHash is where an element stands in the order in which a collection is scanned: a hash of it, the same on every
+// node.
+type ElementHash uint32
 
-func placeOf(element []byte) Place { return Place(xxh3.Hash(element)) }
+func placeOf(element []byte) ElementHash { return ElementHash(xxh3.Hash(element)) }
 
 func elementName(kind object.Kind, element []byte) object.CellName {
 	return ElementNameIn(make([]byte, 0, elementAt+len(element)), kind, element)
@@ -48,13 +49,13 @@ func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // Element is one element of a collection. It is valid until the next is asked for.
 type Element struct {
-	Place Place
-	Name  string
-	cell  *object.Cell
+	Hash ElementHash
+	Name string
+	cell *object.Cell
 }
 
 // Elements yields the elements of a collection from a place on, in the order of their places.
-func Elements(o *object.Object, kind object.Kind, from Place) iter.Seq[Element] {
+func Elements(o *object.Object, kind object.Kind, from ElementHash) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
 		for c := range o.From(PlaceName(kind, from)) {
 			if c.Name.Kind() != kind {
@@ -72,12 +73,12 @@ func elementOf(c *object.Cell) (el Element, ok bool) {
 	if len(c.Name) < elementAt {
 		return el, false
 	}
-	place := Place(binary.BigEndian.Uint32([]byte(c.Name[placeAt:elementAt])))
+	place := ElementHash(binary.BigEndian.Uint32([]byte(c.Name[placeAt:elementAt])))
 	return Element{place, string(c.Name[elementAt:]), c}, true
 }
 
 // PlaceName is below the names of the elements of a type from a place on.
-func PlaceName(kind object.Kind, from Place) object.CellName {
+func PlaceName(kind object.Kind, from ElementHash) object.CellName {
 	return object.CellName(binary.BigEndian.AppendUint32([]byte{byte(kind)}, uint32(from)))
 }
 

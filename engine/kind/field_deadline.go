@@ -54,9 +54,9 @@ func due(o *object.Object) iter.Seq2[int64, string] {
 	}
 }
 
-// NextDue is when it is time to look at the deadlines of an object's fields, object.NoDeadline for never. It is no
-// later than any of them.
-func NextDue(o *object.Object) int64 {
+// NextFieldDeadline is when it is time to look at the deadlines of an object's fields, object.NoDeadline for never. It
+// is no later than any of them.
+func NextFieldDeadline(o *object.Object) int64 {
 	if !mayHaveDeadlines(o) {
 		return object.NoDeadline
 	}
@@ -82,8 +82,8 @@ func mayHaveDeadlines(o *object.Object) bool {
 	}
 }
 
-// Shown is an object without the fields whose deadlines have passed at a Unix millisecond.
-func Shown(o *object.Object, now int64) *object.Object {
+// WithoutExpiredFields is an object without the fields whose deadlines have passed at a Unix millisecond.
+func WithoutExpiredFields(o *object.Object, now int64) *object.Object {
 	if !mayHaveDeadlines(o) {
 		return o
 	}
@@ -198,9 +198,9 @@ func BeginField(e *object.Edit, field []byte, now int64) {
 	}
 }
 
-// RemoveDueFields removes the fields whose deadlines have passed at a Unix millisecond, and marks that lead to none. It
-// looks at so many marks at most, and must be called when NextDue says that one is due.
-func RemoveDueFields(e *object.Edit, now int64, limit int) {
+// RemoveExpiredFields removes the fields whose deadlines have passed at a Unix millisecond, and marks that lead to
+// none. It looks at so many marks at most, and must be called when NextFieldDeadline says that one is due.
+func RemoveExpiredFields(e *object.Edit, now int64, limit int) {
 	type mark struct {
 		at    int64
 		field string

@@ -76,12 +76,12 @@ func (w deadlineWorld) check(r *replica) {
 	if got != want {
 		w.t.Fatalf("node %d: the deadline is %d, want %d", r.node, got, want)
 	}
-	next := NextDue(r.object)
+	next := NextFieldDeadline(r.object)
 	if got != object.NoDeadline && (next == object.NoDeadline || next > got) {
 		w.t.Fatalf("node %d has a deadline at %d and looks at %d", r.node, got, next)
 	}
 	for _, now := range []int64{got - 1, got, got + 1} {
-		shown := Shown(r.object, now)
+		shown := WithoutExpiredFields(r.object, now)
 		there := HasField(r.object, theField) && (got == object.NoDeadline || got > now)
 		if HasField(shown, theField) != there {
 			w.t.Fatalf("node %d, %d before the deadline: there %v, want %v", r.node, got-now, !there, there)
@@ -151,15 +151,15 @@ func TestDueFieldsAreRemoved(t *testing.T) {
 			w.step()
 		}
 		r, now := w.replica("at"), int64(w.int("now", 1, 6))
-		shown := Shown(r.object, now)
-		if next := NextDue(r.object); next == object.NoDeadline || next > now {
+		shown := WithoutExpiredFields(r.object, now)
+		if next := NextFieldDeadline(r.object); next == object.NoDeadline || next > now {
 			return
 		}
 		w.write(r, func(e *object.Edit, _ *op) error {
-			RemoveDueFields(e, now, 100)
+			RemoveExpiredFields(e, now, 100)
 			return nil
 		})
-		if next := NextDue(r.object); next != object.NoDeadline && next <= now {
+		if next := NextFieldDeadline(r.object); next != object.NoDeadline && next <= now {
 			t.Fatalf("at %d there is still a mark at %d", now, next)
 		}
 		if shownCount(r.object) != shownCount(shown) || HasField(r.object, theField) != HasField(shown, theField) {

@@ -20,7 +20,7 @@ type index struct {
 }
 
 // name is that of the row from which a spot is read.
-func (x index) name(spot Spot) object.CellName {
+func (x index) name(spot SortKey) object.CellName {
 	b := make([]byte, 0, localSpot+len(spot))
 	if x.kind == object.ZSet {
 		b = append(b, localRow)
@@ -29,12 +29,12 @@ func (x index) name(spot Spot) object.CellName {
 }
 
 // spot is where the element of a row stands. ok is false of rows that are no elements, within of those behind the last.
-func (x index) spot(c *object.Cell) (s Spot, ok, within bool) {
+func (x index) spot(c *object.Cell) (s SortKey, ok, within bool) {
 	if x.kind == object.ZSet {
 		if len(c.Name) < localSpot || c.Name[0] != localRow || c.Name[1] != byte(x.kind) {
 			return "", false, false
 		}
-		return Spot(c.Name[localSpot:]), true, true
+		return SortKey(c.Name[localSpot:]), true, true
 	}
 	if c.Name.Kind() != x.kind {
 		return "", false, false
@@ -44,7 +44,7 @@ func (x index) spot(c *object.Cell) (s Spot, ok, within bool) {
 }
 
 // walk visits the spots from one on, upwards.
-func (x index) walk(from Spot, visit func(Spot) bool) {
+func (x index) walk(from SortKey, visit func(SortKey) bool) {
 	x.rows.Each(x.name(from), func(c *object.Cell) bool {
 		s, ok, within := x.spot(c)
 		return within && (!ok || visit(s))
@@ -52,7 +52,7 @@ func (x index) walk(from Spot, visit func(Spot) bool) {
 }
 
 // back visits the spots below one, downwards.
-func (x index) back(before Spot, visit func(Spot) bool) {
+func (x index) back(before SortKey, visit func(SortKey) bool) {
 	x.rows.Back(x.name(before), func(c *object.Cell) bool {
 		s, ok, within := x.spot(c)
 		return within && (!ok || visit(s))
@@ -66,14 +66,14 @@ func FirstRow(kind object.Kind) object.CellName { return index{nil, kind}.name("
 var anyVersion = []causal.Version{{}}
 
 // SpotOfRow is where the element stands whose place a row tells. It is false of other rows.
-func SpotOfRow(kind object.Kind, name object.CellName) (Spot, bool) {
+func SpotOfRow(kind object.Kind, name object.CellName) (SortKey, bool) {
 	s, ok, within := index{nil, kind}.spot(&object.Cell{Name: name, Versions: anyVersion})
 	return s, ok && within
 }
 
 // Walk visits the spots of a type's elements in rows from one on, upwards.
 func Walk(rows object.Rows, kind object.Kind, from string, visit func(string) bool) {
-	index{rows, kind}.walk(Spot(from), func(s Spot) bool { return visit(string(s)) })
+	index{rows, kind}.walk(SortKey(from), func(s SortKey) bool { return visit(string(s)) })
 }
 
 // WalkOf is Walk for the counts of a type's elements.
@@ -148,7 +148,7 @@ func Derive(rows LocalRows, known *object.KindCount, name object.CellName, befor
 }
 
 // widen notes that an element stands at a spot.
-func widen(known *object.KindCount, spot Spot) {
+func widen(known *object.KindCount, spot SortKey) {
 	if known.Elements == 1 {
 		known.Low, known.High = string(spot), behind(spot)
 		return
@@ -160,10 +160,10 @@ func widen(known *object.KindCount, spot Spot) {
 }
 
 // behind is right above a spot.
-func behind(spot Spot) string { return string(spot) + "\x00" }
+func behind(spot SortKey) string { return string(spot) + "\x00" }
 
 // isBehind reports whether s is right above a spot.
-func isBehind(s string, spot Spot) bool {
+func isBehind(s string, spot SortKey) bool {
 	return len(s) == len(spot)+1 && s[len(spot)] == 0 && s[:len(spot)] == string(spot)
 }
 
@@ -173,7 +173,7 @@ type neighbors interface {
 }
 
 // beside is the spot next to a row that has gone, where that takes no walk.
-func (x index) beside(gone object.CellName, back bool) (Spot, bool) {
+func (x index) beside(gone object.CellName, back bool) (SortKey, bool) {
 	if rows, ok := x.rows.(neighbors); ok {
 		if next, known := rows.Beside(gone, back); known {
 			return SpotOfRow(x.kind, next)
@@ -183,14 +183,14 @@ func (x index) beside(gone object.CellName, back bool) (Spot, bool) {
 }
 
 // narrow finds the first or last element anew when it has gone. row is the name of the row that told its spot.
-func (x index) narrow(known *object.KindCount, gone Spot, row object.CellName) {
+func (x index) narrow(known *object.KindCount, gone SortKey, row object.CellName) {
 	switch {
 	case string(gone) == known.Low:
 		if s, ok := x.beside(row, false); ok {
 			known.Low = string(s)
 			return
 		}
-		x.walk(gone, func(s Spot) bool {
+		x.walk(gone, func(s SortKey) bool {
 			known.Low = string(s)
 			return false
 		})
@@ -199,7 +199,7 @@ func (x index) narrow(known *object.KindCount, gone Spot, row object.CellName) {
 			known.High = behind(s)
 			return
 		}
-		x.back(gone, func(s Spot) bool {
+		x.back(gone, func(s SortKey) bool {
 			known.High = behind(s)
 			return false
 		})
@@ -211,13 +211,13 @@ func (x index) narrow(known *object.KindCount, gone Spot, row object.CellName) {
 func NarrowList(rows object.Rows, known *object.KindCount, first, last object.CellName) {
 	x := index{rows, object.List}
 	if string(first[1:]) <= known.Low {
-		x.walk(Spot(last[1:])+"\x00", func(s Spot) bool {
+		x.walk(SortKey(last[1:])+"\x00", func(s SortKey) bool {
 			known.Low = string(s)
 			return false
 		})
 	}
-	if known.High != "" && known.High <= behind(Spot(last[1:])) {
-		x.back(Spot(first[1:]), func(s Spot) bool {
+	if known.High != "" && known.High <= behind(SortKey(last[1:])) {
+		x.back(SortKey(first[1:]), func(s SortKey) bool {
 			known.High = behind(s)
 			return false
 		})

@@ -61,9 +61,9 @@ func insertionList(c *object.Cell) (list []byte) {
 	return list
 }
 
-func placeIn(b []byte) Place { return Place(binary.BigEndian.Uint32(b)) }
+func placeIn(b []byte) ElementHash { return ElementHash(binary.BigEndian.Uint32(b)) }
 
-func indexOfPlace(list []byte, place Place) int {
+func indexOfPlace(list []byte, place ElementHash) int {
 	for at := 0; at < len(list); at += placeSize {
 		if placeIn(list[at:]) == place {
 			return at

@@ -14,8 +14,8 @@ var ErrNoRoom = errors.New("too many elements were inserted at this place of the
 
 // Item is an element of a list. It is valid until the next is asked for.
 type Item struct {
-	Spot Spot
-	cell *object.Cell
+	SortKey SortKey
+	cell    *object.Cell
 }
 
 // Value is the value of the element. The caller must not change it.
@@ -23,7 +23,7 @@ func (it Item) Value() []byte { return it.cell.Newest().Payload }
 
 // Items yields the elements of a list from one end to the other, or from a spot on when it is not empty: that one
 // included upwards from Left, that one excluded downwards from Right. A nil object is a key that does not exist.
-func Items(o *object.Object, from Side, spot Spot) iter.Seq[Item] {
+func Items(o *object.Object, from Side, spot SortKey) iter.Seq[Item] {
 	return func(yield func(Item) bool) {
 		if o == nil {
 			return
@@ -37,7 +37,7 @@ func Items(o *object.Object, from Side, spot Spot) iter.Seq[Item] {
 			cells = o.Back(end)
 		}
 		for c := range cells {
-			if c.Name.Kind() != object.List || !yield(Item{Spot(c.Name[1:]), c}) {
+			if c.Name.Kind() != object.List || !yield(Item{SortKey(c.Name[1:]), c}) {
 				return
 			}
 		}
@@ -77,13 +77,13 @@ func ItemAt(o *object.Object, index int64) (Item, bool) {
 
 // ItemsFrom yields the elements of a list from an index on, which is not negative.
 func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
-	var from Spot
+	var from SortKey
 	if index >= nearEnd {
 		it, ok := ItemAt(o, index)
 		if !ok {
 			return func(func(Item) bool) {}
 		}
-		from, index = it.Spot.clone(), 0
+		from, index = it.SortKey.clone(), 0
 	}
 	return func(yield func(Item) bool) {
 		skip := index
@@ -98,10 +98,10 @@ func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
 // clone is the item to be kept.
 func (it Item) clone() Item {
 	c := it.cell.Clone()
-	return Item{Spot(c.Name[1:]), &c}
+	return Item{SortKey(c.Name[1:]), &c}
 }
 
-func itemOf(o *object.Object, spot Spot) (Item, bool) {
+func itemOf(o *object.Object, spot SortKey) (Item, bool) {
 	if c := o.Cell(listName(spot)); c != nil {
 		return Item{spot, c}, true
 	}
@@ -109,12 +109,12 @@ func itemOf(o *object.Object, spot Spot) (Item, bool) {
 }
 
 // Push adds values at an end of a list, one after the other, and returns the spot of the last.
-func Push(e *object.Edit, side Side, values ...[]byte) (last Spot) {
+func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	n := pushedBefore(e, side)
 	for _, v := range values {
 		name := pushedName(e.Dot(), side, n)
 		e.Put(name, bytes.Clone(v))
-		last = Spot(name[1:])
+		last = SortKey(name[1:])
 		n++
 	}
 	return last
@@ -150,15 +150,15 @@ func Search(o *object.Object, from Side, value []byte, most int64) iter.Seq2[int
 		}
 		o.Sift(object.Sieve{Kind: object.List, Payload: value, Back: from == Right, Most: most},
 			func(before int64, c *object.Cell) bool {
-				return yield(before, Item{Spot(c.Name[1:]), c})
+				return yield(before, Item{SortKey(c.Name[1:]), c})
 			})
 	}
 }
 
-// SpotsOf are the spots of up to limit elements that have a value, from one end on.
-func SpotsOf(o *object.Object, from Side, value []byte, limit int64) (found []Spot) {
+// SortKeysOf are the spots of up to limit elements that have a value, from one end on.
+func SortKeysOf(o *object.Object, from Side, value []byte, limit int64) (found []SortKey) {
 	for _, it := range Search(o, from, value, 0) {
-		found = append(found, it.Spot.clone())
+		found = append(found, it.SortKey.clone())
 		if int64(len(found)) == limit {
 			break
 		}
@@ -166,8 +166,8 @@ func SpotsOf(o *object.Object, from Side, value []byte, limit int64) (found []Sp
 	return found
 }
 
-// GapBeside is the place beside an element of a list, at one side of it. It fails with ErrNoRoom.
-func GapBeside(o *object.Object, pivot Spot, side Side) (Gap, error) {
+// GapNextTo is the place beside an element of a list, at one side of it. It fails with ErrNoRoom.
+func GapNextTo(o *object.Object, pivot SortKey, side Side) (Gap, error) {
 	gap, ok := gapBeside(pivot, neighbor(o, pivot, side), side)
 	if !ok {
 		return "", ErrNoRoom
@@ -181,25 +181,25 @@ func Insert(e *object.Edit, at Gap, value []byte) {
 }
 
 // neighbor is the spot of the element at one side of another, empty when that is the last there.
-func neighbor(o *object.Object, of Spot, side Side) Spot {
+func neighbor(o *object.Object, of SortKey, side Side) SortKey {
 	from := of
 	if side == Right {
 		from += "\x00" // what comes first behind it
 	}
 	for it := range Items(o, !side, from) {
-		return it.Spot.clone()
+		return it.SortKey.clone()
 	}
 	return ""
 }
 
 // SetItem gives an element of a list another value.
-func SetItem(e *object.Edit, spot Spot, value []byte) { e.Put(listName(spot), bytes.Clone(value)) }
+func SetItem(e *object.Edit, spot SortKey, value []byte) { e.Put(listName(spot), bytes.Clone(value)) }
 
 // HasItem reports whether a list has an element at a spot. A nil object is a key that does not exist.
-func HasItem(o *object.Object, spot Spot) bool { return o != nil && o.Cell(listName(spot)) != nil }
+func HasItem(o *object.Object, spot SortKey) bool { return o != nil && o.Cell(listName(spot)) != nil }
 
 // RemoveItem removes an element of a list and reports whether it was there.
-func RemoveItem(e *object.Edit, spot Spot) bool {
+func RemoveItem(e *object.Edit, spot SortKey) bool {
 	name := listName(spot)
 	if e.Cell(name) == nil {
 		return false
@@ -230,9 +230,9 @@ func knownEnd(o *object.Object, side Side) (it Item, name object.CellName, ok bo
 	if known == nil || known.Elements < 2 || known.Low == "" || known.High == "" {
 		return Item{}, "", false
 	}
-	spot := Spot(known.Low)
+	spot := SortKey(known.Low)
 	if side == Right {
-		if spot = Spot(known.High[:len(known.High)-1]); !isBehind(known.High, spot) {
+		if spot = SortKey(known.High[:len(known.High)-1]); !isBehind(known.High, spot) {
 			return Item{}, "", false
 		}
 	}
@@ -270,12 +270,12 @@ func Trim(e *object.Edit, first, n int64) {
 	total := o.Count(object.List)
 	n = max(0, min(n, total-first))
 	if n < total-n {
-		var stay []Spot
+		var stay []SortKey
 		for it := range ItemsFrom(o, first) {
 			if int64(len(stay)) == n {
 				break
 			}
-			stay = append(stay, it.Spot.clone())
+			stay = append(stay, it.SortKey.clone())
 		}
 		if clearBut(e, o, stay) {
 			return
@@ -291,7 +291,7 @@ func Trim(e *object.Edit, first, n int64) {
 
 // clearBut clears a list in rows but for some elements, where this edit has changed nothing yet and there is nothing
 // else under the key. Else it does nothing.
-func clearBut(e *object.Edit, o *object.Object, stay []Spot) bool {
+func clearBut(e *object.Edit, o *object.Object, stay []SortKey) bool {
 	deadline := 0
 	if o.Cell(object.ExpiryCell) != nil {
 		deadline = 1
@@ -307,12 +307,12 @@ func clearBut(e *object.Edit, o *object.Object, stay []Spot) bool {
 	return true
 }
 
-func (s Spot) clone() Spot { return Spot(strings.Clone(string(s))) }
+func (s SortKey) clone() SortKey { return SortKey(strings.Clone(string(s))) }
 
 // copyItems puts the elements of a list into an empty one, at the positions that they have. So it does no harm when it
 // happens twice.
 func copyItems(e *object.Edit, o *object.Object) {
 	for it := range Items(o, Left, "") {
-		e.Put(listName(it.Spot), bytes.Clone(it.Value()))
+		e.Put(listName(it.SortKey), bytes.Clone(it.Value()))
 	}
 }

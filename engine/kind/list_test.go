@@ -29,11 +29,11 @@ func pop(side Side, n int64) func(*object.Edit) {
 // insert adds value beside the first element that is pivot.
 func insert(t *testing.T, side Side, pivot, value string) func(*object.Edit) {
 	return func(e *object.Edit) {
-		found := SpotsOf(e.Object(), Left, []byte(pivot), 1)
+		found := SortKeysOf(e.Object(), Left, []byte(pivot), 1)
 		if len(found) == 0 {
 			t.Fatalf("no %s in %s", pivot, shown(e.Object()))
 		}
-		gap, err := GapBeside(e.Object(), found[0], side)
+		gap, err := GapNextTo(e.Object(), found[0], side)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +44,7 @@ func insert(t *testing.T, side Side, pivot, value string) func(*object.Edit) {
 func setTo(index int64, value string) func(*object.Edit) {
 	return func(e *object.Edit) {
 		it, _ := ItemAt(e.Object(), index)
-		SetItem(e, it.Spot, []byte(value))
+		SetItem(e, it.SortKey, []byte(value))
 	}
 }
 
@@ -131,8 +131,8 @@ func TestPositionsStayShort(t *testing.T) {
 		})
 	}
 	for it := range Items(o, Left, "") {
-		if len(it.Spot) != anchorSize+2 {
-			t.Errorf("a position of %d bytes", len(it.Spot))
+		if len(it.SortKey) != anchorSize+2 {
+			t.Errorf("a position of %d bytes", len(it.SortKey))
 		}
 	}
 }
@@ -141,15 +141,15 @@ func TestPositionsStayShort(t *testing.T) {
 // the first, for another may have set it meanwhile.
 func TestInsertionBesideARemovedElement(t *testing.T) {
 	dot := causal.Dot{Actor: causal.Actor{Node: 1 << 60}, Time: 1 << 56}
-	insert := func(pivot, outer Spot, side Side) Spot {
+	insert := func(pivot, outer SortKey, side Side) SortKey {
 		gap, ok := gapBeside(pivot, outer, side)
 		if !ok {
 			t.Fatal("no room")
 		}
 		dot.Time++
-		return Spot(insertedName(dot, gap)[1:])
+		return SortKey(insertedName(dot, gap)[1:])
 	}
-	removed := Spot(pushedName(dot, Right, 0)[1:])
+	removed := SortKey(pushedName(dot, Right, 0)[1:])
 	before, behind := insert(removed, "", Left), insert(removed, "", Right)
 	for range 100 {
 		left, right := insert(before, behind, Right), insert(behind, before, Left)
@@ -162,28 +162,28 @@ func TestInsertionBesideARemovedElement(t *testing.T) {
 
 // Insertions at one place make positions longer slowly, whatever their order.
 func TestInsertionsAtOnePlace(t *testing.T) {
-	for name, next := range map[string]func(list []Spot, latest, i int) (pivot int, side Side){
-		"before one":    func(list []Spot, latest, i int) (int, Side) { return len(list) - 1, Left },
-		"behind one":    func(list []Spot, latest, i int) (int, Side) { return 0, Right },
-		"before latest": func(list []Spot, latest, i int) (int, Side) { return latest, Left },
-		"behind latest": func(list []Spot, latest, i int) (int, Side) { return latest, Right },
-		"around latest": func(list []Spot, latest, i int) (int, Side) { return latest, Side(i%2 == 0) },
-		"from both ends": func(list []Spot, latest, i int) (int, Side) {
+	for name, next := range map[string]func(list []SortKey, latest, i int) (pivot int, side Side){
+		"before one":    func(list []SortKey, latest, i int) (int, Side) { return len(list) - 1, Left },
+		"behind one":    func(list []SortKey, latest, i int) (int, Side) { return 0, Right },
+		"before latest": func(list []SortKey, latest, i int) (int, Side) { return latest, Left },
+		"behind latest": func(list []SortKey, latest, i int) (int, Side) { return latest, Right },
+		"around latest": func(list []SortKey, latest, i int) (int, Side) { return latest, Side(i%2 == 0) },
+		"from both ends": func(list []SortKey, latest, i int) (int, Side) {
 			return (len(list) - 1) * (i % 2), Side(i%2 == 0)
 		},
-		"anywhere": func(list []Spot, latest, i int) (int, Side) {
+		"anywhere": func(list []SortKey, latest, i int) (int, Side) {
 			return rand.IntN(len(list)), Side(rand.IntN(2) == 0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dot := causal.Dot{Actor: causal.Actor{Node: 1 << 60}, Time: 1 << 56}
-			list := []Spot{Spot(pushedName(dot, Right, 0)[1:]), Spot(pushedName(dot, Right, 1)[1:])}
+			list := []SortKey{SortKey(pushedName(dot, Right, 0)[1:]), SortKey(pushedName(dot, Right, 1)[1:])}
 			latest, longest := 0, 0
 			const many = 2000
 			for i := range many {
 				pivot, side := next(list, latest, i)
 				dot.Time++
-				at, outer := pivot, Spot("")
+				at, outer := pivot, SortKey("")
 				if side == Right {
 					at++
 				}
@@ -196,7 +196,7 @@ func TestInsertionsAtOnePlace(t *testing.T) {
 				if !ok {
 					t.Fatalf("no room after %d", i)
 				}
-				s := Spot(insertedName(dot, gap)[1:])
+				s := SortKey(insertedName(dot, gap)[1:])
 				if at > 0 && s <= list[at-1] || at < len(list) && s >= list[at] {
 					t.Fatalf("% x is not between its neighbors, % x", s, list)
 				}
@@ -255,7 +255,7 @@ func TestInsertionsOfTwoSides(t *testing.T) {
 func TestNoRoom(t *testing.T) {
 	o := at(nil, 1, 1, push(Right, "a", "b"))
 	first, _ := ItemAt(o, 0)
-	pivot, outer, side := first.Spot, neighbor(o, first.Spot, Right), Right
+	pivot, outer, side := first.SortKey, neighbor(o, first.SortKey, Right), Right
 	dot := causal.Dot{Actor: causal.Actor{Node: 1}, Time: 1 << 56}
 	for i := range 100_000 {
 		dot.Time++
@@ -266,7 +266,7 @@ func TestNoRoom(t *testing.T) {
 			}
 			return
 		}
-		outer, pivot, side = pivot, Spot(insertedName(dot, gap)[1:]), !side
+		outer, pivot, side = pivot, SortKey(insertedName(dot, gap)[1:]), !side
 		if len(pivot) > anchorSize+1+maxBeside {
 			t.Fatalf("a position of %d bytes", len(pivot))
 		}
@@ -276,9 +276,9 @@ func TestNoRoom(t *testing.T) {
 
 // Whatever positions a peer sends, they are compared and nothing more.
 func TestBrokenPositions(t *testing.T) {
-	zeros, ones := Spot(strings.Repeat("\x00", 40)), Spot(strings.Repeat("\xff", 2000))
-	for _, s := range []Spot{"", "\x00", "\xff", "12345678901234567\xff", zeros, ones} {
-		for _, outer := range []Spot{"", s, s + "\x00\x00", "\x80", Spot(strings.Repeat("\x00", 50))} {
+	zeros, ones := SortKey(strings.Repeat("\x00", 40)), SortKey(strings.Repeat("\xff", 2000))
+	for _, s := range []SortKey{"", "\x00", "\xff", "12345678901234567\xff", zeros, ones} {
+		for _, outer := range []SortKey{"", s, s + "\x00\x00", "\x80", SortKey(strings.Repeat("\x00", 50))} {
 			gapBeside(s, outer, Left)
 			gapBeside(s, outer, Right)
 		}

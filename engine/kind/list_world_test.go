@@ -187,7 +187,7 @@ func (w *listWorld) insertOne(r *replica) {
 		return
 	}
 	w.change(r, func(e *object.Edit, x *effect) error {
-		gap, err := GapBeside(r.object, it.Spot, w.side())
+		gap, err := GapNextTo(r.object, it.SortKey, w.side())
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -205,7 +205,7 @@ func (w *listWorld) setOne(r *replica) {
 		id := addedAs(it.Value())
 		w.kill(r, x, id)
 		x.puts[id] = fmt.Sprintf("%d.%d", id, w.now)
-		SetItem(e, it.Spot, []byte(x.puts[id]))
+		SetItem(e, it.SortKey, []byte(x.puts[id]))
 		return nil
 	})
 }
@@ -216,7 +216,7 @@ func (w *listWorld) removeOne(r *replica) {
 		return
 	}
 	w.change(r, func(e *object.Edit, x *effect) error {
-		if !RemoveItem(e, it.Spot) {
+		if !RemoveItem(e, it.SortKey) {
 			w.t.Fatalf("%s is not there", it.Value())
 		}
 		w.kill(r, x, addedAs(it.Value()))

@@ -16,7 +16,7 @@ type Lookup struct {
 	kind object.Kind
 
 	// near are the elements from a place on, without a gap, and last says that none follow.
-	from  Place
+	from  ElementHash
 	near  []placed
 	last  bool
 	asked int // how many were asked for among them
@@ -26,7 +26,7 @@ type Lookup struct {
 
 // placed is an element with its place.
 type placed struct {
-	place Place
+	place ElementHash
 	name  string
 }
 
@@ -75,11 +75,11 @@ func (l *Lookup) isNear(e placed) bool {
 }
 
 // read reads the elements from a place on, up to the first beyond it.
-func (l *Lookup) read(from Place) {
+func (l *Lookup) read(from ElementHash) {
 	l.from, l.near, l.last, l.asked = from, l.near[:0], true, 0
 	for el := range Elements(l.o, l.kind, from) {
-		l.near = append(l.near, placed{el.Place, strings.Clone(el.Name)})
-		if len(l.near) >= l.ahead && el.Place > from {
+		l.near = append(l.near, placed{el.Hash, strings.Clone(el.Name)})
+		if len(l.near) >= l.ahead && el.Hash > from {
 			l.last = false
 			break
 		}

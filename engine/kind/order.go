@@ -8,33 +8,33 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Spot is where an element stands in a type whose elements have an order: of a list the name of its position, of a
+// SortKey is where an element stands in a type whose elements have an order: of a list the name of its position, of a
 // sorted set the score and the member, of a stream the ID. Spots compare as byte strings.
-type Spot string
+type SortKey string
 
-// EndSpot is above the spots of all elements.
-const EndSpot Spot = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
+// MaxSortKey is above the spots of all elements.
+const MaxSortKey SortKey = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
 
 // spotOf is where the element of a cell stands. It is false of cells that are no elements of an ordered type.
-func spotOf(name object.CellName, versions []causal.Version) (Spot, bool) {
+func spotOf(name object.CellName, versions []causal.Version) (SortKey, bool) {
 	if len(versions) == 0 || len(name) < 2 {
 		return "", false
 	}
 	switch name.Kind() {
 	case object.List, object.Stream:
-		return Spot(name[1:]), true
+		return SortKey(name[1:]), true
 	case object.ZSet:
 		if len(name) < elementAt {
 			return "", false
 		}
-		return ScoreSpot(scoreOf(versions), string(name[elementAt:])), true
+		return ScoreSortKey(scoreOf(versions), string(name[elementAt:])), true
 	default:
 		return "", false
 	}
 }
 
 // spots are those of all elements, in order.
-func spots(o *object.Object, kind object.Kind) (out []Spot) {
+func spots(o *object.Object, kind object.Kind) (out []SortKey) {
 	if o == nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func spots(o *object.Object, kind object.Kind) (out []Spot) {
 			break
 		}
 		if s, ok := spotOf(c.Name, c.Versions); ok {
-			out = append(out, Spot(string([]byte(s))))
+			out = append(out, SortKey(string([]byte(s))))
 		}
 	}
 	slices.Sort(out)
@@ -57,7 +57,7 @@ func orderOf(o *object.Object, kind object.Kind) *order {
 	}
 	x := &order{index: index{o.Outline.Rows, kind}, total: o.Count(kind)}
 	if known := o.Outline.Known(kind); known != nil {
-		x.low, x.high = Spot(known.Low), Spot(known.High)
+		x.low, x.high = SortKey(known.Low), SortKey(known.High)
 	}
 	for i := range o.Outline.Changed {
 		c := &o.Outline.Changed[i]
@@ -85,20 +85,20 @@ func orderOf(o *object.Object, kind object.Kind) *order {
 type order struct {
 	index
 	total       int64
-	low, high   Spot   // of what is in the store, empty when not known
-	gone, added []Spot // in order
+	low, high   SortKey   // of what is in the store, empty when not known
+	gone, added []SortKey // in order
 }
 
 // ascend visits the spots from one on.
-func (x *order) ascend(from Spot, visit func(Spot) bool) {
+func (x *order) ascend(from SortKey, visit func(SortKey) bool) {
 	next, _ := slices.BinarySearch(x.added, from)
 	stopped := false
-	addedBefore := func(s Spot, all bool) {
+	addedBefore := func(s SortKey, all bool) {
 		for ; next < len(x.added) && !stopped && (all || x.added[next] < s); next++ {
 			stopped = !visit(x.added[next])
 		}
 	}
-	x.walk(max(from, x.low), func(s Spot) bool {
+	x.walk(max(from, x.low), func(s SortKey) bool {
 		if _, gone := slices.BinarySearch(x.gone, s); gone {
 			return true
 		}
@@ -110,10 +110,10 @@ func (x *order) ascend(from Spot, visit func(Spot) bool) {
 }
 
 // descend visits the spots below one, downwards.
-func (x *order) descend(before Spot, visit func(Spot) bool) {
+func (x *order) descend(before SortKey, visit func(SortKey) bool) {
 	next, _ := slices.BinarySearch(x.added, before)
 	stopped := false
-	addedAbove := func(s Spot) {
+	addedAbove := func(s SortKey) {
 		for ; next > 0 && !stopped && x.added[next-1] >= s; next-- {
 			stopped = !visit(x.added[next-1])
 		}
@@ -121,7 +121,7 @@ func (x *order) descend(before Spot, visit func(Spot) bool) {
 	if x.high != "" {
 		before = min(before, x.high)
 	}
-	x.back(before, func(s Spot) bool {
+	x.back(before, func(s SortKey) bool {
 		if _, gone := slices.BinarySearch(x.gone, s); gone {
 			return true
 		}
@@ -133,20 +133,20 @@ func (x *order) descend(before Spot, visit func(Spot) bool) {
 }
 
 // storedRank is the number of elements in the store below a spot.
-func (x *order) storedRank(spot Spot) int64 {
+func (x *order) storedRank(spot SortKey) int64 {
 	widths, rows, done := x.rows.Ranks(x.kind)
 	defer done()
 	return widths.Rank(string(spot), func(from string, visit func(string) bool) {
-		index{rows, x.kind}.walk(max(Spot(from), x.low), func(s Spot) bool { return visit(string(s)) })
+		index{rows, x.kind}.walk(max(SortKey(from), x.low), func(s SortKey) bool { return visit(string(s)) })
 	})
 }
 
 // storedAt is the spot of a rank in the store.
-func (x *order) storedAt(rank int64) (found Spot, ok bool) {
+func (x *order) storedAt(rank int64) (found SortKey, ok bool) {
 	widths, rows, done := x.rows.Ranks(x.kind)
 	defer done()
 	landmark, at := widths.Before(rank)
-	index{rows, x.kind}.walk(max(Spot(landmark), x.low), func(s Spot) bool {
+	index{rows, x.kind}.walk(max(SortKey(landmark), x.low), func(s SortKey) bool {
 		found, ok = s, at == rank
 		at++
 		return !ok
@@ -155,23 +155,23 @@ func (x *order) storedAt(rank int64) (found Spot, ok bool) {
 }
 
 // at is the spot of a rank, which is not negative and below the total.
-func (x *order) at(rank int64) (found Spot, ok bool) {
+func (x *order) at(rank int64) (found SortKey, ok bool) {
 	if rank < nearEnd {
-		return nth(rank, func(visit func(Spot) bool) { x.ascend("", visit) })
+		return nth(rank, func(visit func(SortKey) bool) { x.ascend("", visit) })
 	}
 	if rank >= x.total-nearEnd {
-		return nth(x.total-1-rank, func(visit func(Spot) bool) { x.descend(EndSpot, visit) })
+		return nth(x.total-1-rank, func(visit func(SortKey) bool) { x.descend(MaxSortKey, visit) })
 	}
 	if len(x.gone)+len(x.added) == 0 {
 		return x.storedAt(rank)
 	}
 	// Changes move a rank by no more than their number.
-	start := Spot("")
+	start := SortKey("")
 	if before := rank - int64(len(x.added)); before > 0 {
 		start, _ = x.storedAt(before)
 	}
 	left := rank - x.rank(start)
-	x.ascend(start, func(s Spot) bool {
+	x.ascend(start, func(s SortKey) bool {
 		found, ok = s, left == 0
 		left--
 		return !ok
@@ -180,7 +180,7 @@ func (x *order) at(rank int64) (found Spot, ok bool) {
 }
 
 // nth is what a walk comes to behind n others.
-func nth(n int64, walk iter.Seq[Spot]) (found Spot, ok bool) {
+func nth(n int64, walk iter.Seq[SortKey]) (found SortKey, ok bool) {
 	for s := range walk {
 		if n == 0 {
 			return s, true
@@ -191,16 +191,16 @@ func nth(n int64, walk iter.Seq[Spot]) (found Spot, ok bool) {
 }
 
 // rank is the number of elements below a spot.
-func (x *order) rank(spot Spot) int64 {
+func (x *order) rank(spot SortKey) int64 {
 	gone, _ := slices.BinarySearch(x.gone, spot)
 	added, _ := slices.BinarySearch(x.added, spot)
 	return x.storedRank(spot) - int64(gone) + int64(added)
 }
 
 // Ascend yields the spots of a list or sorted set from one on, upwards.
-func Ascend(o *object.Object, kind object.Kind, from Spot) iter.Seq[Spot] {
+func Ascend(o *object.Object, kind object.Kind, from SortKey) iter.Seq[SortKey] {
 	if x := orderOf(o, kind); x != nil {
-		return func(yield func(Spot) bool) { x.ascend(from, yield) }
+		return func(yield func(SortKey) bool) { x.ascend(from, yield) }
 	}
 	all := spots(o, kind)
 	i, _ := slices.BinarySearch(all, from)
@@ -208,13 +208,13 @@ func Ascend(o *object.Object, kind object.Kind, from Spot) iter.Seq[Spot] {
 }
 
 // Descend yields the spots of a list or sorted set below one, downwards.
-func Descend(o *object.Object, kind object.Kind, before Spot) iter.Seq[Spot] {
+func Descend(o *object.Object, kind object.Kind, before SortKey) iter.Seq[SortKey] {
 	if x := orderOf(o, kind); x != nil {
-		return func(yield func(Spot) bool) { x.descend(before, yield) }
+		return func(yield func(SortKey) bool) { x.descend(before, yield) }
 	}
 	all := spots(o, kind)
 	i, _ := slices.BinarySearch(all, before)
-	return func(yield func(Spot) bool) {
+	return func(yield func(SortKey) bool) {
 		for _, s := range slices.Backward(all[:i]) {
 			if !yield(s) {
 				return
@@ -225,7 +225,7 @@ func Descend(o *object.Object, kind object.Kind, before Spot) iter.Seq[Spot] {
 
 // SpotAt is the spot with so many others below it, false when there are no more than that. A negative rank counts from
 // the end, -1 being the last.
-func SpotAt(o *object.Object, kind object.Kind, rank int64) (Spot, bool) {
+func SpotAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	if x := orderOf(o, kind); x != nil {
 		if rank < 0 {
 			rank += x.total
@@ -246,7 +246,7 @@ func SpotAt(o *object.Object, kind object.Kind, rank int64) (Spot, bool) {
 }
 
 // RankOf is the number of elements below a spot, whether or not an element stands there.
-func RankOf(o *object.Object, kind object.Kind, spot Spot) int64 {
+func RankOf(o *object.Object, kind object.Kind, spot SortKey) int64 {
 	if x := orderOf(o, kind); x != nil {
 		return x.rank(spot)
 	}
@@ -260,7 +260,7 @@ type ranked interface {
 }
 
 // RankOfElement is RankOf for a spot at which an element stands.
-func RankOfElement(o *object.Object, kind object.Kind, spot Spot) int64 {
+func RankOfElement(o *object.Object, kind object.Kind, spot SortKey) int64 {
 	if x := orderOf(o, kind); x != nil && len(x.gone)+len(x.added) == 0 {
 		if rows, ok := x.rows.(ranked); ok {
 			if rank, known := rows.Rank(kind, string(spot)); known {

@@ -60,7 +60,7 @@ func TestPartsMakeTheWhole(t *testing.T) {
 		}),
 		"list": at(nil, 1, 10, func(e *object.Edit) { Push(e, Right, []byte("a"), []byte("b"), []byte("c")) }),
 		"stream": at(nil, 1, 10, func(e *object.Edit) {
-			FillStream(e, StreamID{MS: 9}, StreamID{}, 12, func(yield func(StreamID, [][][]byte) bool) {
+			LoadStream(e, StreamID{MS: 9}, StreamID{}, 12, func(yield func(StreamID, [][][]byte) bool) {
 				for i := range 8 {
 					if !yield(StreamID{MS: uint64(i + 1)}, [][][]byte{{[]byte("f"), fmt.Append(nil, i)}}) {
 						return

@@ -41,7 +41,9 @@ const (
 	Right Side = true
 )
 
-func listName(s Spot) object.CellName { return object.CellName(string(byte(object.List)) + string(s)) }
+func listName(s SortKey) object.CellName {
+	return object.CellName(string(byte(object.List)) + string(s))
+}
 
 // pushedName names the cell of the nth element that an edit pushes at one end.
 func pushedName(dot causal.Dot, side Side, n int64) object.CellName {
@@ -57,7 +59,7 @@ func pushedName(dot causal.Dot, side Side, n int64) object.CellName {
 }
 
 // anchorOf is the anchor that a position begins with, empty when it has none.
-func anchorOf(s Spot) Spot {
+func anchorOf(s SortKey) SortKey {
 	if len(s) <= anchorSize {
 		return ""
 	}
@@ -113,7 +115,7 @@ type Gap string
 // none. It has the anchor of the element, so nothing but what is inserted there concurrently can come between; and it
 // is on the element's side of what was pushed at that anchor, which may have been removed here and be there elsewhere.
 // It is false when there is no room.
-func gapBeside(pivot, outer Spot, side Side) (Gap, bool) {
+func gapBeside(pivot, outer SortKey, side Side) (Gap, bool) {
 	anchor := anchorOf(pivot)
 	low, high := "", string(pivot[len(anchor):])
 	if side == Right {

@@ -219,10 +219,10 @@ func SetStream(e *object.Edit, last StreamID, added *uint64, maxDeleted *StreamI
 	h.put(e)
 }
 
-// FillStream makes a key that was cleared a stream of entries, which ascend, and of what they do not tell: the last ID,
+// LoadStream makes a key that was cleared a stream of entries, which ascend, and of what they do not tell: the last ID,
 // the greatest that was removed, and how many were added. Under one ID there may be several. All are those of the actor
 // of this edit.
-func FillStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries iter.Seq2[StreamID, [][][]byte]) {
+func LoadStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries iter.Seq2[StreamID, [][][]byte]) {
 	h := &StreamHead{Last: last, MaxDeleted: maxDeleted, first: last}
 	*h.writer(e.Dot().Actor) = streamWriter{actor: e.Dot().Actor, last: last, added: added}
 	for id, values := range entries {
@@ -236,7 +236,7 @@ func FillStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries
 // are told by ID alone.
 func copyStream(e *object.Edit, o *object.Object) {
 	from := HeadOf(o)
-	FillStream(e, from.Last, from.MaxDeleted, from.Added(), func(yield func(StreamID, [][][]byte) bool) {
+	LoadStream(e, from.Last, from.MaxDeleted, from.Added(), func(yield func(StreamID, [][][]byte) bool) {
 		for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
 			if !yield(entry.ID, entry.Values()) {
 				return

@@ -44,7 +44,7 @@ func TouchedElements(d *object.Delta, of object.Kind) (all []TouchedElement) {
 
 // TouchedItem is a position of a list that a change has touched.
 type TouchedItem struct {
-	Spot    Spot
+	SortKey SortKey
 	Value   []byte // after the change
 	Removed bool
 }
@@ -56,7 +56,7 @@ func TouchedItems(d *object.Delta) (all []TouchedItem) {
 		if c.Name.Kind() != object.List {
 			continue
 		}
-		item := TouchedItem{Spot: Spot(c.Name[1:]), Removed: len(c.Versions) == 0}
+		item := TouchedItem{SortKey: SortKey(c.Name[1:]), Removed: len(c.Versions) == 0}
 		if !item.Removed {
 			item.Value = c.Newest().Payload
 		}

@@ -37,7 +37,7 @@ func ScoreIn(e *object.Edit, member []byte) (float64, bool) {
 // Score is the score of an element that is a member of a sorted set.
 func (el *Element) Score() float64 { return scoreOf(el.cell.Versions) }
 
-func (el *Element) spot() Spot { return ScoreSpot(el.Score(), el.Name) }
+func (el *Element) spot() SortKey { return ScoreSortKey(el.Score(), el.Name) }
 
 // scoreOf is the score that the versions of a member show.
 func scoreOf(versions []causal.Version) float64 {
@@ -112,15 +112,15 @@ func scoreKey(score float64) uint64 {
 	return bits | 1<<63
 }
 
-// ScoreSpot is where the member of a score stands. An empty member is below all others of the score.
-func ScoreSpot(score float64, member string) Spot {
+// ScoreSortKey is where the member of a score stands. An empty member is below all others of the score.
+func ScoreSortKey(score float64, member string) SortKey {
 	b := make([]byte, 0, spotScoreSize+len(member))
 	b = binary.BigEndian.AppendUint64(b, scoreKey(score))
-	return Spot(text(append(b, member...)))
+	return SortKey(text(append(b, member...)))
 }
 
 // Score is the score at a spot of a sorted set.
-func (s Spot) Score() float64 {
+func (s SortKey) Score() float64 {
 	key := binary.BigEndian.Uint64([]byte(s[:spotScoreSize]))
 	if key>>63 == 0 {
 		return math.Float64frombits(^key)
@@ -129,4 +129,4 @@ func (s Spot) Score() float64 {
 }
 
 // Member is the member at a spot of a sorted set.
-func (s Spot) Member() string { return string(s[spotScoreSize:]) }
+func (s SortKey) Member() string { return string(s[spotScoreSize:]) }

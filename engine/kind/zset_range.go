@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// SpotRange is a part of an ordered type: the spots from From on, below Below.
-type SpotRange struct{ From, Below Spot }
+// SortKeyRange is a part of an ordered type: the spots from From on, below Below.
+type SortKeyRange struct{ From, Below SortKey }
 
 // empty reports whether no spot can be in the range.
-func (r SpotRange) empty() bool { return r.From >= r.Below }
+func (r SortKeyRange) empty() bool { return r.From >= r.Below }
 
 // Reach is one end of a range of scores or of members.
 type Reach[T any] struct {
@@ -24,21 +24,21 @@ type Reach[T any] struct {
 }
 
 // RangeOfScores is what has a score from low up to high.
-func RangeOfScores(low, high Reach[float64]) SpotRange {
-	return SpotRange{From: scoreSpotOf(low.At, low.Excluded), Below: scoreSpotOf(high.At, !high.Excluded)}
+func RangeOfScores(low, high Reach[float64]) SortKeyRange {
+	return SortKeyRange{From: scoreSpotOf(low.At, low.Excluded), Below: scoreSpotOf(high.At, !high.Excluded)}
 }
 
 // scoreSpotOf is below all members of a score, or above them and below those of the next score.
-func scoreSpotOf(score float64, above bool) Spot {
+func scoreSpotOf(score float64, above bool) SortKey {
 	key := scoreKey(score)
 	if above {
 		key++
 	}
-	return Spot(binary.BigEndian.AppendUint64(nil, key))
+	return SortKey(binary.BigEndian.AppendUint64(nil, key))
 }
 
 // RangeOfRanks are the elements from one rank up to another, both included. Negative ranks count from the end.
-func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SpotRange {
+func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SortKeyRange {
 	n := o.Count(kind)
 	if first < 0 {
 		first = max(0, first+n)
@@ -47,34 +47,34 @@ func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SpotRan
 		last += n
 	}
 	if last = min(last, n-1); first > last {
-		return SpotRange{}
+		return SortKeyRange{}
 	}
 	from, ok := SpotAt(o, kind, first)
 	if !ok {
-		return SpotRange{}
+		return SortKeyRange{}
 	}
 	if last == n-1 {
-		return SpotRange{from, EndSpot}
+		return SortKeyRange{from, MaxSortKey}
 	}
 	below, ok := SpotAt(o, kind, last+1)
 	if !ok {
-		below = EndSpot
+		below = MaxSortKey
 	}
-	return SpotRange{from, below}
+	return SortKeyRange{from, below}
 }
 
 // Between yields the elements in a range, upwards or downwards, but for the first skip of them.
-func Between(o *object.Object, kind object.Kind, r SpotRange, reverse bool, skip int64) iter.Seq[Spot] {
+func Between(o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, skip int64) iter.Seq[SortKey] {
 	if r.empty() {
-		return func(func(Spot) bool) {}
+		return func(func(SortKey) bool) {}
 	}
 	if skip > 0 {
 		var ok bool
 		if r, ok = r.without(o, kind, reverse, skip); !ok {
-			return func(func(Spot) bool) {}
+			return func(func(SortKey) bool) {}
 		}
 	}
-	return func(yield func(Spot) bool) {
+	return func(yield func(SortKey) bool) {
 		if reverse {
 			for s := range Descend(o, kind, r.Below) {
 				if s < r.From || !yield(s) {
@@ -92,7 +92,7 @@ func Between(o *object.Object, kind object.Kind, r SpotRange, reverse bool, skip
 }
 
 // without is the range without its first elements, upwards or downwards.
-func (r SpotRange) without(o *object.Object, kind object.Kind, reverse bool, skip int64) (SpotRange, bool) {
+func (r SortKeyRange) without(o *object.Object, kind object.Kind, reverse bool, skip int64) (SortKeyRange, bool) {
 	if reverse {
 		rank := RankOf(o, kind, r.Below) - skip
 		if rank <= 0 {
@@ -115,7 +115,7 @@ func (r SpotRange) without(o *object.Object, kind object.Kind, reverse bool, ski
 }
 
 // CountBetween is the number of elements in a range.
-func CountBetween(o *object.Object, kind object.Kind, r SpotRange) int64 {
+func CountBetween(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
 	if r.empty() {
 		return 0
 	}
@@ -144,23 +144,23 @@ func (r *MemberRange) stays(member string) bool {
 }
 
 // among is the range of the members of one score.
-func (r *MemberRange) among(score float64) SpotRange {
-	var out SpotRange
+func (r *MemberRange) among(score float64) SortKeyRange {
+	var out SortKeyRange
 	switch {
 	case r.Low.Beyond != 0:
 		out.From = scoreSpotOf(score, r.Low.Beyond > 0)
 	case r.Low.Excluded:
-		out.From = ScoreSpot(score, r.Low.At+"\x00")
+		out.From = ScoreSortKey(score, r.Low.At+"\x00")
 	default:
-		out.From = ScoreSpot(score, r.Low.At)
+		out.From = ScoreSortKey(score, r.Low.At)
 	}
 	switch {
 	case r.High.Beyond != 0:
 		out.Below = scoreSpotOf(score, r.High.Beyond > 0)
 	case r.High.Excluded:
-		out.Below = ScoreSpot(score, r.High.At)
+		out.Below = ScoreSortKey(score, r.High.At)
 	default:
-		out.Below = ScoreSpot(score, r.High.At+"\x00")
+		out.Below = ScoreSortKey(score, r.High.At+"\x00")
 	}
 	return out
 }
@@ -168,20 +168,20 @@ func (r *MemberRange) among(score float64) SpotRange {
 // RangeOfMembers is a range of the members of a sorted set that all have the same score, which is what such ranges are
 // for. With several scores it is the run that Redis finds: it begins at the first member that is not below the range,
 // seen upwards or downwards, and ends at the first that is beyond it.
-func RangeOfMembers(o *object.Object, r MemberRange, reverse bool) SpotRange {
+func RangeOfMembers(o *object.Object, r MemberRange, reverse bool) SortKeyRange {
 	first, ok := SpotAt(o, object.ZSet, 0)
 	if !ok {
-		return SpotRange{}
+		return SortKeyRange{}
 	}
 	last, ok := SpotAt(o, object.ZSet, -1)
 	if !ok {
-		return SpotRange{}
+		return SortKeyRange{}
 	}
 	if first.Score() == last.Score() {
 		return r.among(first.Score())
 	}
 	if !r.reaches(last.Member()) || !r.stays(first.Member()) {
-		return SpotRange{}
+		return SortKeyRange{}
 	}
 	if reverse {
 		return r.runDown(o)
@@ -189,8 +189,8 @@ func RangeOfMembers(o *object.Object, r MemberRange, reverse bool) SpotRange {
 	return r.runUp(o)
 }
 
-func (r *MemberRange) runUp(o *object.Object) SpotRange {
-	run := SpotRange{Below: EndSpot}
+func (r *MemberRange) runUp(o *object.Object) SortKeyRange {
+	run := SortKeyRange{Below: MaxSortKey}
 	for s := range Ascend(o, object.ZSet, "") {
 		switch member := s.Member(); {
 		case run.From == "" && !r.reaches(member):
@@ -205,14 +205,14 @@ func (r *MemberRange) runUp(o *object.Object) SpotRange {
 		}
 	}
 	if run.From == "" {
-		return SpotRange{}
+		return SortKeyRange{}
 	}
 	return run
 }
 
-func (r *MemberRange) runDown(o *object.Object) SpotRange {
-	var run SpotRange
-	for s := range Descend(o, object.ZSet, EndSpot) {
+func (r *MemberRange) runDown(o *object.Object) SortKeyRange {
+	var run SortKeyRange
+	for s := range Descend(o, object.ZSet, MaxSortKey) {
 		switch member := s.Member(); {
 		case run.Below == "" && !r.stays(member):
 		case !r.reaches(member):

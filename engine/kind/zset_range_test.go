@@ -11,7 +11,7 @@ import (
 )
 
 // held are the members of a sorted set in their order.
-type held []Spot
+type held []SortKey
 
 func (h held) object() *object.Object {
 	return at(nil, 1, 10, func(e *object.Edit) {
@@ -25,7 +25,7 @@ func drawHeld(t *rapid.T, scores []float64) held {
 	members := rapid.SliceOfNDistinct(rapid.StringMatching("[ab\x00]{0,3}"), 1, 12, rapid.ID).Draw(t, "members")
 	var h held
 	for _, m := range members {
-		h = append(h, ScoreSpot(rapid.SampledFrom(scores).Draw(t, "score"), m))
+		h = append(h, ScoreSortKey(rapid.SampledFrom(scores).Draw(t, "score"), m))
 	}
 	slices.Sort(h)
 	return h
@@ -45,8 +45,8 @@ func drawMemberReach(t *rapid.T) Reach[string] {
 }
 
 // compare checks what a range of h gives against the members that are to be in it.
-func (h held) compare(t *rapid.T, o *object.Object, r SpotRange, within func(Spot) bool) {
-	var want []Spot
+func (h held) compare(t *rapid.T, o *object.Object, r SortKeyRange, within func(SortKey) bool) {
+	var want []SortKey
 	for _, s := range h {
 		if within(s) {
 			want = append(want, s)
@@ -69,7 +69,7 @@ func TestRangesOfScores(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawHeld(t, fewScores)
 		low, high := drawScoreReach(t), drawScoreReach(t)
-		h.compare(t, h.object(), RangeOfScores(low, high), func(s Spot) bool {
+		h.compare(t, h.object(), RangeOfScores(low, high), func(s SortKey) bool {
 			x := s.Score()
 			return (x > low.At || x == low.At && !low.Excluded) && (x < high.At || x == high.At && !high.Excluded)
 		})
@@ -82,7 +82,7 @@ func TestRangesOfMembers(t *testing.T) {
 		r := MemberRange{drawMemberReach(t), drawMemberReach(t)}
 		o := h.object()
 		h.compare(t, o, RangeOfMembers(o, r, false),
-			func(s Spot) bool { return r.reaches(s.Member()) && r.stays(s.Member()) })
+			func(s SortKey) bool { return r.reaches(s.Member()) && r.stays(s.Member()) })
 	})
 }
 
@@ -99,7 +99,7 @@ func TestRangesOfRanks(t *testing.T) {
 		if to < 0 {
 			to += n
 		}
-		h.compare(t, o, RangeOfRanks(o, object.ZSet, first, last), func(s Spot) bool {
+		h.compare(t, o, RangeOfRanks(o, object.ZSet, first, last), func(s SortKey) bool {
 			rank := int64(slices.Index(h, s))
 			return rank >= from && rank <= to
 		})
@@ -109,8 +109,8 @@ func TestRangesOfRanks(t *testing.T) {
 // With several scores a range of members is a run that ends at the first member beyond it.
 func TestRangeOfMembersWithSeveralScores(t *testing.T) {
 	h := held{
-		ScoreSpot(0, "b"), ScoreSpot(1, "d"), ScoreSpot(2, "a"), ScoreSpot(3, "c"),
-		ScoreSpot(4, "e"), ScoreSpot(5, "f"),
+		ScoreSortKey(0, "b"), ScoreSortKey(1, "d"), ScoreSortKey(2, "a"), ScoreSortKey(3, "c"),
+		ScoreSortKey(4, "e"), ScoreSortKey(5, "f"),
 	}
 	o := h.object()
 	for _, c := range []struct {

@@ -134,7 +134,7 @@ func (w scoreWorld) check(r *replica) {
 		w.t.Fatalf("node %d shows %v (%v), want %v (%v)", r.node, got, there, want, exists)
 	}
 	if there {
-		spot := ScoreSpot(got, string(theMember))
+		spot := ScoreSortKey(got, string(theMember))
 		if at, ok := SpotAt(r.object, object.ZSet, RankOf(r.object, object.ZSet, spot)); !ok || at != spot {
 			w.t.Fatalf("node %d has the member at %q, want %q", r.node, at, spot)
 		}

@@ -79,7 +79,7 @@ func (s *Applier) drawFrom(n *nearRows, g row.Generation, k object.Kind, of *obj
 		return out
 	}
 	if n.round == 0 {
-		out := s.read(n, g, k, kind.Place(rand.Uint32()), most)
+		out := s.read(n, g, k, kind.ElementHash(rand.Uint32()), most)
 		switch {
 		case out == nil:
 			n.round = most
@@ -96,7 +96,7 @@ func (s *Applier) drawFrom(n *nearRows, g row.Generation, k object.Kind, of *obj
 }
 
 // read reads a run, and has as many elements drawn from it as are due to its length.
-func (s *Applier) read(n *nearRows, g row.Generation, k object.Kind, from kind.Place, rows int) *Run {
+func (s *Applier) read(n *nearRows, g row.Generation, k object.Kind, from kind.ElementHash, rows int) *Run {
 	out := s.fill(n, g, &Run{low: kind.PlaceName(k, from), high: endOfKind(k), most: 2 * rows, mostBytes: math.MaxInt},
 		rows)
 	if out != nil {

@@ -147,7 +147,7 @@ func (t *Text) Part(from, to int) []byte {
 	if whole, ok := t.source.(Bytes); ok && t.changed.Len() == 0 {
 		return whole[from:to:to]
 	}
-	return t.appendPart(mem.Room(to-from), from, to)
+	return t.appendPart(mem.Uninitialized(to-from), from, to)
 }
 
 // Append appends the whole text.
@@ -157,7 +157,7 @@ func (t *Text) appendPart(b []byte, from, to int) []byte {
 	if from >= to {
 		return b
 	}
-	var turn mem.Turn
+	var turn mem.Yielder
 	at := from // what b has been given up to
 	t.each(from/BlockBytes, blocks(to), func(number int, block []byte) {
 		start := number * BlockBytes
@@ -167,16 +167,16 @@ func (t *Text) appendPart(b []byte, from, to int) []byte {
 			b = append(b, block[at-start:end-start]...)
 			at = end
 		}
-		turn.Pass(BlockBytes)
+		turn.Add(BlockBytes)
 	})
 	return appendZeros(b, to-at)
 }
 
 func appendZeros(b []byte, n int) []byte {
-	var turn mem.Turn
+	var turn mem.Yielder
 	for ; n > 0; n -= BlockBytes {
 		b = append(b, zeros[:min(n, BlockBytes)]...)
-		turn.Pass(BlockBytes)
+		turn.Add(BlockBytes)
 	}
 	return b
 }

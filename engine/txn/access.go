@@ -42,7 +42,7 @@ type Access struct {
 func (access *Access) ReadOnly() bool { return access.opts.ReadOnly }
 
 // IsFallback reports whether the function runs on hints instead of the store's own objects.
-func (access *Access) StandsIn() bool { return access.opts.Fallback }
+func (access *Access) IsFallback() bool { return access.opts.Fallback }
 
 // Now returns the task's time in Unix milliseconds, which is constant for the whole task.
 func (access *Access) Now() int64 { return access.out.Now }
@@ -65,15 +65,15 @@ func (access *Access) ExpiryTime() int64 {
 
 // Object returns a key as a client sees it, including this task's edits. It returns nil if the key is absent, deleted
 // or expired.
-func (access *Access) Object(key object.Key) *object.Object { return access.Shown(access.Raw(key)) }
+func (access *Access) Object(key object.Key) *object.Object { return access.Visible(access.Raw(key)) }
 
 // Visible returns what a client sees of an object from Raw. A command that needs both should read only once, because in
 // a view the key may change between two reads.
-func (access *Access) Shown(o *object.Object) *object.Object {
+func (access *Access) Visible(o *object.Object) *object.Object {
 	if o == nil || o.Tombstone() || o.Expired(access.ExpiryTime()) {
 		return nil
 	}
-	o = kind.Shown(o, access.ExpiryTime())
+	o = kind.WithoutExpiredFields(o, access.ExpiryTime())
 	if o.Tombstone() {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (access *Access) Whole(key object.Key) *object.Object {
 			return nil
 		}
 	}
-	return access.Shown(o.Whole())
+	return access.Visible(o.Whole())
 }
 
 // Encoding returns the encoding of a key's object, which must exist. If it is too large, the task fails with
@@ -158,7 +158,7 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 	if b := access.source.Batch(key); b != nil {
 		e.In(b.Arena())
 	}
-	if base != nil && !base.Tombstone() && access.Shown(base) == nil {
+	if base != nil && !base.Tombstone() && access.Visible(base) == nil {
 		kind.Clear(e)
 	}
 	access.out.Edits = append(access.out.Edits, Edited{Key: key, Edit: e})
@@ -178,7 +178,7 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 const fewEdits = 32
 
 // AdvanceDot gives further changes to a key a later dot, as if another task made them.
-func (access *Access) Later(key object.Key) {
+func (access *Access) AdvanceDot(key object.Key) {
 	dot, err := access.base.NewDot(nil, access.out.Now)
 	if err != nil {
 		access.fail(err)
@@ -190,7 +190,7 @@ func (access *Access) Later(key object.Key) {
 // NextCommand starts the next of several commands in one function, whose changes are later than those of the previous
 // commands. A key that they left expired starts empty, as in Edit. It invalidates earlier results of Object, Raw and
 // Edit.
-func (access *Access) Next() {
+func (access *Access) NextCommand() {
 	access.opts.MultiCommand = true
 	if len(access.out.Edits) == 0 {
 		return
@@ -280,7 +280,7 @@ func (access *Access) find(key object.Key) (e *object.Edit) {
 func (access *Access) Refuse(why error) { access.fail(why) }
 
 // Abort is like Refuse, but overrides any earlier error.
-func (access *Access) Drop(why error) { access.failed = why }
+func (access *Access) Abort(why error) { access.failed = why }
 
 // Refused returns the error that the task will fail with, or nil.
 func (access *Access) Refused() error { return access.failed }

@@ -39,7 +39,7 @@ type Base struct {
 }
 
 // Standalone reports whether no other store holds any of this store's data.
-func (b *Base) Sole() bool { return b.standalone.Load() }
+func (b *Base) Standalone() bool { return b.standalone.Load() }
 
 // SetStandalone sets the flag and returns its previous value.
 func (b *Base) SetStandalone(standalone bool) (before bool) { return b.standalone.Swap(standalone) }

@@ -18,7 +18,7 @@ type Change struct {
 	Patched bool
 	// Standalone means that the change has no delta and cannot be sent. The store was standalone, so a joining node
 	// gets the change by bootstrap.
-	Sole bool
+	Standalone bool
 
 	record  cache.Record // the key's record after the batch, which may include later changes
 	whole   []byte       // the object's encoding, if record lacks it and there is no delta
@@ -31,7 +31,7 @@ type Change struct {
 // whole encoding; all of that object stems from this batch.
 func (c *Change) Resolve() {
 	p := c.pending
-	if c.edited && !c.Sole && c.Delta == nil && (p.Object.Outline != nil || lookup.IsShort(p.Record)) {
+	if c.edited && !c.Standalone && c.Delta == nil && (p.Object.Outline != nil || lookup.IsShort(p.Record)) {
 		c.whole = p.Whole()
 	}
 	c.record, c.pending = p.Record, nil

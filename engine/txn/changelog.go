@@ -58,7 +58,7 @@ func (r *recorder) Run(access *Access) {
 // they are.
 func (access *Access) replacements(describe changelog.Describer) (changes []changelog.Change) {
 	var all []Merged
-	if access.base.Sole() {
+	if access.base.Standalone() {
 		all = slices.Clip(access.out.Merged)
 	}
 	for _, removed := range access.removed.keys {
@@ -99,7 +99,7 @@ func (access *Access) Copied(from, to object.Key, o *object.Object) {
 	if !changelog.IsLarge(o) || access.Changed(from) {
 		return
 	}
-	if raw := access.Raw(from); raw != nil && kind.Shown(raw, access.ExpiryTime()) == raw {
+	if raw := access.Raw(from); raw != nil && kind.WithoutExpiredFields(raw, access.ExpiryTime()) == raw {
 		access.noteCopy(from, to, o)
 	}
 }

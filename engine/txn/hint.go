@@ -33,7 +33,7 @@ func (access *Access) KeepHint(key object.Key, owners []row.Owner, o *object.Obj
 // AckHint removes an owner from a key's hint, after the owner has confirmed an object with this digest. It reports
 // false and changes nothing if the hint has changed since, or is not for that owner. Removing the last owner deletes
 // the hint and ends its actor epoch, so the next local write of a hint for this key starts a new one.
-func (access *Access) StrikeHint(key object.Key, owner row.Owner, confirmed causal.Digest) bool {
+func (access *Access) AckHint(key object.Key, owner row.Owner, confirmed causal.Digest) bool {
 	h := access.Hint(key)
 	if h == nil || !h.Owes(owner) || h.Object.Context.Digest() != confirmed {
 		return false
@@ -43,7 +43,7 @@ func (access *Access) StrikeHint(key object.Key, owner row.Owner, confirmed caus
 }
 
 // ReassignHint replaces an owner of a key's hint, which is no longer a replica, with others.
-func (access *Access) PassHint(key object.Key, from row.Owner, to []row.Owner) {
+func (access *Access) ReassignHint(key object.Key, from row.Owner, to []row.Owner) {
 	h := access.Hint(key)
 	if h == nil {
 		return

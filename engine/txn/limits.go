@@ -13,7 +13,7 @@ import (
 
 // MayAllocate reports whether the function may build a value of the given size here. If not, it must return, and is
 // restarted on the slow path.
-func (access *Access) Takes(bytes int64) bool {
+func (access *Access) MayAllocate(bytes int64) bool {
 	return access.mayContinue(bytes > int64(access.base.RowBytes))
 }
 
@@ -34,7 +34,7 @@ func (access *Access) mayContinue(expensive bool) bool {
 
 // AllowLongScan declares that the function may scan many rows and change many cells, which lets it move to the slow
 // path. It must be called before the first key is read.
-func (access *Access) Far() {
+func (access *Access) AllowLongScan() {
 	access.longScan = true
 	if in := access.opts.Batch; in != nil {
 		in.AllowLongScan()
@@ -98,10 +98,10 @@ type Background struct {
 func (r *Runner) SetBackground(a *Background) { r.access.background = a }
 
 // InBackground reports whether the function runs on its own goroutine.
-func (access *Access) Alone() bool { return access.background != nil }
+func (access *Access) InBackground() bool { return access.background != nil }
 
 // FinishEarly finishes the task successfully while its function continues. The task must not be touched afterwards.
-func (access *Access) Answered() {
+func (access *Access) FinishEarly() {
 	if finish := access.background.Finish; finish != nil {
 		access.background.Finish = nil
 		go finish()

@@ -28,7 +28,7 @@ func (access *Access) Merge(key object.Key, o *object.Object) {
 // that the delta depends on, and so needs the whole object. encoded is the delta's encoding.
 func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) bool {
 	if len(d.Touched) > ScanLimit {
-		access.Far()
+		access.AllowLongScan()
 	}
 	own := access.Raw(key)
 	if access.failed != nil {
@@ -110,7 +110,7 @@ func Pruned(o *object.Object) *object.Object {
 //
 // self is this store's id. Local writes after until are not given up either; 0 means no such bound. As after Forget,
 // the next local write starts a new actor epoch.
-func (access *Access) Retake(key object.Key, o *object.Object, self causal.Node, until causal.Time) bool {
+func (access *Access) RollBack(key object.Key, o *object.Object, self causal.Node, until causal.Time) bool {
 	own := access.Raw(key)
 	if o == nil {
 		o = &object.Object{}

@@ -10,11 +10,11 @@ type Optimistic interface {
 
 // RunOptimistically declares that a transaction is slow, and asks to run it without holding its shards. If it reports
 // false, the function must return, and is restarted that way.
-func (access *Access) Leave() bool { return access.move(Optimistic.RunOptimistically) }
+func (access *Access) RunOptimistically() bool { return access.move(Optimistic.RunOptimistically) }
 
 // RequireShards declares that the function depends on more than its keys, or has side effects, so it must hold its
 // shards. If it reports false, the function must return, and is restarted that way.
-func (access *Access) Stay() bool { return access.move(Optimistic.RequireShards) }
+func (access *Access) RequireShards() bool { return access.move(Optimistic.RequireShards) }
 
 func (access *Access) move(where func(Optimistic) error) bool {
 	source, ok := access.source.(Optimistic)

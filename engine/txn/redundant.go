@@ -13,7 +13,7 @@ func (access *Access) finishRedundant() {
 	if len(out.Edits) == 0 {
 		return
 	}
-	if access.base.Sole() && !access.opts.Fallback {
+	if access.base.Standalone() && !access.opts.Fallback {
 		out.Edits = slices.DeleteFunc(out.Edits, func(e Edited) bool { return e.Edit.Redundant() })
 	}
 	if access.base.noRevisions.Load() {

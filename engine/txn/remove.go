@@ -57,7 +57,7 @@ func (access *Access) Remove(keys []object.Key) (seen int64) {
 // remove deletes a key and reports whether it was visible to clients.
 func (access *Access) remove(key object.Key, forgets bool) bool {
 	o := access.Raw(key)
-	seen := access.Shown(o) != nil
+	seen := access.Visible(o) != nil
 	// A hash whose fields have all expired is deleted too, or a replayed command would build on it.
 	if !seen && (o == nil || (o.Tombstone() && !o.Expired(access.out.Now))) {
 		return false
@@ -75,7 +75,7 @@ func (access *Access) remove(key object.Key, forgets bool) bool {
 // mayForget reports whether the function may delete without tombstones. It may not after other changes, which could be
 // to the same keys and must then be deleted by an edit.
 func (access *Access) mayForget() bool {
-	return access.opts.MayForget && len(access.out.Edits)+len(access.out.Merged) == 0 && access.base.Sole()
+	return access.opts.MayForget && len(access.out.Edits)+len(access.out.Merged) == 0 && access.base.Standalone()
 }
 
 // prefetch looks up keys that are about to be removed.
@@ -137,9 +137,9 @@ func (a *absences) of(key object.Key) *atomic.Uint32 {
 // Absence returns a counter that changes when an absent key is written and then removed without a tombstone. It is 0 if
 // other replicas may exist, since tombstones are kept then.
 func (access *Access) Absence(key object.Key) uint32 {
-	if access.opts.Fallback || !access.base.Sole() {
+	if access.opts.Fallback || !access.base.Standalone() {
 		return 0
 	}
-	access.Stay() // the count is not validated with the keys
+	access.RequireShards() // the count is not validated with the keys
 	return access.base.removed.of(key).Load()
 }

@@ -188,7 +188,7 @@ func (e *Edited) StandaloneChange(base *Base) Change {
 	if e.result.Outline == nil {
 		return e.Change(base)
 	}
-	return Change{Key: e.Key, edited: true, Sole: true}
+	return Change{Key: e.Key, edited: true, Standalone: true}
 }
 
 // Put adds the result to a batch.

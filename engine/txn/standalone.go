@@ -16,8 +16,8 @@ import (
 
 // Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks, and in
 // functions with several commands, where the next command might change an object that one has moved.
-func (access *Access) Sole() bool {
-	return access.opts.Batch != nil && !access.opts.MultiCommand && access.base.Sole()
+func (access *Access) Standalone() bool {
+	return access.opts.Batch != nil && !access.opts.MultiCommand && access.base.Standalone()
 }
 
 // Rename moves an object to another key, replacing what was there, and forgets the source. Cells in rows stay in place,
@@ -38,7 +38,7 @@ func (access *Access) Rename(from, to object.Key) bool {
 
 // movable returns the object of from if it can move to another key as it is, and otherwise nil.
 func (access *Access) movable(from, to object.Key) *object.Object {
-	if !access.Sole() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 || from == to {
+	if !access.Standalone() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 || from == to {
 		return nil
 	}
 	o := access.Raw(from)
@@ -96,8 +96,8 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 
 // BulkLoad replaces a key with an object of many cells in rows, without holding them in memory. The cell names must be
 // distinct. It reports false and does nothing if the store is not standalone.
-func (access *Access) Fill(key object.Key, cells iter.Seq2[object.CellName, []byte]) bool {
-	if !access.Sole() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 {
+func (access *Access) BulkLoad(key object.Key, cells iter.Seq2[object.CellName, []byte]) bool {
+	if !access.Standalone() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 {
 		return false
 	}
 	dot, err := access.base.NewDot(nil, access.out.Now)

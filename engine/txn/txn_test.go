@@ -113,9 +113,9 @@ func TestSeveralCommands(t *testing.T) {
 	err := w.do(func(access *Access) {
 		put(access, key, "1")
 		dots = append(dots, access.Edit(key).Dot())
-		access.Next()
+		access.NextCommand()
 		access.Edit(key).SetDeadline(access.Now() - 1)
-		access.Next()
+		access.NextCommand()
 		if o := access.Object(key); o != nil {
 			t.Errorf("an expired key is %v", o)
 		}

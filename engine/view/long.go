@@ -44,7 +44,7 @@ func (all *Views) runInBackground(t *apply.Task, done func()) {
 	v.runner.SetScanLimit(txn.NoScanLimit)
 	v.runner.SetBackground(hooks)
 	v.long = &longRead{keys: all.base.Keys, runner: &v.runner, snapshots: map[object.Key]*lookup.Moment{}}
-	err := v.Run(t.Body)
+	err := v.Run(t.Func)
 	err = cmp.Or(err, v.long.close())
 	v.long = nil
 	v.runner.SetBackground(nil)

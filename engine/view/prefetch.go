@@ -41,10 +41,10 @@ func (v *View) prefetchReads(reads []read) {
 	var in collection
 	for _, r := range reads {
 		for _, t := range r.tasks {
-			if fn, ok := t.Body.(txn.Keyed); ok {
+			if fn, ok := t.Func.(txn.Keyed); ok {
 				fn.Keys(v.prefetchKey)
 			}
-			if fn, ok := t.Body.(txn.ElementKeyed); ok {
+			if fn, ok := t.Func.(txn.ElementKeyed); ok {
 				v.prefetchElement(fn, &in)
 			}
 		}

@@ -183,14 +183,14 @@ func (v *viewSource) Hint(key object.Key) (*row.Hint, error) {
 func (v *viewSource) Batch(object.Key) *batch.Batch { return nil }
 
 // Prefetch adds a key for the next LookUp.
-func (v *View) Expect(key object.Key) { v.prefetched.add(key) }
+func (v *View) Prefetch(key object.Key) { v.prefetched.add(key) }
 
 // Prefetched returns the number of keys added so far.
-func (v *View) Expected() int { return len(v.prefetched.found) }
+func (v *View) Prefetched() int { return len(v.prefetched.found) }
 
 // LookUp looks up all added keys together. Functions that then read them in the same order see these records or newer
 // ones. An unreadable key fails the function that reads it.
-func (v *View) Look() {
+func (v *View) LookUp() {
 	v.all.base.Cache.GetAll(v.prefetched.found)
 	for i := range v.prefetched.found {
 		if f := &v.prefetched.found[i]; f.Record == nil {
@@ -252,7 +252,7 @@ func (all *Views) Read(tasks []*apply.Task, done func()) bool {
 func (v *View) runAll(tasks []*apply.Task, done func()) bool {
 	var long []*apply.Task
 	for _, t := range tasks {
-		t.Err = v.Run(t.Body)
+		t.Err = v.Run(t.Func)
 		if t.Err == lookup.ErrAgain {
 			long = append(long, t)
 		}

@@ -59,7 +59,7 @@ func open(t *testing.T) (*view.Views, *apply.Shards) {
 
 func write(t *testing.T, shards *apply.Shards, key object.Key, fn funcOf) {
 	t.Helper()
-	task, done := &apply.Task{Slot: key.Slot(), Body: fn}, make(chan struct{})
+	task, done := &apply.Task{Slot: key.Slot(), Func: fn}, make(chan struct{})
 	if !shards.Do([]*apply.Task{task}, func() { close(done) }) {
 		<-done
 	}
@@ -76,7 +76,7 @@ func TestReadsWaitForNoWrite(t *testing.T) {
 	resume := shards.Pause()
 	defer resume()
 	got := ""
-	task := &apply.Task{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) {
+	task := &apply.Task{Slot: key.Slot(), Func: funcOf(func(access *txn.Access) {
 		got = string(access.Object(key).Cell(object.ValueCell).Newest().Value())
 	})}
 	if !views.Read([]*apply.Task{task}, nil) || task.Err != nil || got != "v" {
@@ -91,7 +91,7 @@ func TestHeldReads(t *testing.T) {
 	shards.Hold()
 	for i := range 3 {
 		key := object.Key{Name: fmt.Sprint(i)}
-		if views.Read([]*apply.Task{{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) { access.Object(key) })}},
+		if views.Read([]*apply.Task{{Slot: key.Slot(), Func: funcOf(func(access *txn.Access) { access.Object(key) })}},
 			func() { ended++ }) {
 			t.Error("a read did not wait for others")
 		}
@@ -124,8 +124,8 @@ func TestLongReads(t *testing.T) {
 		return n
 	}
 	alone, first, second := false, 0, 0
-	task, done := &apply.Task{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) {
-		if first = count(access); access.Alone() {
+	task, done := &apply.Task{Slot: key.Slot(), Func: funcOf(func(access *txn.Access) {
+		if first = count(access); access.InBackground() {
 			alone = true
 			fill(fields)
 			second = count(access)

@@ -50,10 +50,10 @@ func check(text []byte) error {
 }
 
 // Is reports whether text is a valid sketch.
-func Is(text []byte) bool { return Fault(text) == nil }
+func Is(text []byte) bool { return Validate(text) == nil }
 
 // Validate returns ErrNotSketch or ErrCorrupt if text is not a valid sketch.
-func Fault(text []byte) error {
+func Validate(text []byte) error {
 	if err := check(text); err != nil || text[encodingAt] == dense {
 		return err
 	}

@@ -24,11 +24,11 @@ func Copy(to, p []byte) {
 		copy(to, p)
 		return
 	}
-	var yielder Turn
+	var yielder Yielder
 	for len(p) > piece {
 		copyPiece(to, p[:piece])
 		to, p = to[piece:], p[piece:]
-		yielder.Pass(piece)
+		yielder.Add(piece)
 	}
 	copy(to, p)
 }
@@ -45,7 +45,7 @@ func Append(b, p []byte) []byte {
 	}
 	n := len(b) + len(p)
 	if n > cap(b) {
-		grown := Room(max(n+tail, len(b)+len(b)/4))[:len(b)]
+		grown := Uninitialized(max(n+tail, len(b)+len(b)/4))[:len(b)]
 		Copy(grown, b)
 		b = grown
 	}
@@ -55,7 +55,7 @@ func Append(b, p []byte) []byte {
 
 // Uninitialized returns an empty slice with a capacity of at least n. Its memory is not zeroed, which for many
 // megabytes would take as long as filling it, so no byte may be exposed before it is written.
-func Room(n int) []byte {
+func Uninitialized(n int) []byte {
 	var b strings.Builder // the standard library's only source of memory that is not zeroed
 	b.Grow(max(n, 1))
 	b.WriteByte(0)
@@ -63,14 +63,14 @@ func Room(n int) []byte {
 }
 
 // Yielder yields the CPU periodically during long work in small pieces. The zero value is ready to use.
-type Turn struct{ bytes int }
+type Yielder struct{ bytes int }
 
 // yieldBytes is the number of bytes between yields. Yielding more often would be slow on busy CPUs, where each yield
 // may cost a time slice.
 const yieldBytes = 1 << 20
 
 // Add records the bytes just processed, and yields after every yieldBytes.
-func (t *Turn) Pass(bytes int) {
+func (t *Yielder) Add(bytes int) {
 	t.bytes += bytes
 	if t.bytes >= yieldBytes {
 		t.bytes = 0

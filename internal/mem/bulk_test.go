@@ -21,7 +21,7 @@ func TestCopyAndAppend(t *testing.T) {
 		if got := Append([]byte("head"), from); !bytes.Equal(got, append([]byte("head"), from...)) {
 			t.Errorf("%d appended bytes are others", n)
 		}
-		room := Room(n)
+		room := Uninitialized(n)
 		if len(room) != 0 || cap(room) < n {
 			t.Errorf("room for %d bytes has length %d and capacity %d", n, len(room), cap(room))
 		}

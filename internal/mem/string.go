@@ -19,7 +19,7 @@ func String(b []byte) string {
 	if len(b) <= piece {
 		return string(b)
 	}
-	return unsafe.String(unsafe.SliceData(Append(Room(len(b)), b)), len(b))
+	return unsafe.String(unsafe.SliceData(Append(Uninitialized(len(b)), b)), len(b))
 }
 
 // Clone is strings.Clone.
@@ -30,5 +30,5 @@ func Grow(b []byte, size int) []byte {
 	if size <= piece {
 		return append(make([]byte, 0, size), b...)
 	}
-	return Append(Room(size)[:0:size], b)
+	return Append(Uninitialized(size)[:0:size], b)
 }

@@ -30,54 +30,54 @@ const (
 	// ReapsUnsynced: a tombstone is reaped before it is on every primary's disk.
 	ReapsUnsynced = false
 	// AcceptsFenced: a store accepts the writes of an attempt that a later attempt has fenced.
-	TakesOvertaken = false
+	AcceptsFenced = false
 	// KeepsFenced: a coordinator does not roll back writes that other stores have refused as fenced.
-	KeepsOvertaken = false
+	KeepsFenced = false
 	// ShowsInDoubt: keys are readable while a write that another node may have run is in doubt. It implies
 	// ShowsUnreplicated and ReadsUnreplicated.
-	ShowsDoubtful = false
+	ShowsInDoubt = false
 	// KeepsFencedHints: a fallback keeps the writes of an attempt that a later attempt has fenced.
-	KeepsOvertakenHints = false
+	KeepsFencedHints = false
 	// OmitsPiggybackedIDs: a whole object carries the writes of other commands without their request ids.
-	HidesRiders = false
+	OmitsPiggybackedIDs = false
 	// ShowsUnreplicated: a response to another coordinator includes a write that no other store holds.
-	ShowsUnshared = false
+	ShowsUnreplicated = false
 	// ReadsUnreplicated: a reply to a client includes such a write.
-	ReadsUnshared = false
+	ReadsUnreplicated = false
 	// PreparesPrimariesOnly: the coordinator of a retry sends no prepare to fallbacks.
-	ClaimsPrimariesOnly = false
+	PreparesPrimariesOnly = false
 	// PreparesWithoutResponses: it proceeds although stores that may hold the write have not responded.
-	ClaimsWithoutAnswers = false
+	PreparesWithoutResponses = false
 	// RepairsInDoubt: read repair sends writes whose request ids are still in doubt.
-	RepairsUnsettled = false
+	RepairsInDoubt = false
 	// LeavesAttempts: a client gets the reply of one attempt while a later one may still take effect.
 	LeavesAttempts = false
 	// ForgetsBatchLog: a node does not replay the batch log of a failed node's transaction.
-	ForgetsBundles = false
+	ForgetsBatchLog = false
 	// SkipsLocks: a coordinator grants every lock at once.
-	SkipsTurns = false
+	SkipsLocks = false
 	// RunsInPart: a transaction runs although one of its parts was refused.
 	RunsInPart = false
 	// TxnsSkipQuorumRead: a transaction runs on its node's copy of the keys, without reading R stores.
-	StepsAskNobody = false
+	TxnsSkipQuorumRead = false
 	// ReapsEarly: a tombstone is reaped while older messages may still be in flight.
 	ReapsEarly = false
 	// PublishesAgain: a message is sent again when a node does not confirm it in time.
 	PublishesAgain = false
 	// ReordersLong: a node sends later messages while a long message is still in flight.
-	OvertakesLong = false
+	ReordersLong = false
 	// SubscribesEarly: a subscriber gets its reply before the publishing nodes know of it.
 	SubscribesEarly = false
 	// RunsWithLostLocks: a transaction continues although the node that granted its lock has failed.
-	RunsWithoutLostTurns = false
+	RunsWithLostLocks = false
 	// CoordinatesAtOnce: a node that returns coordinates for each peer as soon as that peer reaches it.
-	LeadsAtOnce = false
+	CoordinatesAtOnce = false
 	// TakesOverAtOnce: a node runs commands on a failed coordinator's slots while that one's writes are in flight.
 	TakesOverAtOnce = false
 	// KeepsCaches: client caches are not invalidated when a node fails.
 	KeepsCaches = false
 	// ConfirmsWhileLocked: a coordinator confirms follower reads while a transaction holds the lock.
-	ConfirmsInTurns = false
+	ConfirmsWhileLocked = false
 )
 
 // Reach reports that a store has reached a crash point.

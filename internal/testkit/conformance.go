@@ -58,7 +58,7 @@ var needs = map[string][]string{
 }
 
 // SkippedFeature returns the feature in needs that the case uses, or "" if it uses none.
-func (c *ConformanceCase) NotYet() string {
+func (c *ConformanceCase) SkippedFeature() string {
 	for i := range c.Command {
 		name := strings.ToLower(string(c.Args(i)[0]))
 		for what, commands := range needs {

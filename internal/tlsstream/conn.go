@@ -61,12 +61,12 @@ func (c *Conn) Handshake() error {
 }
 
 // IsEncrypted reports whether the client uses TLS. It blocks until that is known.
-func (c *Conn) Sealed() bool { return c.Handshake() == nil && c.stream != nil }
+func (c *Conn) IsEncrypted() bool { return c.Handshake() == nil && c.stream != nil }
 
 // PeerCertificates returns the client's certificate chain, leaf first. Whether it has been verified depends on the
 // tls.Config.
-func (c *Conn) Shown() []*x509.Certificate {
-	if !c.Sealed() {
+func (c *Conn) PeerCertificates() []*x509.Certificate {
+	if !c.IsEncrypted() {
 		return nil
 	}
 	return c.stream.tls.ConnectionState().PeerCertificates
@@ -151,9 +151,9 @@ func (d blockingTransport) Send(b []byte) (int, error)    { return d.nc.Write(b)
 // Listener accepts connections on which TLS is optional or, if Must is set, required.
 type Listener struct {
 	net.Listener
-	Config   func() *tls.Config
-	Must     bool
-	Patience time.Duration
+	Config           func() *tls.Config
+	Must             bool
+	HandshakeTimeout time.Duration
 }
 
 // Accept implements net.Listener. It returns a *Conn.
@@ -162,5 +162,5 @@ func (l *Listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return NewConn(nc, l.Config, l.Must, l.Patience), nil
+	return NewConn(nc, l.Config, l.Must, l.HandshakeTimeout), nil
 }

@@ -31,8 +31,8 @@ type Stream struct {
 	wire *wire
 
 	// MaxKeptBuffer is the capacity of the largest output buffer that is reused.
-	Outline  int
-	inFlight int // plaintext bytes that are encrypted but not yet reported as written
+	MaxKeptBuffer int
+	inFlight      int // plaintext bytes that are encrypted but not yet reported as written
 
 	mu         sync.Mutex // guards the fields below: a Read may write TLS messages too
 	ciphertext []byte     // pending output, of which the first sent bytes are written
@@ -50,13 +50,13 @@ func Handshake(nc net.Conn, hello []byte, config *tls.Config, timeout time.Durat
 }
 
 // ClientHandshake is the client side of Handshake.
-func Begin(nc net.Conn, config *tls.Config, timeout time.Duration) (*Stream, error) {
+func ClientHandshake(nc net.Conn, config *tls.Config, timeout time.Duration) (*Stream, error) {
 	w := &wire{Conn: nc}
 	return runHandshake(nc, w, tls.Client(w, config), timeout)
 }
 
 func runHandshake(nc net.Conn, w *wire, conn *tls.Conn, timeout time.Duration) (*Stream, error) {
-	s := &Stream{tls: conn, wire: w, Outline: 4 << 10}
+	s := &Stream{tls: conn, wire: w, MaxKeptBuffer: 4 << 10}
 	w.stream = s
 	if err := nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func runHandshake(nc net.Conn, w *wire, conn *tls.Conn, timeout time.Duration) (
 
 // InFlight returns how many bytes beyond those reported by Write may have reached the peer: they are encrypted and
 // partly sent. It must not be called concurrently with Write.
-func (s *Stream) Owed() int { return s.inFlight }
+func (s *Stream) InFlight() int { return s.inFlight }
 
 // Key exports keying material that only the two ends of this connection know (RFC 5705). A proxy that terminates TLS
 // has two connections with different keys.
@@ -124,7 +124,7 @@ func (s *Stream) unsent(n int) []byte {
 	s.sent += n
 	if s.sent == len(s.ciphertext) {
 		s.ciphertext, s.sent = s.ciphertext[:0], 0
-		if cap(s.ciphertext) > s.Outline {
+		if cap(s.ciphertext) > s.MaxKeptBuffer {
 			s.ciphertext = nil
 		}
 	}

@@ -115,7 +115,7 @@ func TestTextMakesTheSameUser(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%q is refused: %v", u.Text(), err)
 		}
-		if again.Text() != u.Text() || again.Takes([]byte("pw")) != u.Takes([]byte("pw")) {
+		if again.Text() != u.Text() || again.AcceptsPassword([]byte("pw")) != u.AcceptsPassword([]byte("pw")) {
 			t.Fatalf("%q is %q when it is read again", u.Text(), again.Text())
 		}
 		for _, line := range lines {
@@ -150,11 +150,11 @@ func TestPasswords(t *testing.T) {
 		"on >pw": true, "on >other >pw": true, "on >other": false, "off >pw": false, "on": false, "on nopass": true,
 		"on >pw <pw": false, "on >pw resetpass": false,
 	} {
-		if got := user(t, c, rules).Takes([]byte("pw")); got != want {
+		if got := user(t, c, rules).AcceptsPassword([]byte("pw")); got != want {
 			t.Errorf("%s: %t", rules, got)
 		}
 	}
-	if (*User)(nil).Takes([]byte("pw")) {
+	if (*User)(nil).AcceptsPassword([]byte("pw")) {
 		t.Error("nobody takes a password")
 	}
 }

@@ -180,7 +180,7 @@ func HashPassword(password string) string {
 
 // AcceptsPassword reports whether the user, which may be nil, can authenticate with password. To resist timing attacks
 // it hashes the password even for a nil user, and compares in constant time.
-func (u *User) Takes(password []byte) bool {
+func (u *User) AcceptsPassword(password []byte) bool {
 	hash := []byte(HashPassword(string(password)))
 	if u == nil || !u.on || u.noPass {
 		return u != nil && u.on

@@ -75,7 +75,7 @@ func backupHold(r *command.Request) {
 	}
 	quiet := awaitQuiet(r, time.Duration(min(max(ms, 0), 60_000))*time.Millisecond)
 	at, h := r.Handler.Now(), r.Handler
-	m, err := h.Moments.Hold(func() *object.SlotSet { return replicated(h) })
+	m, err := h.Snapshots.Hold(func() *object.SlotSet { return replicated(h) })
 	if err != nil {
 		r.Fail("ERR " + err.Error())
 		return
@@ -139,12 +139,12 @@ func awaitQuiet(r *command.Request, limit time.Duration) bool {
 }
 
 // snapshotArg returns the snapshot that argument 2 names. On failure it writes the error reply.
-func snapshotArg(r *command.Request) (m *backup.Moment, ok bool) {
+func snapshotArg(r *command.Request) (m *backup.Snapshot, ok bool) {
 	id, ok := r.Int(2)
 	if !ok {
 		return nil, false
 	}
-	m, err := r.Handler.Moments.Get(uint64(id))
+	m, err := r.Handler.Snapshots.Get(uint64(id))
 	if err != nil {
 		r.Fail("ERR " + err.Error())
 	}
@@ -183,7 +183,7 @@ func backupPage(r *command.Request) {
 			buckets = append(buckets, backup.Bucket(n))
 		}
 	}
-	page, next, err := m.Page(buckets, backup.Place(from), hinted)
+	page, next, err := m.Page(buckets, backup.Position(from), hinted)
 	if err != nil {
 		r.Fail("ERR " + err.Error())
 		return
@@ -252,7 +252,7 @@ func backupDrop(r *command.Request) {
 	if !ok {
 		return
 	}
-	if err := r.Handler.Moments.Drop(m.ID); err != nil {
+	if err := r.Handler.Snapshots.Drop(m.ID); err != nil {
 		r.Fail("ERR " + err.Error())
 		return
 	}

@@ -20,7 +20,7 @@ import (
 func clusterScanSpec() command.Spec {
 	return command.Spec{
 		Name: "clusterscan", Arity: -2, Flags: command.ReadOnly, Category: command.CatKeyspace,
-		FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyNotKey},
+		FirstKey: 1, LastKey: 1, KeyStep: 1, KeyFlags: []command.KeyFlags{command.KeyNotKey},
 		Tips:  []string{"nondeterministic_output", "request_policy:special", "response_policy:special"},
 		Usage: "<cursor> [MATCH <pattern>] [COUNT <count>] [TYPE <type>] [SLOT <slot>]",
 		Group: "cluster", Since: "9.1.0", Complexity: "O(N) where N is the number of elements returned.",

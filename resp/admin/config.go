@@ -80,7 +80,7 @@ func configSet(r *command.Request) {
 }
 
 func configRewrite(r *command.Request) {
-	if err := command.NoteLines(r.Handler.Accounts.Shared, r.Handler.RewrittenUsers()); err != nil {
+	if err := command.MarkFileUsers(r.Handler.Accounts.Shared, r.Handler.RewrittenUsers()); err != nil {
 		r.Fail(command.UsersFailed(err))
 		return
 	}

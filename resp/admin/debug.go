@@ -23,7 +23,7 @@ func debug(r *command.Request) {
 	case mode == "no" || (mode == "local" && !loopback(r.Session.RemoteAddr)):
 		r.Fail(errDebug)
 	case len(r.Args) != 3:
-		r.Fail(command.SubcommandFault(r.Spec(), r.Args))
+		r.Fail(command.SubcommandError(r.Spec(), r.Args))
 	case r.Is(1, "sleep"):
 		seconds, err := strconv.ParseFloat(string(r.Args[2]), 64)
 		if err != nil || !(seconds >= 0 && seconds <= math.MaxInt64/1e9) {
@@ -39,7 +39,7 @@ func debug(r *command.Request) {
 	case r.Is(1, "set-active-expire"):
 		r.OK()
 	default:
-		r.Fail(command.SubcommandFault(r.Spec(), r.Args))
+		r.Fail(command.SubcommandError(r.Spec(), r.Args))
 	}
 }
 

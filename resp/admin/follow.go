@@ -26,7 +26,7 @@ func followSpec() command.Spec {
 		Summary: "A container for commands about a Redis that the cluster follows.",
 		Subcommands: []command.Spec{
 			sub(command.Spec{
-				Name: "start", Arity: -4, Complexity: "O(1)", Waits: true,
+				Name: "start", Arity: -4, Complexity: "O(1)", WaitsLong: true,
 				Usage: "<host> <port> [AUTH <password>|AUTH2 (<username> <password>)] [TLS] [INSECURE] " +
 					"[CACERT <pem>] [CERT (<pem> <key>)] [REPLACE] [FORCE]",
 				Summary: "Makes the cluster copy a running Redis and apply all its changes.", MayWait: followStart,
@@ -37,8 +37,8 @@ func followSpec() command.Spec {
 			}),
 			sub(command.Spec{
 				Name: "wait", Arity: 3, Usage: "<milliseconds>", Complexity: "O(N) where N is the number of masters",
-				Summary: "Returns 1 if all writes of the Redis so far are applied before the timeout, else 0.",
-				Waits:   true, MayWait: followWait,
+				Summary:   "Returns 1 if all writes of the Redis so far are applied before the timeout, else 0.",
+				WaitsLong: true, MayWait: followWait,
 			}),
 			sub(command.Spec{
 				Name: "status", Arity: 2, Complexity: "O(N) where N is the number of masters",

@@ -38,7 +38,7 @@ func memorySpec() command.Spec {
 				Summary: "Returns what the node's memory is used for.", Local: memoryStats,
 			},
 			{
-				Name: "usage", Arity: -3, Flags: command.ReadOnly, FirstKey: 2, LastKey: 2, Step: 1,
+				Name: "usage", Arity: -3, Flags: command.ReadOnly, FirstKey: 2, LastKey: 2, KeyStep: 1,
 				KeyFlags: []command.KeyFlags{command.KeyRO},
 				Group:    "server", Since: "4.0.0", Usage: "<key> [SAMPLES <count>]",
 				Complexity: "O(N) where N is the number of samples.",
@@ -80,7 +80,7 @@ func memoryDoctor(r *command.Request) {
 	store := r.Handler.Store()
 	text := "The hot cache is within its bound."
 	switch {
-	case r.Handler.Full():
+	case r.Handler.MemoryFull():
 		text = "The store holds more than maxmemory: commands that may need memory are refused."
 	case store.InMemory && store.MaxMemory == 0:
 		text = "maxmemory is not set: the store in memory has no bound."

@@ -143,7 +143,7 @@ func repairCounters(s *cluster.RepairStatus) []counter {
 	return []counter{
 		{"exchanges", s.Exchanges}, {"exchanges-failed", s.Failed}, {"keys-compared", s.Compared},
 		{"keys-pulled", s.Pulled}, {"keys-pushed", s.Pushed}, {"keys-received", s.Received}, {"bytes", s.Bytes},
-		{"trees-verified", s.Verified}, {"trees-mended", s.Mended},
+		{"trees-verified", s.Verified}, {"trees-mended", s.Corrected},
 		{"tombstones", uint64(max(0, s.Tombstones))}, {"tombstones-reaped", s.Reaped},
 	}
 }

@@ -20,10 +20,10 @@ func replicationSpecs() []command.Spec {
 			Summary: "Makes the cluster follow a running Redis. NO ONE stops following.", MayWait: replicaOf,
 		})
 	}
-	slaveOf := follows("slaveof", "1.0.0").Taking("<host> <port>")
+	slaveOf := follows("slaveof", "1.0.0").WithUsage("<host> <port>")
 	slaveOf.Deprecated, slaveOf.DeprecatedSince = "`REPLICAOF`", "5.0.0"
 	return []command.Spec{
-		follows("replicaof", "5.0.0").Taking("<host> <port>"), slaveOf,
+		follows("replicaof", "5.0.0").WithUsage("<host> <port>"), slaveOf,
 		row(command.Spec{
 			Name: "failover", Usage: "[TO <host> <port> [FORCE]] [ABORT] [TIMEOUT <milliseconds>]",
 			Arity: -1, Flags: command.Stale, Since: "6.2.0",
@@ -37,11 +37,11 @@ func replicationSpecs() []command.Spec {
 		row(command.Spec{
 			Name: "psync", Usage: "<replicationid> <offset>",
 			Arity: -3, Flags: command.NoAsyncLoading | command.NoMulti, Since: "2.8.0",
-			Summary: "Sends a replica a snapshot, and then all changes.", MayWait: syncReplica, Waits: true,
+			Summary: "Sends a replica a snapshot, and then all changes.", MayWait: syncReplica, WaitsLong: true,
 		}),
 		row(command.Spec{
 			Name: "sync", Arity: 1, Flags: command.NoAsyncLoading | command.NoMulti, Since: "1.0.0",
-			Summary: "Sends a replica a snapshot, and then all changes.", MayWait: syncReplica, Waits: true,
+			Summary: "Sends a replica a snapshot, and then all changes.", MayWait: syncReplica, WaitsLong: true,
 		}),
 	}
 }
@@ -112,7 +112,7 @@ func replConf(r *command.Request) {
 
 // PSYNC replicationid offset, and SYNC
 func syncReplica(r *command.Request) {
-	if r.Handler.Replicas == nil || r.InStep() {
+	if r.Handler.Replicas == nil || r.InTxn() {
 		r.Fail("ERR this node cannot have replicas")
 		return
 	}

@@ -71,7 +71,7 @@ func backupWrite(r *command.Request) {
 		case command.Failed(c):
 			refused++
 			if refused == 1 {
-				failure = command.FaultOf(c)
+				failure = command.FailureText(c)
 			}
 		case continues[i]:
 		case string(c.Reply) == ":0\r\n":

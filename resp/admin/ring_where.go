@@ -47,7 +47,7 @@ func EqualPrimaries(replicas []keyspace.Replica) bool {
 			return false
 		case first == nil:
 			first = p
-		case !p.Holding.Context.Equal(first.Holding.Context):
+		case !p.Summary.Context.Equal(first.Summary.Context):
 			return false
 		}
 	}
@@ -55,7 +55,7 @@ func EqualPrimaries(replicas []keyspace.Replica) bool {
 }
 
 func writeReplica(r *command.Request, replica *keyspace.Replica) {
-	w, h := r.Reply, &replica.Holding
+	w, h := r.Reply, &replica.Summary
 	w.Map(11)
 	w.BulkString("node")
 	w.BulkString(replica.Node)

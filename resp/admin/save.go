@@ -28,7 +28,7 @@ func saveSpecs() []command.Spec {
 			Name: "save", Arity: 1, Flags: command.NoMulti,
 			Complexity: "O(N) where N is the total number of keys in all databases",
 			Summary:    "Writes this node's data to an RDB file, without blocking other clients.",
-			MayWait:    save, Waits: true,
+			MayWait:    save, WaitsLong: true,
 		}),
 		row(command.Spec{
 			Name: "bgsave", Usage: "[SCHEDULE]",
@@ -131,13 +131,13 @@ func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []str
 		switch {
 		case stop.Err() != nil:
 			return errStopping
-		case h.Short():
+		case h.DiskFull():
 			return errors.New("the disk is nearly full")
 		case o.Tombstone() || o.Expired(now) || int(databases.Shown(key.DB)) >= h.Settings().Databases:
 			// invisible to clients, and no Redis would load it
 			return nil
 		}
-		o = kind.Shown(o, now)
+		o = kind.WithoutExpiredFields(o, now)
 		if o.Tombstone() {
 			return nil
 		}

@@ -29,9 +29,9 @@ func ServerSpecs() []command.Spec {
 			MayWait: dbSize,
 		},
 		flush("flushall", "O(N) where N is the total number of keys in all databases",
-			"Removes all keys of all databases.", flushAll).Taking("[ASYNC|SYNC]"),
+			"Removes all keys of all databases.", flushAll).WithUsage("[ASYNC|SYNC]"),
 		flush("flushdb", "O(N) where N is the number of keys in the selected database",
-			"Removes all keys of the database.", flushDB).Taking("[ASYNC|SYNC]"),
+			"Removes all keys of the database.", flushDB).WithUsage("[ASYNC|SYNC]"),
 		{
 			Name: "swapdb", Usage: "<index1> <index2>",
 			Arity: 3, Flags: command.WriteFlag | command.Fast, Category: command.CatKeyspace | command.CatDangerous,
@@ -54,14 +54,14 @@ func ServerSpecs() []command.Spec {
 			Name: "wait", Usage: "<numreplicas> <timeout>",
 			Arity: 3, Category: command.CatConnection, Tips: waits, Group: "generic",
 			Since: "3.0.0", Complexity: "O(1)",
-			Summary: "Waits until other nodes have what this one sent them.", MayWait: connection.Wait, Waits: true,
+			Summary: "Waits until other nodes have what this one sent them.", MayWait: connection.Wait, WaitsLong: true,
 		},
 		{
 			Name: "waitaof", Usage: "<numlocal> <numreplicas> <timeout>",
 			Arity: 4, Flags: command.NoScript, Category: command.CatConnection, Tips: waits,
 			Group: "generic", Since: "7.2.0",
 			Complexity: "O(1)", Summary: "Waits until what this node acknowledged is on its disk.",
-			MayWait: connection.WaitAOF, Waits: true,
+			MayWait: connection.WaitAOF, WaitsLong: true,
 		},
 		{
 			Name: "debug", Usage: "<subcommand> [<arg> ...]",

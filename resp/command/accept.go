@@ -61,14 +61,14 @@ func (h *Handler) Reject(s *frontend.Session, spec *Spec, refusal string) {
 func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	first, last, step := spec.Keys(args)
 	*c = cluster.Command{
-		Args: args, FirstKey: first, LastKey: last, Step: step, Slot: slot, Mode: spec.ModeFor(args),
+		Args: args, FirstKey: first, LastKey: last, KeyStep: step, Slot: slot, Mode: spec.ModeFor(args),
 		Reply: c.Reply[:0], Element: spec.Element,
 	}
 	if c.Element < 0 {
 		c.Element += len(args)
 	}
 	if last > first {
-		c.Mode |= cluster.AtOnce
+		c.Mode |= cluster.Atomic
 	}
 }
 
@@ -102,7 +102,7 @@ func (h *Handler) TableFor(s *frontend.Session) *Table {
 // HasDatabase reports whether a client may select a database.
 func (r *Request) HasDatabase(n int64) bool {
 	return (n >= 0 && n < int64(r.Settings().Databases)) ||
-		(n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner)
+		(n == CheckpointDatabase && r.Session.Account == r.Handler.Accounts.inner)
 }
 
 // runsSubscribed reports whether a RESP2 subscriber may run a command. Such a client cannot distinguish messages from
@@ -127,7 +127,7 @@ const PeerAddress = "peer"
 // ForwardsTransactions reports whether a session's transactions should run on another node, because the disk is nearly
 // full.
 func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
-	return h.Short() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
+	return h.DiskFull() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
 }
 
 // EndMulti clears the session's MULTI and WATCH state.
@@ -138,6 +138,6 @@ func EndMulti(s *frontend.Session) {
 // FailMulti makes the next EXEC fail, after a command inside MULTI was rejected.
 func FailMulti(s *frontend.Session) {
 	if s.Multi {
-		s.Update(func() { s.Transaction = frontend.Transaction{Faulty: true} })
+		s.Update(func() { s.Transaction = frontend.Transaction{Aborted: true} })
 	}
 }

@@ -15,7 +15,7 @@ const linePrefix = "userline/"
 func lineName(u *acl.User) string { return linePrefix + acl.HashPassword(u.Name+" "+u.Text()) }
 
 // MarkFileUsers stores markers for users that are in a file.
-func NoteLines(shared *metadata.Register, users []*acl.User) error {
+func MarkFileUsers(shared *metadata.Register, users []*acl.User) error {
 	var markers []metadata.Change
 	for _, u := range users {
 		if _, seen := shared.Get(lineName(u)); !seen {

@@ -28,7 +28,7 @@ type Admission struct {
 
 // Admit reports whether maxmemory lets a command run. The first write command grants all that follow it.
 func (a *Admission) Admit(h *Handler, spec *Spec) bool {
-	if !a.Granted && spec.Flags&DenyOOM != 0 && h.Full() {
+	if !a.Granted && spec.Flags&DenyOOM != 0 && h.MemoryFull() {
 		a.Refused = true
 		return false
 	}
@@ -45,7 +45,7 @@ func (h *Handler) DeniesOOM(args [][]byte) bool {
 	case spec.Inner != nil:
 		at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
 		return at > 0 && at+1 < len(args) && h.DeniesOOM(args[at+1:])
-	case spec.Steps && !spec.ChangesNothing():
+	case spec.IsScript && !spec.ChangesNothing():
 		return NeedsMemory(h.ScriptCache.Flags(spec, args[1]))
 	}
 	return spec.Flags&DenyOOM != 0

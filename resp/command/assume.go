@@ -20,7 +20,7 @@ type AuthState struct {
 }
 
 // AuthState returns how a user currently authenticates.
-func (h *Handler) Standing(user string) AuthState {
+func (h *Handler) AuthState(user string) AuthState {
 	_, u := h.account(user)
 	if u == nil || !u.On() {
 		return AuthState{}

@@ -49,7 +49,7 @@ func (c *Call) Lookup(key object.Key) *object.Object {
 // LookupRaw is Lookup that also returns the stored object, from the same read.
 func (c *Call) LookupRaw(key object.Key) (o, raw *object.Object) {
 	raw = c.Access.Raw(key)
-	o = c.Access.Shown(raw)
+	o = c.Access.Visible(raw)
 	switch {
 	case c.Command.Silent: // not a client's lookup
 	case o == nil:
@@ -108,4 +108,4 @@ func (c *Call) tooLong(start, size int) bool {
 func (c *Call) Fail(text string) { c.Reply.Error(text) }
 
 // FailSubcommand replies that the subcommand or its arguments are invalid.
-func (c *Call) FailSubcommand() { c.Reply.Error(SubcommandFault(c.spec.Parent, c.Args)) }
+func (c *Call) FailSubcommand() { c.Reply.Error(SubcommandError(c.spec.Parent, c.Args)) }

@@ -11,15 +11,16 @@ func TestCheckpointKeys(t *testing.T) {
 	seen := map[string]bool{}
 	for slot := range object.Slot(object.Slots) {
 		for _, db := range []int{0, 15} {
-			name := MarkName(slot, db)
-			if object.SlotOf(name) != slot || seen[name] || !IsMark(MarksDatabase, name) || IsMark(db, name) {
+			name := CheckpointKey(slot, db)
+			if object.SlotOf(name) != slot || seen[name] || !IsCheckpoint(CheckpointDatabase, name) ||
+				IsCheckpoint(db, name) {
 				t.Fatalf("slot %d, database %d: %q", slot, db, name)
 			}
 			seen[name] = true
 		}
 	}
 	for _, name := range []string{"", "a", "{a}0", "{}", "0}"} {
-		if IsMark(MarksDatabase, name) {
+		if IsCheckpoint(CheckpointDatabase, name) {
 			t.Errorf("%q is mistaken for a checkpoint", name)
 		}
 	}

@@ -45,7 +45,7 @@ func (s *Spec) CrossesSlots(args [][]byte) bool { return !new(sameSlot).admits(s
 
 // RefusesExecSlots reports whether EXEC must fail with CROSSSLOT.
 func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
-	if !h.keepsToSlots(s) || s.Transaction.Faulty {
+	if !h.keepsToSlots(s) || s.Transaction.Aborted {
 		return false
 	}
 	var slot sameSlot

@@ -72,7 +72,7 @@ func (t *Table) Unknown(args [][]byte) string {
 }
 
 // SubcommandError returns the error reply for a subcommand with invalid arguments.
-func SubcommandFault(container *Spec, args [][]byte) string {
+func SubcommandError(container *Spec, args [][]byte) string {
 	return "ERR unknown subcommand or wrong number of arguments for '" + Quoted(args[1]) + "'. Try " +
 		strings.ToUpper(container.Name) + " HELP."
 }

@@ -46,19 +46,19 @@ func New(o Options) *Handler {
 	h := &Handler{Options: o, table: o.Table}
 	h.public = h.table.public(o.Renames)
 	h.Accounts.init(h.table)
-	h.Share(metadata.Alone())
+	h.Share(metadata.Standalone())
 	h.Accounts.known.Store(true)
 	if h.LongestReply == 0 {
 		h.LongestReply = defaultMaxReply
 	}
-	if h.Full == nil {
-		h.Full = func() bool { return false }
+	if h.MemoryFull == nil {
+		h.MemoryFull = func() bool { return false }
 	}
-	if h.Short == nil {
-		h.Short = func() bool { return false }
+	if h.DiskFull == nil {
+		h.DiskFull = func() bool { return false }
 	}
-	if h.Crowded == nil {
-		h.Crowded = func() bool { return false }
+	if h.Evicting == nil {
+		h.Evicting = func() bool { return false }
 	}
 	if h.Usage == nil {
 		h.Usage = &usage.Tracker{}
@@ -123,8 +123,8 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 		c.Reply = w.Buf
 		return
 	}
-	if spec.Flags&DenyOOM != 0 && !admitted.Committed && h.Short() {
-		access.Refuse(engine.ErrNoRoom) // another node may have space
+	if spec.Flags&DenyOOM != 0 && !admitted.Committed && h.DiskFull() {
+		access.Refuse(engine.ErrDiskFull) // another node may have space
 		return
 	}
 	if c.Mode&cluster.Replay != 0 {
@@ -139,11 +139,11 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	c.Reply = call.Reply.Buf
 	if call.Pieces != nil {
 		pieces := cluster.Pieces(append(call.Pieces[1:], c.Reply))
-		c.Reply, c.Rest = call.Pieces[0], &pieces
+		c.Reply, c.Remainder = call.Pieces[0], &pieces
 	}
 	*call = Call{}
 	h.calls.Put(call)
-	if c.Near {
+	if c.FollowerRead {
 		return // the coordinator counts the access: see Read
 	}
 	if h.Hot.Sampled() {
@@ -151,7 +151,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 			h.Hot.Note(key, spec.Flags&WriteFlag != 0, access.Now())
 		}
 	}
-	if table := h.Usage.Table(); table != nil && c.Mode&cluster.Untouched == 0 {
+	if table := h.Usage.Table(); table != nil && c.Mode&cluster.NoTouch == 0 {
 		for key := range c.Keys {
 			table.Touch(key, access.Now())
 		}

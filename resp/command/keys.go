@@ -52,7 +52,7 @@ func (s *Spec) KeyFlagsAt(n int, args [][]byte) KeyFlags {
 }
 
 // KeyPositions returns the positions of all keys in a command, or nil if it has none or the wrong number of arguments.
-func (s *Spec) Places(args [][]byte) []int {
+func (s *Spec) KeyPositions(args [][]byte) []int {
 	if !s.ArityOK(len(args)) {
 		return nil
 	}

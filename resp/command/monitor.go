@@ -24,7 +24,7 @@ func (s *Spec) Hidden(args [][]byte) bool {
 // Show sends a client's command to MONITOR clients.
 func (h *Handler) Show(s *frontend.Session, spec *Spec, args [][]byte) {
 	if m := h.Cluster.Monitor(); m.Wanted() && !spec.Hidden(args) {
-		m.Tell(h.MonitorLine(s.DB, ShownAddress(s), args))
+		m.Publish(h.MonitorLine(s.DB, ShownAddress(s), args))
 	}
 }
 

@@ -15,11 +15,11 @@ func (c *Call) run() {
 		c.spec.Run(c)
 		return
 	}
-	if c.spec.Notes == nil {
+	if c.spec.Notify == nil {
 		c.spec.Run(c)
 		return
 	}
-	n := Notes{Call: c}
+	n := Notifier{Call: c}
 	first, last, step := c.spec.Keys(c.Args)
 	for i := first; i <= last && first > 0; i += step {
 		n.Keys = append(n.Keys, n.capture(c.Key(i)))
@@ -29,7 +29,7 @@ func (c *Call) run() {
 	if reply := c.Reply.Buf[n.before:]; len(reply) > 0 && reply[0] == '-' {
 		return
 	}
-	c.spec.Notes(&n)
+	c.spec.Notify(&n)
 }
 
 // emitMiss emits keymiss if a read-only command did not find a key.
@@ -40,7 +40,7 @@ func (c *Call) emitMiss(key object.Key) {
 }
 
 // Notifier holds the state of a command's keys before it ran, in argument order, and emits their events.
-type Notes struct {
+type Notifier struct {
 	*Call
 	Keys      []*keyState // a key that is named twice appears twice
 	positions map[object.Key]*keyState
@@ -60,7 +60,7 @@ type keyState struct {
 	kind object.Kind // of the value that Replaced reports as overwritten
 }
 
-func (n *Notes) capture(key object.Key) *keyState {
+func (n *Notifier) capture(key object.Key) *keyState {
 	k := n.positions[key]
 	if k != nil {
 		return k
@@ -71,7 +71,7 @@ func (n *Notes) capture(key object.Key) *keyState {
 	}
 	n.positions[key] = k
 	raw := n.Access.Raw(k.Key)
-	k.Before = n.Access.Shown(raw)
+	k.Before = n.Access.Visible(raw)
 	k.Was = k.Before != nil
 	k.Expired = raw != nil && !raw.Tombstone() && raw.Expired(n.Access.ExpiryTime())
 	k.Lapsed = raw != nil && !raw.Tombstone() && !k.Was && !k.Expired
@@ -82,7 +82,7 @@ func (n *Notes) capture(key object.Key) *keyState {
 	return k
 }
 
-func (n *Notes) touches(key object.Key) int {
+func (n *Notifier) touches(key object.Key) int {
 	if e := n.Access.Edited(key); e != nil {
 		return e.Effects()
 	}
@@ -90,25 +90,25 @@ func (n *Notes) touches(key object.Key) int {
 }
 
 // Exists reports whether key i exists now.
-func (n *Notes) There(i int) bool { return n.Access.Object(n.Keys[i].Key) != nil }
+func (n *Notifier) Exists(i int) bool { return n.Access.Object(n.Keys[i].Key) != nil }
 
 // Changed reports whether the command has changed a key.
-func (n *Notes) Changed(i int) bool {
+func (n *Notifier) Changed(i int) bool {
 	k := n.Keys[i]
-	return n.touches(k.Key) != k.touches || n.There(i) != k.Was
+	return n.touches(k.Key) != k.touches || n.Exists(i) != k.Was
 }
 
 // Text returns the command's reply.
-func (n *Notes) Text() []byte { return n.Reply.Buf[n.before:] }
+func (n *Notifier) Text() []byte { return n.Reply.Buf[n.before:] }
 
 // Emit emits an event for key i, preceded by those of Begin.
-func (n *Notes) Tell(i int, class events.Class, name string) {
+func (n *Notifier) Emit(i int, class events.Class, name string) {
 	n.Begin(i)
 	n.add(class, name, n.Keys[i].Key)
 }
 
 // Begin emits, once, the events for a changed key that had expired or is new.
-func (n *Notes) Begin(i int) {
+func (n *Notifier) Begin(i int) {
 	k := n.Keys[i]
 	if k.begun {
 		return
@@ -120,32 +120,32 @@ func (n *Notes) Begin(i int) {
 	if k.Lapsed {
 		n.add(events.Hash, "hexpired", k.Key)
 	}
-	if k.Lapsed && (n.There(i) || n.removed(k)) {
+	if k.Lapsed && (n.Exists(i) || n.removed(k)) {
 		n.add(events.Generic, "del", k.Key)
 	}
-	if o := n.Access.Raw(k.Key); !k.Was && (n.There(i) || (o != nil && o.Expired(n.Access.ExpiryTime()))) {
+	if o := n.Access.Raw(k.Key); !k.Was && (n.Exists(i) || (o != nil && o.Expired(n.Access.ExpiryTime()))) {
 		// The key may have been created with a deadline in the past.
 		n.add(events.New, "new", k.Key)
 	}
 }
 
-func (n *Notes) add(class events.Class, name string, key object.Key) {
+func (n *Notifier) add(class events.Class, name string, key object.Key) {
 	if n.Settings.Events&class != 0 {
 		n.Command.Events = append(n.Command.Events, events.Event{Class: class, Name: name, Key: key})
 	}
 }
 
 // removed reports whether nothing is left of a key, not even an expired value.
-func (n *Notes) removed(k *keyState) bool {
+func (n *Notifier) removed(k *keyState) bool {
 	raw := n.Access.Raw(k.Key)
 	return raw == nil || raw.Tombstone()
 }
 
 // Emptied emits the events for a key that existed, or had expired, and is now gone.
-func (n *Notes) Emptied(i int) {
+func (n *Notifier) Emptied(i int) {
 	switch k := n.Keys[i]; {
-	case k.Was && !n.There(i):
-		n.Tell(i, events.Generic, "del")
+	case k.Was && !n.Exists(i):
+		n.Emit(i, events.Generic, "del")
 		k.Was = false
 	case (k.Expired || k.Lapsed) && n.removed(k):
 		n.Begin(i)
@@ -153,7 +153,7 @@ func (n *Notes) Emptied(i int) {
 }
 
 // Replaced emits the events for a key whose whole value the command has replaced.
-func (n *Notes) Replaced(i int) {
+func (n *Notifier) Replaced(i int) {
 	n.Begin(i)
 	k := n.Keys[i]
 	o := n.Access.Object(k.Key)
@@ -172,12 +172,12 @@ func (n *Notes) Replaced(i int) {
 }
 
 // WithEvents calls run, and then rule to emit its events. It is for keys that the command's Spec does not name.
-func (c *Call) Noting(keys []object.Key, run func(), rule func(*Notes)) {
+func (c *Call) WithEvents(keys []object.Key, run func(), rule func(*Notifier)) {
 	if c.Settings.Events == 0 || c.Command.Silent {
 		run()
 		return
 	}
-	n := Notes{Call: c}
+	n := Notifier{Call: c}
 	for _, key := range keys {
 		n.Keys = append(n.Keys, n.capture(key))
 	}

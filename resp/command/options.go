@@ -30,13 +30,13 @@ type Cluster interface {
 	Execute(batch []*cluster.Command, done func()) bool
 	// ViewLocal runs read-only functions on keys of any slots, and reports whether they saw one snapshot. It requires a
 	// node that has all keys, which Standalone reports.
-	Here(bodies iter.Seq[engine.Body]) bool
-	Sole() bool
+	ViewLocal(bodies iter.Seq[engine.Func]) bool
+	Standalone() bool
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called
 	// once, later, from another goroutine.
-	Together(ctx context.Context, s *cluster.Step, done func()) bool
+	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool
 	// SupportsTxns reports whether the coordinator of a slot supports transactions. Older versions do not.
-	Steps(slot object.Slot) bool
+	SupportsTxns(slot object.Slot) bool
 	// Wait makes a client attempt its keys and then wait for them. Leave ends the wait without a reply, unless the
 	// client is already being served.
 	Wait(w *cluster.Waiter)
@@ -49,8 +49,8 @@ type Cluster interface {
 	Channels() *pubsub.Service
 	// Changes notifies the handler of changed keys while it is subscribed. TracksWrites reports whether that covers
 	// every acknowledged write to a slot.
-	Changes() *feed.Keys
-	HearsOf(slot object.Slot) bool
+	Changes() *feed.KeyFeed
+	TracksWrites(slot object.Slot) bool
 	// Tail reads the change logs of all nodes, for Redis replicas.
 	Tail() *feed.ChangeLog
 	// Monitor delivers commands to MONITOR clients.
@@ -95,7 +95,7 @@ type Cluster interface {
 	Sync(ctx context.Context) error
 	// Forward runs commands as user on another node, and returns their replies. Both are in RESP. cluster.NotForwarded
 	// reports whether an error means that nothing ran.
-	Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
+	Forward(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
 	// AskNode sends a request about clients to one node, and AskNodes to all reachable nodes. Requests and responses
 	// are in RESP.
 	AskNode(node string, request []byte) ([]byte, error)
@@ -214,13 +214,13 @@ type Options struct {
 	Process Process
 	// MemoryFull, if set, reports whether maxmemory is reached, so that DenyOOM commands are rejected. It is called
 	// before each of them and must be cheap.
-	Full func() bool
+	MemoryFull func() bool
 	// DiskFull, if set, reports whether the disk is nearly full, so that this node rejects DenyOOM commands. It must be
 	// cheap.
-	Short func() bool
+	DiskFull func() bool
 	// Evicting, if set, reports whether DenyOOM commands should wait briefly for eviction to catch up. It must be
 	// cheap.
-	Crowded func() bool
+	Evicting func() bool
 	// LongestReply limits, in bytes, replies that can repeat a value many times. 0 means 512 MB.
 	LongestReply int
 	// Usage, if set, records accesses to the keys of commands that run here.
@@ -234,7 +234,7 @@ type Options struct {
 	// Dumps is where SAVE writes files; nil: nowhere.
 	Dumps Dumps
 	// Snapshots are what BACKUP reads.
-	Moments *backup.Moments
+	Snapshots *backup.Snapshots
 	// Now is the wall clock.
 	Now    func() time.Time
 	Logger *slog.Logger

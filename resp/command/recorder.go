@@ -35,7 +35,7 @@ func (rec *Recorder) Shrink() { rec.counts = nil }
 // Ran counts a command and records it as the connection's latest. Unless args is nil, it also goes to MONITOR.
 func (rec *Recorder) Ran(spec *Spec, args [][]byte) {
 	rec.counts.add(spec)
-	rec.s.Ran(&spec.fullName)
+	rec.s.SetLastCommand(&spec.fullName)
 	if args != nil {
 		rec.h.Show(rec.s, spec, args)
 	}

@@ -34,7 +34,7 @@ type Request struct {
 	Pending    any         // state that Quick passes to MayWait
 	copied     int         // size of the batch's copy, for Await
 	innerBytes int         // size of the replies that Execute got in a transaction
-	Step       Transaction // the enclosing transaction, or nil
+	Txn        Transaction // the enclosing transaction, or nil
 	Queued     bool        // EXEC runs it, outside its transaction
 	shown      bool        // MONITOR has shown it
 }
@@ -58,7 +58,7 @@ func (r *Request) RunMayWait(copied int) (waited bool) {
 func (r *Request) Copied() int { return r.copied }
 
 // NoteRunning makes CLIENT LIST show the command as the connection's latest.
-func (r *Request) NoteRunning() { r.Session.Ran(&r.spec.fullName) }
+func (r *Request) NoteRunning() { r.Session.SetLastCommand(&r.spec.fullName) }
 
 // Shown reports whether MONITOR has shown the command already.
 func (r *Request) Shown() bool { return r.shown }
@@ -98,7 +98,7 @@ func (r *Request) FailErr(err error) { r.Reply.Error(ErrorText(err)) }
 func (r *Request) OK() { r.Reply.SimpleString("OK") }
 
 // FailSubcommand replies that the subcommand or its arguments are invalid.
-func (r *Request) FailSubcommand() { r.Fail(SubcommandFault(r.spec.Parent, r.Args)) }
+func (r *Request) FailSubcommand() { r.Fail(SubcommandError(r.spec.Parent, r.Args)) }
 
 // Command returns a keyed command of the table for the request's database and quorum, replying in RESP2. Its keys must
 // be in one slot.
@@ -119,9 +119,9 @@ func (r *Request) Command(args ...[]byte) *cluster.Command {
 
 // Execute runs commands and waits until all have a reply or an error. Only MayWait may call it.
 func (r *Request) Execute(commands ...*cluster.Command) {
-	if r.Step != nil {
+	if r.Txn != nil {
 		for _, c := range commands {
-			r.Step.RunPart(c, &r.innerBytes)
+			r.Txn.RunPart(c, &r.innerBytes)
 		}
 		return
 	}
@@ -132,7 +132,7 @@ func (r *Request) Execute(commands ...*cluster.Command) {
 }
 
 // InTxn reports whether the command runs inside a transaction, such as EXEC or a script.
-func (r *Request) InStep() bool { return r.Step != nil }
+func (r *Request) InTxn() bool { return r.Txn != nil }
 
 func WriteStrings(r *Request, list []string) {
 	r.Reply.Array(len(list))
@@ -193,7 +193,7 @@ func (r *Request) ExecuteAll(commands []*cluster.Command) bool {
 }
 
 // FailureText returns the error text of a failed command.
-func FaultOf(c *cluster.Command) string {
+func FailureText(c *cluster.Command) string {
 	if c.Err != nil {
 		return ErrorText(c.Err)
 	}
@@ -229,7 +229,7 @@ func (r *Request) ReplyWith(reply []byte, err error) {
 }
 
 // RunLocal runs a keyless command on the calling goroutine, which must be allowed to block.
-func (r *Request) RunHere() {
+func (r *Request) RunLocal() {
 	spec := r.spec
 	if spec.Local != nil {
 		spec.Local(r)
@@ -255,18 +255,18 @@ type Transaction interface {
 
 // Flush removes the keys of a stored database, or of all for a negative number.
 func (r *Request) Flush(db int) error {
-	if r.Step == nil {
+	if r.Txn == nil {
 		return r.Handler.Cluster.Flush(r.Ctx, db)
 	}
-	r.Step.Flush(db)
+	r.Txn.Flush(db)
 	return nil
 }
 
 // SwapDatabases exchanges two databases.
 func (r *Request) SwapDatabases(a, b uint8) error {
-	if r.Step == nil {
+	if r.Txn == nil {
 		return r.Handler.Cluster.SwapDatabases(r.Ctx, a, b)
 	}
-	r.Step.SwapDatabases(a, b)
+	r.Txn.SwapDatabases(a, b)
 	return nil
 }

@@ -39,7 +39,7 @@ type Spec struct {
 
 	// FirstKey and LastKey are the positions of the first and last key, and KeyStep is the distance between keys.
 	// FirstKey 0 means none. A negative LastKey counts from the end: -1 is the last argument.
-	FirstKey, LastKey, Step int
+	FirstKey, LastKey, KeyStep int
 	// Element is the position of the member or field that a single-key command looks up, as in SISMEMBER, or 0. A
 	// negative position counts from the end.
 	Element int
@@ -77,7 +77,7 @@ type Spec struct {
 	Mode cluster.Mode
 	// AllowFollowerRead lets a single-key read run on the replica that the client is connected to. That pays off for
 	// small objects, on which replicas usually agree.
-	Near bool
+	AllowFollowerRead bool
 	// ModeOf, if set, replaces Mode and computes it from the arguments. Only their number has been validated.
 	ModeOf func(args [][]byte) cluster.Mode
 	// Run executes a keyed command at the coordinator of its slot, or within a transaction. It must not block.
@@ -97,17 +97,17 @@ type Spec struct {
 	Pushes bool
 	// IsScript marks EVAL, FCALL and their variants. Their MayWait runs as a transaction, although they have the
 	// NoScript flag.
-	Steps bool
+	IsScript bool
 	// WaitsLong says that MayWait may block for a long time, like a command with the Blocking flag. The pipeline then
 	// copies its batch, and does not run the command as a transaction.
-	Waits bool
+	WaitsLong bool
 	// NeedsMayWait, if set on a command with both Run and MayWait, reports whether these arguments need MayWait even if
 	// all keys are in one slot.
-	WaitsOf func(args [][]byte) bool
+	NeedsMayWait func(args [][]byte) bool
 	// Notify emits the keyspace events of a keyed command after Run, if events are enabled: see notifier.go.
-	Notes func(*Notes)
+	Notify func(*Notifier)
 	// EventsOf returns the keyspace events of a command that MayWait composes from others, given its reply.
-	NotesOf func(r *Request, reply string) []events.Event
+	EventsOf func(r *Request, reply string) []events.Event
 	// Inner is set for a prefix such as QUORUM. It returns the wrapped command, and may set Request.Quorum for it. If
 	// it returns nil, it has already replied.
 	Inner func(*Request) [][]byte
@@ -121,10 +121,10 @@ type Spec struct {
 
 // WithDefaults sets the category and group, and the defaults of unset fields: one key at position 1, the group's
 // version, and O(1) complexity.
-func (s Spec) Completed(of Category, group, since string) Spec {
+func (s Spec) WithDefaults(of Category, group, since string) Spec {
 	s.Category, s.Group = of, group
 	if s.FirstKey == 0 && s.NumKeys == 0 {
-		s.FirstKey, s.LastKey, s.Step = 1, 1, 1
+		s.FirstKey, s.LastKey, s.KeyStep = 1, 1, 1
 	}
 	if s.Since == "" {
 		s.Since = since
@@ -136,7 +136,7 @@ func (s Spec) Completed(of Category, group, since string) Spec {
 }
 
 // WithUsage returns s with Usage set.
-func (s Spec) Taking(usage string) Spec {
+func (s Spec) WithUsage(usage string) Spec {
 	s.Usage = usage
 	return s
 }
@@ -150,7 +150,7 @@ func (s *Spec) Keyed() bool { return s.Run != nil }
 // ArityOK reports whether a command may have n arguments, including its name. For commands like MSET it also checks
 // that no key is missing its value.
 func (s *Spec) ArityOK(n int) bool {
-	return s.Fits(n) && (s.Step <= 1 || s.LastKey != -1 || n < s.FirstKey || (n-s.FirstKey)%s.Step == 0)
+	return s.Fits(n) && (s.KeyStep <= 1 || s.LastKey != -1 || n < s.FirstKey || (n-s.FirstKey)%s.KeyStep == 0)
 }
 
 // Fits reports whether Arity alone allows n arguments.
@@ -177,7 +177,7 @@ func (s *Spec) Keys(args [][]byte) (first, last, step int) {
 	switch {
 	case s.NumKeys > 0:
 		first, last = s.numbered(args)
-		return first, last, max(1, s.Step)
+		return first, last, max(1, s.KeyStep)
 	case s.Keyword != "":
 		first, last = s.afterKeyword(args)
 		return first, last, 1
@@ -189,7 +189,7 @@ func (s *Spec) Keys(args [][]byte) (first, last, step int) {
 	if s.FirstKey == 0 || s.FirstKey >= n {
 		return 0, 0, 1
 	}
-	first, last, step = s.FirstKey, s.LastKey, max(1, s.Step)
+	first, last, step = s.FirstKey, s.LastKey, max(1, s.KeyStep)
 	if last < 0 {
 		last += n
 	}
@@ -203,7 +203,7 @@ func (s *Spec) numbered(args [][]byte) (first, last int) {
 		return 0, 0
 	}
 	n, ok := ParseInt(args[s.NumKeys])
-	step := max(1, s.Step)
+	step := max(1, s.KeyStep)
 	if !ok || n < 1 || n > int64((len(args)-1-s.NumKeys)/step) {
 		return 0, 0
 	}

@@ -26,7 +26,7 @@ const (
 // name it returns only the stamp.
 //
 //	kindred.glance key [key ...] name
-func Glance(c *Call) {
+func StampedRead(c *Call) {
 	args := c.Args[:len(c.Args)-1]
 	name := c.Args[len(args):]
 	spec := c.Handler.table.Find(name)

@@ -21,12 +21,12 @@ func (s *Spec) RunsInMulti() bool {
 
 // ChangesNothing reports whether a command has no effect on keys.
 func (s *Spec) ChangesNothing() bool {
-	return s.Flags&WriteFlag == 0 && (!s.Steps || s.Flags&ReadOnly != 0)
+	return s.Flags&WriteFlag == 0 && (!s.IsScript || s.Flags&ReadOnly != 0)
 }
 
 // NeedsTransaction reports whether a command's MayWait must run in a transaction to be atomic. MOVE starts its own.
 func (s *Spec) NeedsTransaction() bool {
-	return s.Steps || (s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.Waits && s.fullName != "move")
+	return s.IsScript || (s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.WaitsLong && s.fullName != "move")
 }
 
 // ChangesDatabases reports whether a command is FLUSHDB, FLUSHALL or SWAPDB.

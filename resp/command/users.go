@@ -20,7 +20,7 @@ func (h *Handler) User(name string) *acl.User {
 // Authenticate switches the connection to user if the password is right. Otherwise it returns the error reply.
 func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	account, u := r.Handler.account(user)
-	if !u.Takes(password) {
+	if !u.AcceptsPassword(password) {
 		r.Handler.logDenial(r.Session, acl.DeniedAuth, acl.TopLevel, string(r.Args[0]), user)
 		if !r.Handler.Accounts.known.Load() {
 			return errUsersUnknown
@@ -95,7 +95,7 @@ func (h *Handler) ReplaceUsers(by *frontend.Session, users []*acl.User) error {
 		if err := shared.Replace(userPrefix, changes...); err != nil {
 			return err
 		}
-		return NoteLines(shared, users)
+		return MarkFileUsers(shared, users)
 	})
 }
 

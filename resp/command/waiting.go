@@ -69,7 +69,7 @@ func (r *Request) BeginWait(w Waiter, copied int) {
 	s := r.Session
 	r.waited, r.shown = true, true
 	r.Handler.Waiting.add(s.ID, w)
-	s.Ran(&r.spec.fullName)
+	s.SetLastCommand(&r.spec.fullName)
 	r.Handler.Show(s, r.spec, r.Args)
 	s.BeginWait(copied)
 }
@@ -96,7 +96,7 @@ func (r *Request) Await(kind object.Kind, keys [][]byte, timeout time.Duration, 
 func (r *Request) AwaitOrPoll(
 	kind object.Kind, keys [][]byte, timeout, poll time.Duration, inOrder bool, try func() bool,
 ) {
-	if r.Step != nil {
+	if r.Txn != nil {
 		if !try() {
 			r.Reply.NullArray()
 		}
@@ -188,7 +188,7 @@ func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
 		}
 		c.tries <- func(served bool) {
 			if served {
-				attempt.Outcome = blocking.Settled
+				attempt.Outcome = blocking.Completed
 			}
 			t.ended()
 		}
@@ -204,7 +204,7 @@ func (t *attemptGroup) inOrder(attempts []*blocking.Attempt) {
 	}
 	attempts[0].Waiter.Client.(*awaiting).tries <- func(served bool) {
 		if served {
-			attempts[0].Outcome = blocking.Settled
+			attempts[0].Outcome = blocking.Completed
 		}
 		t.inOrder(attempts[1:])
 		t.ended()

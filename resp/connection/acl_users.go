@@ -122,7 +122,7 @@ func aclSave(r *command.Request) {
 		return
 	}
 	users := h.Users()
-	err := command.NoteLines(h.Accounts.Shared, users)
+	err := command.MarkFileUsers(h.Accounts.Shared, users)
 	if err == nil {
 		err = h.UserFile.Write(strings.Join(command.UserLines(users), "\n") + "\n")
 	}

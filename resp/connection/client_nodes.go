@@ -55,7 +55,7 @@ func (h *Sessions) ServeNode(request []byte) ([]byte, error) {
 		case string(args[0]) == relayed && len(args) >= 2:
 			deliverRelayed(r)
 		case r.Spec() != nil && administersClients(r.Spec()) && r.Spec().ArityOK(len(args)):
-			r.RunHere()
+			r.RunLocal()
 		default:
 			return nil, errNodeRequest
 		}

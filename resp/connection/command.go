@@ -92,7 +92,7 @@ func writeSpec(w *resp.Writer, s *command.Spec) {
 	writeFlags(w, uint32(s.Flags), command.FlagNames[:], "")
 	w.Int(int64(s.FirstKey))
 	w.Int(int64(s.LastKey))
-	w.Int(int64(min(s.FirstKey, 1) * s.Step)) // 0 without a first key
+	w.Int(int64(min(s.FirstKey, 1) * s.KeyStep)) // 0 without a first key
 	writeFlags(w, uint32(s.Category), command.CategoryNames[:], "@")
 	w.Set(len(s.Tips))
 	for _, tip := range s.Tips {
@@ -123,7 +123,7 @@ func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 		if i == len(s.KeyFlags)-1 {
 			last = s.LastKey
 			if last >= 0 {
-				last = max(0, last-s.FirstKey-i*s.Step)
+				last = max(0, last-s.FirstKey-i*s.KeyStep)
 			}
 		}
 		w.Map(3)
@@ -145,7 +145,7 @@ func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 		case numbered:
 			writeKeySpec(w, "index", "index", s.NumKeys)
 		default:
-			writeKeySpec(w, "index", "index", s.FirstKey+i*s.Step)
+			writeKeySpec(w, "index", "index", s.FirstKey+i*s.KeyStep)
 		}
 		w.BulkString("find_keys")
 		w.Map(2)
@@ -156,11 +156,11 @@ func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 		case stored:
 			writeKeySpec(w, "range", "lastkey", 0, "keystep", 1, "limit", 0)
 		case numbered:
-			writeKeySpec(w, "keynum", "keynumidx", 0, "firstkey", 1, "keystep", max(1, s.Step))
+			writeKeySpec(w, "keynum", "keynumidx", 0, "firstkey", 1, "keystep", max(1, s.KeyStep))
 		case s.Keyword != "":
 			writeKeySpec(w, "range", "lastkey", -1, "keystep", 1, "limit", 2)
 		default:
-			writeKeySpec(w, "range", "lastkey", last, "keystep", s.Step, "limit", 0)
+			writeKeySpec(w, "range", "lastkey", last, "keystep", s.KeyStep, "limit", 0)
 		}
 	}
 }
@@ -267,7 +267,7 @@ func keyPositions(r *command.Request) (s *command.Spec, positions []int) {
 		r.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}
-	positions = s.Places(args)
+	positions = s.KeyPositions(args)
 	switch {
 	case positions != nil:
 		return s, positions

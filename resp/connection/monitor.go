@@ -37,8 +37,8 @@ func monitorNow(r *command.Request) bool {
 	}
 	Of(r.Handler).monitors.change(Of(r.Handler),
 		func(all []*frontend.Session) []*frontend.Session { return append(all, s) })
-	s.Monitors(true)
-	if !r.Handler.Cluster.Monitor().Settled(nil) {
+	s.SetMonitor(true)
+	if !r.Handler.Cluster.Monitor().Ready(nil) {
 		return false
 	}
 	r.OK()
@@ -48,7 +48,7 @@ func monitorNow(r *command.Request) bool {
 // monitorWait waits until peers stream their commands, then replies.
 func monitorWait(r *command.Request) {
 	ready := make(chan struct{})
-	if !r.Handler.Cluster.Monitor().Settled(func() { close(ready) }) {
+	if !r.Handler.Cluster.Monitor().Ready(func() { close(ready) }) {
 		<-ready
 	}
 	r.OK()
@@ -62,7 +62,7 @@ func (h *Sessions) endMonitor(s *frontend.Session) {
 	h.monitors.change(h, func(all []*frontend.Session) []*frontend.Session {
 		return slices.DeleteFunc(all, func(other *frontend.Session) bool { return other == s })
 	})
-	s.Monitors(false)
+	s.SetMonitor(false)
 }
 
 // change updates the set of monitoring clients. Clients on port see the commands of all nodes; clients on cluster-port

@@ -31,7 +31,7 @@ func PubsubSpecs() []command.Spec {
 	}
 	// sharded declares channels as key positions, so that cluster clients can route by them.
 	sharded := func(s command.Spec, last int) command.Spec {
-		s.FirstKey, s.LastKey, s.Step, s.KeyFlags = 1, last, 1, []command.KeyFlags{command.KeyNotKey}
+		s.FirstKey, s.LastKey, s.KeyStep, s.KeyFlags = 1, last, 1, []command.KeyFlags{command.KeyNotKey}
 		return s
 	}
 	publishing := func(name, since, summary string) command.Spec {
@@ -43,21 +43,21 @@ func PubsubSpecs() []command.Spec {
 	}
 	return []command.Spec{
 		subscribing("subscribe", "2.0.0", "channels", "Subscribes to channels.",
-			-2, subscribe, subscribeNow).Taking("<channel> ..."),
+			-2, subscribe, subscribeNow).WithUsage("<channel> ..."),
 		subscribing("psubscribe", "2.0.0", "patterns", "Subscribes to all channels that match patterns.",
-			-2, subscribe, subscribeNow).Taking("<pattern> ..."),
+			-2, subscribe, subscribeNow).WithUsage("<pattern> ..."),
 		sharded(subscribing("ssubscribe", "7.0.0", "channels", "Subscribes to sharded channels.",
-			-2, subscribe, subscribeNow).Taking("<shardchannel> ..."), -1),
+			-2, subscribe, subscribeNow).WithUsage("<shardchannel> ..."), -1),
 		subscribing("unsubscribe", "2.0.0", "channels", "Ends subscriptions to some or all channels.",
-			-1, unsubscribe, nil).Taking("[<channel> ...]"),
+			-1, unsubscribe, nil).WithUsage("[<channel> ...]"),
 		subscribing("punsubscribe", "2.0.0", "patterns", "Ends subscriptions to some or all patterns.",
-			-1, unsubscribe, nil).Taking("[<pattern> ...]"),
+			-1, unsubscribe, nil).WithUsage("[<pattern> ...]"),
 		sharded(subscribing("sunsubscribe", "7.0.0", "channels", "Ends subscriptions to some or all sharded channels.",
-			-1, unsubscribe, nil).Taking("[<shardchannel> ...]"), -1),
+			-1, unsubscribe, nil).WithUsage("[<shardchannel> ...]"), -1),
 		publishing("publish", "2.0.0", "Publishes a message to the subscribers of a channel, at all nodes.").
-			Taking("<channel> <message>"),
+			WithUsage("<channel> <message>"),
 		sharded(publishing("spublish", "7.0.0", "Publishes a message to the subscribers of a sharded channel.").
-			Taking("<shardchannel> <message>"), 1),
+			WithUsage("<shardchannel> <message>"), 1),
 		pubsubSpec(),
 	}
 }
@@ -91,7 +91,7 @@ func countSubscriptions(s *frontend.Session, k subscription.Kind) int64 {
 	c := subscriber(s)
 	channels, patterns, shards := c.Count(subscription.Channel), c.Count(subscription.Pattern),
 		c.Count(subscription.Shard)
-	s.Subscribed(channels, patterns, shards)
+	s.SetSubscriptions(channels, patterns, shards)
 	if k == subscription.Shard {
 		return int64(shards)
 	}
@@ -125,7 +125,7 @@ func subscribeNow(r *command.Request) bool {
 		counts = append(counts, countSubscriptions(r.Session, k))
 	}
 	r.Pending = counts
-	if !service.Known(nil) {
+	if !service.Propagated(nil) {
 		return false
 	}
 	confirmSubscriptions(r)
@@ -154,7 +154,7 @@ func subscribe(r *command.Request) {
 		}
 	}
 	known := make(chan struct{})
-	if !r.Handler.Cluster.Channels().Known(func() { close(known) }) {
+	if !r.Handler.Cluster.Channels().Propagated(func() { close(known) }) {
 		<-known
 	}
 	confirmSubscriptions(r)
@@ -197,13 +197,13 @@ func (h *Sessions) unsubscribeAll(s *frontend.Session) {
 			h.Cluster.Channels().Unsubscribe(c, k, name)
 		}
 	}
-	s.Subscribed(0, 0, 0)
+	s.SetSubscriptions(0, 0, 0)
 }
 
 // publishNow implements PUBLISH and SPUBLISH, which reply with the number of receivers. It returns false if other nodes
 // have subscribers.
 func publishNow(r *command.Request) bool {
-	n, here := r.Handler.Cluster.Channels().PublishHere(r.Spec().Message(r.Args))
+	n, here := r.Handler.Cluster.Channels().PublishLocal(r.Spec().Message(r.Args))
 	if here {
 		r.Reply.Int(n)
 	}

@@ -42,10 +42,10 @@ func pubsubSpec() command.Spec {
 }
 
 // subscribedTopics returns the topics with subscribers on the nodes in the request's scope.
-func subscribedTopics(r *command.Request, q pubsub.Question) []pubsub.Topic {
+func subscribedTopics(r *command.Request, q pubsub.TopicQuery) []pubsub.Topic {
 	service := r.Handler.Cluster.Channels()
 	if r.Scope() == keyspace.Own {
-		return service.TopicsHere(q)
+		return service.LocalTopics(q)
 	}
 	return service.AllTopics(r.Ctx, q)
 }
@@ -73,7 +73,7 @@ func listChannels(r *command.Request) {
 		r.FailErr(err)
 		return
 	}
-	topics := subscribedTopics(r, pubsub.Question{Kind: queriedKind(r), Pattern: pattern})
+	topics := subscribedTopics(r, pubsub.TopicQuery{Kind: queriedKind(r), Pattern: pattern})
 	r.Reply.Array(len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -82,7 +82,7 @@ func listChannels(r *command.Request) {
 
 // PUBSUB NUMSUB [channel ...], PUBSUB SHARDNUMSUB [channel ...] → channel, number, channel, number …
 func countSubscribers(r *command.Request) {
-	topics := subscribedTopics(r, pubsub.Question{Kind: queriedKind(r), Names: command.Texts(r.Args[2:])})
+	topics := subscribedTopics(r, pubsub.TopicQuery{Kind: queriedKind(r), Names: command.Texts(r.Args[2:])})
 	r.Reply.Array(2 * len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -92,5 +92,5 @@ func countSubscribers(r *command.Request) {
 
 // PUBSUB NUMPAT
 func countPatterns(r *command.Request) {
-	r.Reply.Int(int64(len(subscribedTopics(r, pubsub.Question{Kind: subscription.Pattern, Pattern: "*"}))))
+	r.Reply.Int(int64(len(subscribedTopics(r, pubsub.TopicQuery{Kind: subscription.Pattern, Pattern: "*"}))))
 }

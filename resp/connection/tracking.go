@@ -66,7 +66,7 @@ func setTracking(r *command.Request, mode tracking.Mode, prefixes []string) bool
 		return true
 	}
 	Of(r.Handler).beginTracking(r.Session, c, mode, prefixes)
-	if !r.Handler.Cluster.Changes().Settled(nil) {
+	if !r.Handler.Cluster.Changes().Ready(nil) {
 		r.Pending = true // tracking is on; only the wait remains
 		return false
 	}
@@ -83,7 +83,7 @@ func clientTracking(r *command.Request) {
 		}
 	}
 	ready := make(chan struct{})
-	if !r.Handler.Cluster.Changes().Settled(func() { close(ready) }) {
+	if !r.Handler.Cluster.Changes().Ready(func() { close(ready) }) {
 		<-ready
 	}
 	r.OK()

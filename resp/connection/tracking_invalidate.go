@@ -65,7 +65,7 @@ func (f *invalidation) bytes(version uint8) []byte {
 
 // redirectTo sends the message to a redirect target. A RESP2 target must be subscribed.
 func (f *invalidation) redirectTo(s *frontend.Session) {
-	if version := s.Version(); version == 3 || s.Listens() {
+	if version := s.Version(); version == 3 || s.IsSubscribed() {
 		s.Push(f.bytes(version))
 	}
 }
@@ -135,7 +135,7 @@ func (h *Sessions) Changed(changes []feed.Change) {
 	t.mu.Lock()
 	list := make([]tracking.Change, len(changes))
 	for i, c := range changes {
-		list[i] = tracking.Change{Key: c.Name, Author: t.own.of(c.Name, c.Digest, c.By, t.table.KnowsItself)}
+		list[i] = tracking.Change{Key: c.Name, Author: t.own.of(c.Name, c.Digest, c.By, t.table.HasNoLoop)}
 		out.add(t.table.Changed(c.Name, list[i].Author), c.Name)
 	}
 	t.table.Broadcast(list, out.broadcast)

@@ -65,7 +65,7 @@ func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]
 	t := &h.Caches
 	t.mu.Lock()
 	var untrackable []string
-	c.Reads = c.Counts() && t.table.Has(c)
+	c.Reads = c.TracksReads() && t.table.Has(c)
 	if c.Reads {
 		if spec.FullName() == "exec" {
 			for _, queued := range s.Transaction.Commands {
@@ -101,8 +101,8 @@ func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [
 	var out pushes
 	t.mu.Lock()
 	if c.Reads && t.table.Has(c) && spec.Flags&command.ReadOnly != 0 {
-		for _, i := range spec.Places(args) {
-			if !t.table.Keeps(c, args[i]) {
+		for _, i := range spec.KeyPositions(args) {
+			if !t.table.Tracks(c, args[i]) {
 				out.add([]*tracking.Client{c}, string(args[i]))
 			}
 		}
@@ -133,9 +133,9 @@ func (h *Sessions) recordKeys(c *tracking.Client, spec *command.Spec, args [][]b
 	if spec.Flags&command.ReadOnly == 0 || spec.Category&command.CatScripting != 0 || !spec.OnKeys() {
 		return untrackable
 	}
-	for _, i := range spec.Places(args) {
+	for _, i := range spec.KeyPositions(args) {
 		h.Caches.table.Read(c, args[i])
-		if !h.Cluster.HearsOf(object.SlotOf(args[i])) {
+		if !h.Cluster.TracksWrites(object.SlotOf(args[i])) {
 			untrackable = append(untrackable, string(args[i]))
 		}
 	}

@@ -68,7 +68,7 @@ func (c *ackWaiter) replicas(want int) (int, error) {
 }
 
 // inTransaction reports whether the command runs in a transaction or script, where it does not wait for replicas.
-func (c *ackWaiter) inTransaction() bool { return c.r.Queued || c.r.InStep() }
+func (c *ackWaiter) inTransaction() bool { return c.r.Queued || c.r.InTxn() }
 
 // attempt returns a context that also ends when changed is closed, or when the client should be counted as blocked.
 func (c *ackWaiter) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {

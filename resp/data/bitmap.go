@@ -35,7 +35,7 @@ func BitmapSpecs() []command.Spec {
 		},
 		{
 			Name: "bitop", Usage: "(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE) <destkey> <key> ...",
-			Arity: -4, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 2, LastKey: -1, Step: 1,
+			Arity: -4, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 2, LastKey: -1, KeyStep: 1,
 			Since: "2.6.0", Complexity: "O(N)",
 			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			Mode:     changes, Run: bitOp,
@@ -61,7 +61,7 @@ func BitmapSpecs() []command.Spec {
 		},
 	}
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatBitmap, "bitmap", "")
+		specs[i] = specs[i].WithDefaults(command.CatBitmap, "bitmap", "")
 	}
 	return specs
 }

@@ -26,17 +26,17 @@ func BlockSpecs() []command.Spec {
 	first := func(name, pop string, k object.Kind, since, complexity, summary string) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -3, Flags: command.WriteFlag | command.NoScript | command.Blocking, FirstKey: 1,
-			LastKey: -2, Step: 1, KeyFlags: take,
+			LastKey: -2, KeyStep: 1, KeyFlags: take,
 			Since: since, Complexity: complexity, Summary: summary,
 			Block: &command.Block{Kind: k, Read: readPop, Attempt: popOf(pop), Reply: withKey(k), Undo: unpop(pop)},
 		}
 	}
 	min := first("bzpopmin", "zpopmin", object.ZSet, "5.0.0", sorted,
 		"Removes and returns the member with the lowest score from one or more sorted sets. Blocks until one is "+
-			"available.").Taking("<key> ... <timeout>")
+			"available.").WithUsage("<key> ... <timeout>")
 	max := first("bzpopmax", "zpopmax", object.ZSet, "5.0.0", sorted,
 		"Removes and returns the member with the highest score from one or more sorted sets. Blocks until one is "+
-			"available.").Taking("<key> ... <timeout>")
+			"available.").WithUsage("<key> ... <timeout>")
 	min.Flags |= command.Fast
 	max.Flags |= command.Fast
 	specs := []command.Spec{
@@ -55,10 +55,10 @@ func BlockSpecs() []command.Spec {
 		},
 		first("blpop", "lpop", object.List, "2.0.0", list,
 			"Removes and returns the first element in a list. Blocks until one is available. Deletes the list if the "+
-				"last element was popped.").Taking("<key> ... <timeout>"),
+				"last element was popped.").WithUsage("<key> ... <timeout>"),
 		first("brpop", "rpop", object.List, "2.0.0", list,
 			"Removes and returns the last element in a list. Blocks until one is available. Deletes the list if the "+
-				"last element was popped.").Taking("<key> ... <timeout>"),
+				"last element was popped.").WithUsage("<key> ... <timeout>"),
 		{
 			Name: "blmpop", Usage: "<timeout> <numkeys> <key> ... (LEFT|RIGHT) [COUNT <count>]",
 			Arity: -5, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, NumKeys: 2, KeyFlags: take,
@@ -71,7 +71,7 @@ func BlockSpecs() []command.Spec {
 		{
 			Name: "blmove", Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT) <timeout>",
 			Arity: 6, Flags: command.WriteFlag | command.DenyOOM | command.NoScript | command.Blocking, FirstKey: 1,
-			LastKey: 2, Step: 1, KeyFlags: move,
+			LastKey: 2, KeyStep: 1, KeyFlags: move,
 			Since: "6.2.0", Complexity: "O(1)",
 			Summary: "Pops an element from a list and pushes it to another list. Blocks until one is available.",
 			Block:   &command.Block{Kind: object.List, Read: readMove, Attempt: listMove},
@@ -79,7 +79,7 @@ func BlockSpecs() []command.Spec {
 		{
 			Name: "brpoplpush", Usage: "<source> <destination> <timeout>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.NoScript | command.Blocking, FirstKey: 1,
-			LastKey: 2, Step: 1, KeyFlags: move,
+			LastKey: 2, KeyStep: 1, KeyFlags: move,
 			Since: "2.2.0", Complexity: "O(1)", Deprecated: "`BLMOVE` with the `RIGHT` and `LEFT` arguments",
 			DeprecatedSince: "6.2.0",
 			Summary: "Pops the last element of a list and pushes it to the front of another list. Blocks until one " +

@@ -102,7 +102,7 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 		if o == nil || cursor > math.MaxUint32 {
 			return
 		}
-		elements := kind.Elements(o, k, kind.Place(cursor))
+		elements := kind.Elements(o, k, kind.ElementHash(cursor))
 		if o.Outline == nil {
 			s.limit = math.MaxInt
 		}
@@ -113,11 +113,11 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 		}
 		for el := range elements {
 			s.limit--
-			if s.limit < 0 && uint64(el.Place) != next {
-				next = uint64(el.Place)
+			if s.limit < 0 && uint64(el.Hash) != next {
+				next = uint64(el.Hash)
 				return
 			}
-			next = uint64(el.Place)
+			next = uint64(el.Hash)
 			if glob.Match(s.pattern, el.Name) {
 				with(o, &el, s.named)
 				add()

@@ -18,7 +18,7 @@ func DumpSpecs() []command.Spec {
 		Name:  "restore",
 		Usage: "<key> <ttl> <serialized-value> [REPLACE] [ABSTTL] [IDLETIME <seconds>] [FREQ <frequency>]",
 		Arity: -4, Flags: command.WriteFlag | command.DenyOOM, Category: command.CatKeyspace | command.CatDangerous,
-		FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
+		FirstKey: 1, LastKey: 1, KeyStep: 1, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
 		Group: "generic", Since: "2.6.0",
 		Complexity: "O(N) with the size of the value", ModeOf: restoreMode, Run: restore,
 		Summary: "Creates a key from a DUMP payload of Kindred, Redis or Valkey.",
@@ -31,7 +31,7 @@ func DumpSpecs() []command.Spec {
 		{
 			Name: "dump", Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly, Category: command.CatKeyspace, Tips: []string{"nondeterministic_output"},
-			FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			FirstKey: 1, LastKey: 1, KeyStep: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Group: "generic", Since: "2.6.0",
 			Complexity: "O(N) with the size of the value", Mode: reads, Run: dump,
 			Summary: "Returns the value of a key in RDB format, without its TTL.",

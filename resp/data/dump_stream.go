@@ -101,7 +101,7 @@ func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
 // restoreStream creates a stream at a key that does not exist. As after a copy, automatic IDs continue after its last
 // ID.
 func restoreStream(e *object.Edit, s *rdb.Stream) {
-	kind.FillStream(e, kind.StreamID(s.Last), kind.StreamID(s.MaxDeleted), s.Added, func(yield func(
+	kind.LoadStream(e, kind.StreamID(s.Last), kind.StreamID(s.MaxDeleted), s.Added, func(yield func(
 		kind.StreamID, [][][]byte,
 	) bool) {
 		for i := range s.Entries {

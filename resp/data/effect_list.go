@@ -22,10 +22,10 @@ func (e *effect) listParts(touched []kind.TouchedItem) bool {
 	var lefts, rights [][]byte
 	for _, item := range touched {
 		switch {
-		case first <= item.Spot && item.Spot <= last:
+		case first <= item.SortKey && item.SortKey <= last:
 			middle = append(middle, item)
 		case item.Removed:
-		case item.Spot < first:
+		case item.SortKey < first:
 			lefts = append(lefts, item.Value)
 		default:
 			rights = append(rights, item.Value)
@@ -49,8 +49,8 @@ func (e *effect) trimmedList(items []kind.TouchedItem) bool {
 		return false
 	}
 	kept := 0
-	for old := range kind.Items(e.before, kind.Left, items[0].Spot) {
-		if kept == len(items) || old.Spot != items[kept].Spot || !bytes.Equal(old.Value(), items[kept].Value) {
+	for old := range kind.Items(e.before, kind.Left, items[0].SortKey) {
+		if kept == len(items) || old.SortKey != items[kept].SortKey || !bytes.Equal(old.Value(), items[kept].Value) {
 			break
 		}
 		kept++
@@ -58,7 +58,7 @@ func (e *effect) trimmedList(items []kind.TouchedItem) bool {
 	if kept == 0 {
 		return false
 	}
-	first := kind.RankOf(e.before, object.List, items[0].Spot)
+	first := kind.RankOf(e.before, object.List, items[0].SortKey)
 	e.command("LTRIM", digitsOf(first), digitsOf(first+int64(kept)-1))
 	var pushed [][]byte
 	for _, item := range items[kept:] {
@@ -69,13 +69,13 @@ func (e *effect) trimmedList(items []kind.TouchedItem) bool {
 }
 
 // keptEnd finds the outermost element at one end of the list that the change has kept, and counts those beyond it.
-func (e *effect) keptEnd(side kind.Side, touched []kind.TouchedItem) (kept kind.Spot, removed int, ok bool) {
+func (e *effect) keptEnd(side kind.Side, touched []kind.TouchedItem) (kept kind.SortKey, removed int, ok bool) {
 	for item := range kind.Items(e.before, side, "") {
-		i, found := slices.BinarySearchFunc(touched, item.Spot, func(t kind.TouchedItem, spot kind.Spot) int {
-			return cmp.Compare(t.Spot, spot)
+		i, found := slices.BinarySearchFunc(touched, item.SortKey, func(t kind.TouchedItem, spot kind.SortKey) int {
+			return cmp.Compare(t.SortKey, spot)
 		})
 		if !found || !touched[i].Removed {
-			return kind.Spot([]byte(item.Spot)), removed, true
+			return kind.SortKey([]byte(item.SortKey)), removed, true
 		}
 		removed++
 	}
@@ -92,8 +92,8 @@ func (e *effect) listMiddle(touched []kind.TouchedItem) {
 	removed := 0
 	lastIndex, lastValue := int64(-1), []byte(nil) // what the previous iteration left at an index
 	for _, item := range slices.Backward(touched) {
-		index := kind.RankOf(e.before, object.List, item.Spot)
-		next, existed := e.itemFrom(item.Spot)
+		index := kind.RankOf(e.before, object.List, item.SortKey)
+		next, existed := e.itemFrom(item.SortKey)
 		if index == lastIndex && !existed {
 			next = lastValue
 		}
@@ -119,9 +119,9 @@ func (e *effect) listMiddle(touched []kind.TouchedItem) {
 }
 
 // itemFrom is the value that the list had at a spot, or else the next one to the right.
-func (e *effect) itemFrom(spot kind.Spot) (value []byte, atSpot bool) {
+func (e *effect) itemFrom(spot kind.SortKey) (value []byte, atSpot bool) {
 	for item := range kind.Items(e.before, kind.Left, spot) {
-		return bytes.Clone(item.Value()), item.Spot == spot
+		return bytes.Clone(item.Value()), item.SortKey == spot
 	}
 	return nil, false
 }

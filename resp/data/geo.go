@@ -23,7 +23,7 @@ func GeoSpecs() []command.Spec {
 				command.KeyRO | command.KeyAccess, command.KeyOW | command.KeyUpdate, command.KeyOW | command.KeyUpdate,
 			},
 			StoreFrom: -arity, Target: geoTarget, Since: since, Complexity: search, Mode: reads, Run: geoSearch,
-			WaitsOf: geoStores, MayWait: geoRadiusStore,
+			NeedsMayWait: geoStores, MayWait: geoRadiusStore,
 			Summary: summary, Deprecated: instead, DeprecatedSince: "6.2.0",
 		}
 	}
@@ -68,27 +68,27 @@ func GeoSpecs() []command.Spec {
 		radius("georadius", -6, "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument",
 			"Queries a geospatial index for members within a distance from a coordinate, optionally stores the "+
 				"result.").
-			Taking("<key> <longitude> <latitude> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT " +
+			WithUsage("<key> <longitude> <latitude> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT " +
 				"<count> [ANY]] [ASC|DESC] [STORE <key>] [STOREDIST <key>]"),
 		radius("georadiusbymember", -5,
 			"`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments",
 			"Queries a geospatial index for members within a distance from a member, optionally stores the result.").
-			Taking("<key> <member> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT <count> [ANY]] " +
+			WithUsage("<key> <member> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT <count> [ANY]] " +
 				"[ASC|DESC] [STORE <key>] [STOREDIST <key>]"),
 		reading("georadius_ro", -6, "3.2.10", "`GEOSEARCH` with the `BYRADIUS` argument",
 			"Returns members from a geospatial index that are within a distance from a coordinate.").
-			Taking("<key> <longitude> <latitude> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT " +
+			WithUsage("<key> <longitude> <latitude> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT " +
 				"<count> [ANY]] [ASC|DESC]"),
 		reading("georadiusbymember_ro", -5, "3.2.10", "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments",
 			"Returns members from a geospatial index that are within a distance from a member.").
-			Taking("<key> <member> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT <count> [ANY]] " +
+			WithUsage("<key> <member> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT <count> [ANY]] " +
 				"[ASC|DESC]"),
 		reading("geosearch", -7, "6.2.0", "",
 			"Queries a geospatial index for members inside a box, a circle or a polygon.").
-			Taking("<key> " + geoSearchUsage + " [WITHCOORD] [WITHDIST] [WITHHASH]"),
+			WithUsage("<key> " + geoSearchUsage + " [WITHCOORD] [WITHDIST] [WITHHASH]"),
 		{
 			Name: "geosearchstore", Usage: "<destination> <source> " + geoSearchUsage + " [STOREDIST]",
-			Arity: -8, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: 2, Step: 1,
+			Arity: -8, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: 2, KeyStep: 1,
 			Since: "6.2.0", Complexity: search,
 			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			Mode:     changes, Run: geoSearchStore,
@@ -99,7 +99,7 @@ func GeoSpecs() []command.Spec {
 		s := &specs[i]
 		s.Category, s.Group = command.CatGeo, "geo"
 		if s.FirstKey == 0 {
-			s.FirstKey, s.LastKey, s.Step = 1, 1, 1
+			s.FirstKey, s.LastKey, s.KeyStep = 1, 1, 1
 		}
 	}
 	return specs

@@ -118,7 +118,7 @@ func HashSpecs() []command.Spec {
 	specs = append(specs, hashExpireSpecs()...)
 	specs = append(specs, hashSetExSpecs()...)
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatHash, "hash", "2.0.0")
+		specs[i] = specs[i].WithDefaults(command.CatHash, "hash", "2.0.0")
 	}
 	return specs
 }

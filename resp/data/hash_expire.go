@@ -38,25 +38,25 @@ func hashExpireSpecs() []command.Spec {
 	}
 	return []command.Spec{
 		expire("hexpire", "Sets the time after which fields expire, in seconds.", inSeconds).
-			Taking("<key> <seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+			WithUsage("<key> <seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
 		expire("hpexpire", "Sets the time after which fields expire, in milliseconds.", inMilliseconds).
-			Taking("<key> <milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+			WithUsage("<key> <milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
 		expire("hexpireat", "Sets the Unix time at which fields expire, in seconds.", atSecond).
-			Taking("<key> <unix-time-seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+			WithUsage("<key> <unix-time-seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
 		expire("hpexpireat", "Sets the Unix time at which fields expire, in milliseconds.", atMillisecond).
-			Taking("<key> <unix-time-milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+			WithUsage("<key> <unix-time-milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
 		show("httl", "Returns the TTL of fields in seconds.", func(c *command.Call, at int64) int64 {
 			return upToSeconds(at - c.Access.Now())
-		}).Taking("<key> FIELDS <numfields> <field> ..."),
+		}).WithUsage("<key> FIELDS <numfields> <field> ..."),
 		show("hpttl", "Returns the TTL of fields in milliseconds.", func(c *command.Call, at int64) int64 {
 			return at - c.Access.Now()
-		}).Taking("<key> FIELDS <numfields> <field> ..."),
+		}).WithUsage("<key> FIELDS <numfields> <field> ..."),
 		show("hexpiretime", "Returns the Unix time at which fields expire, in seconds.",
 			func(_ *command.Call, at int64) int64 {
 				return upToSeconds(at)
-			}).Taking("<key> FIELDS <numfields> <field> ..."),
+			}).WithUsage("<key> FIELDS <numfields> <field> ..."),
 		show("hpexpiretime", "Returns the Unix time at which fields expire, in milliseconds.",
-			func(_ *command.Call, at int64) int64 { return at }).Taking("<key> FIELDS <numfields> <field> ..."),
+			func(_ *command.Call, at int64) int64 { return at }).WithUsage("<key> FIELDS <numfields> <field> ..."),
 		{
 			Name: "hpersist", Usage: "<key> FIELDS <numfields> <field> ...",
 			Arity: -5, Flags: command.WriteFlag | command.Fast,

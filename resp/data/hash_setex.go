@@ -17,14 +17,14 @@ func hashSetExSpecs() []command.Spec {
 			Name: "hgetdel", Usage: "<key> FIELDS (<numfields> <field> ...)",
 			Arity: -5, Flags: command.WriteFlag | command.Fast, Since: "8.0.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete},
-			Mode:     changes, Run: hGetDel, Notes: noteChange(events.Hash, "hdel"),
+			Mode:     changes, Run: hGetDel, Notify: noteChange(events.Hash, "hdel"),
 			Summary: "Returns the values of fields and deletes them. Deletes the hash if no fields remain.",
 		},
 		{
 			Name: "hgetex", Usage: "<key> [" + expiryUsage + "|PERSIST] FIELDS (<numfields> <field> ...)",
 			Arity: -5, Flags: command.WriteFlag | command.Fast, Since: "8.0.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
-			ModeOf:   hGetExMode, Run: hGetEx, Notes: noteHGetEx,
+			ModeOf:   hGetExMode, Run: hGetEx, Notify: noteHGetEx,
 			Summary: "Returns the values of fields, and sets or removes their expiration time.",
 		},
 		{
@@ -32,7 +32,7 @@ func hashSetExSpecs() []command.Spec {
 			Usage: "<key> [NX|XX] [FNX|FXX] [" + expiryUsage + "|KEEPTTL] FIELDS (<numfields> (<field> <value>) ...)",
 			Arity: -6, Flags: command.WriteFlag | command.DenyOOM | command.Fast, Since: "8.0.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
-			ModeOf:   hSetExMode, Run: hSetEx, Notes: noteHSetEx,
+			ModeOf:   hSetExMode, Run: hSetEx, Notify: noteHSetEx,
 			Summary: "Sets the values of fields, all or none, and their expiration time.",
 		},
 	}
@@ -108,19 +108,19 @@ func removeFields(c *command.Call, o *object.Object, args [][]byte, stride int) 
 	End(c, key)
 }
 
-func noteHSetEx(n *command.Notes) {
+func noteHSetEx(n *command.Notifier) {
 	if !replied(n, ":1") {
 		return
 	}
-	n.Tell(0, events.Hash, "hset")
+	n.Emit(0, events.Hash, "hset")
 	switch options, _ := hSetExSyntax.parse(n.Args, n.Access.Now()); {
 	case options.removes(n.Call):
-		n.Tell(0, events.Hash, "hdel")
+		n.Emit(0, events.Hash, "hdel")
 	case options.expires:
-		n.Tell(0, events.Hash, "hexpire")
+		n.Emit(0, events.Hash, "hexpire")
 	}
-	if !n.There(0) {
-		n.Tell(0, events.Generic, "del")
+	if !n.Exists(0) {
+		n.Emit(0, events.Generic, "del")
 	}
 }
 
@@ -160,7 +160,7 @@ func hGetEx(c *command.Call) {
 	}
 }
 
-func noteHGetEx(n *command.Notes) {
+func noteHGetEx(n *command.Notifier) {
 	name := "hpersist"
 	switch options, _ := hGetExSyntax.parse(n.Args, n.Access.Now()); {
 	case options.removes(n.Call):

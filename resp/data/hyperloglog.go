@@ -19,21 +19,21 @@ func HyperloglogSpecs() []command.Spec {
 	specs := []command.Spec{
 		{
 			Name: "pfadd", Usage: "<key> [<element> ...]",
-			Arity: -2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, FirstKey: 1, LastKey: 1, Step: 1,
+			Arity: -2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, FirstKey: 1, LastKey: 1, KeyStep: 1,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Complexity: "O(1) to add every element",
 			Mode: repeatable, Run: pfAdd,
 			Summary: "Adds elements to a HyperLogLog. Creates the key if it doesn't exist.",
 		},
 		{
 			Name: "pfcount", Usage: "<key> ...",
-			Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, Step: 1,
+			Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess},
 			Complexity: "O(N) where N is the number of keys", Mode: reads, Run: pfCount,
 			Summary: "Returns the approximate number of distinct elements in the union of HyperLogLogs.",
 		},
 		{
 			Name: "pfmerge", Usage: "<destkey> [<sourcekey> ...]",
-			Arity: -2, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 1,
+			Arity: -2, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags: []command.KeyFlags{
 				command.KeyRW | command.KeyAccess | command.KeyInsert, command.KeyRO | command.KeyAccess,
 			}, Complexity: "O(N) where N is the number of keys",
@@ -42,7 +42,7 @@ func HyperloglogSpecs() []command.Spec {
 		},
 		{
 			Name: "pfdebug", Usage: "<subcommand> <key>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Admin, FirstKey: 2, LastKey: 2, Step: 1,
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Admin, FirstKey: 2, LastKey: 2, KeyStep: 1,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess},
 			Complexity: "O(N) with the size of the value", Mode: repeatable, Run: pfDebug,
 			Summary: "Shows the registers or the encoding of a HyperLogLog, or changes the encoding.",
@@ -107,7 +107,7 @@ func sketches(c *command.Call, i int) (texts [][]byte, ok bool) {
 		}
 		text := kind.Value(o)
 		if i+1 < len(c.Args) { // the merge validates the last one
-			if err := hyperloglog.Fault(text); err != nil {
+			if err := hyperloglog.Validate(text); err != nil {
 				c.Fail(sketchError(err))
 				return nil, false
 			}

@@ -13,12 +13,12 @@ func InternalSpecs() []command.Spec {
 		s.Name, s.Group, s.Since = "kindred."+s.Name, "generic", command.Kindred
 		s.Category = command.CatKeyspace | command.CatDangerous // they take encoded objects
 		if s.NumKeys == 0 {
-			s.FirstKey, s.LastKey, s.Step = 1, cmp.Or(s.LastKey, 1), 1
+			s.FirstKey, s.LastKey, s.KeyStep = 1, cmp.Or(s.LastKey, 1), 1
 		}
 		return s
 	}
 	return []command.Spec{
-		row(command.MarkSpec(command.Spec{Mode: sets})),
+		row(command.CheckpointSpec(command.Spec{Mode: sets})),
 		row(command.Spec{
 			Name: "export", Arity: 2, Flags: command.ReadOnly,
 			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
@@ -36,13 +36,13 @@ func InternalSpecs() []command.Spec {
 			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Complexity: "Depends on commands in the transaction", Mode: changes, Run: transaction.ExecInSlot,
-			WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
+			NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "EXEC of a transaction on keys of one slot.",
 		}),
 		row(command.Spec{
 			Name: "glance", Arity: -3, Flags: command.ReadOnly, LastKey: -2,
 			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
-			Complexity: "O(N) with the number of keys", Mode: reads, Run: command.Glance,
+			Complexity: "O(N) with the number of keys", Mode: reads, Run: command.StampedRead,
 			Summary: "Used internally by MGET, EXISTS and TOUCH: runs the command on keys of one slot, and reports " +
 				"whether they have changed.",
 		}),
@@ -110,7 +110,7 @@ func InternalSpecs() []command.Spec {
 			Name: "combine", Arity: -5, Flags: command.WriteFlag | command.DenyOOM | command.MovableKeys, NumKeys: 2,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyUpdate},
 			Complexity: "O(N) with the number of members", ModeOf: combineMode, Run: combineScores,
-			WaitsOf: command.Misnumbered(2), MayWait: misnumberedKeys(2),
+			NeedsMayWait: command.Misnumbered(2), MayWait: misnumberedKeys(2),
 			Summary: "Used internally by ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE: stores a combination of sorted " +
 				"sets of one slot.",
 		}),

@@ -16,16 +16,16 @@ func KeySpecs() []command.Spec {
 		return s
 	}
 	one := func(s command.Spec) command.Spec {
-		s.FirstKey, s.LastKey, s.Step = 1, 1, 1
+		s.FirstKey, s.LastKey, s.KeyStep = 1, 1, 1
 		return row(s)
 	}
 	many := func(s command.Spec) command.Spec {
-		s.Arity, s.FirstKey, s.LastKey, s.Step, s.Merge = -2, 1, -1, 1, command.MergeSum
+		s.Arity, s.FirstKey, s.LastKey, s.KeyStep, s.Merge = -2, 1, -1, 1, command.MergeSum
 		s.Tips = []string{"request_policy:multi_shard", "response_policy:agg_sum"}
 		return row(s)
 	}
 	two := func(s command.Spec) command.Spec {
-		s.FirstKey, s.LastKey, s.Step = 1, 2, 1
+		s.FirstKey, s.LastKey, s.KeyStep = 1, 2, 1
 		return row(s)
 	}
 	expire := func(name, since, summary string, run func(*command.Call)) command.Spec {
@@ -86,20 +86,20 @@ func KeySpecs() []command.Spec {
 			Summary: "Determines the type of value stored at a key.",
 		}),
 		expire("expire", "1.0.0", "Sets the expiration time of a key in seconds.", expireIn(inSeconds)).
-			Taking("<key> <seconds> [NX|XX|GT|LT]"),
+			WithUsage("<key> <seconds> [NX|XX|GT|LT]"),
 		expire("pexpire", "2.6.0", "Sets the expiration time of a key in milliseconds.", expireIn(inMilliseconds)).
-			Taking("<key> <milliseconds> [NX|XX|GT|LT]"),
+			WithUsage("<key> <milliseconds> [NX|XX|GT|LT]"),
 		expire("expireat", "1.2.0", "Sets the expiration time of a key to a Unix timestamp.", expireIn(atSecond)).
-			Taking("<key> <unix-time-seconds> [NX|XX|GT|LT]"),
+			WithUsage("<key> <unix-time-seconds> [NX|XX|GT|LT]"),
 		expire("pexpireat", "2.6.0", "Sets the expiration time of a key to a Unix milliseconds timestamp.",
-			expireIn(atMillisecond)).Taking("<key> <unix-time-milliseconds> [NX|XX|GT|LT]"),
-		ttl("ttl", "1.0.0", "Returns the expiration time in seconds of a key.", true, ttlSeconds).Taking("<key>"),
+			expireIn(atMillisecond)).WithUsage("<key> <unix-time-milliseconds> [NX|XX|GT|LT]"),
+		ttl("ttl", "1.0.0", "Returns the expiration time in seconds of a key.", true, ttlSeconds).WithUsage("<key>"),
 		ttl("pttl", "2.6.0", "Returns the expiration time in milliseconds of a key.", true, ttlMilliseconds).
-			Taking("<key>"),
+			WithUsage("<key>"),
 		ttl("expiretime", "7.0.0", "Returns the expiration time of a key as a Unix timestamp.",
-			false, expireTimeSeconds).Taking("<key>"),
+			false, expireTimeSeconds).WithUsage("<key>"),
 		ttl("pexpiretime", "7.0.0", "Returns the expiration time of a key as a Unix milliseconds timestamp.",
-			false, expireTimeMilliseconds).Taking("<key>"),
+			false, expireTimeMilliseconds).WithUsage("<key>"),
 		one(command.Spec{
 			Name: "persist", Usage: "<key>",
 			Arity: 2, Flags: command.WriteFlag | command.Fast,
@@ -126,8 +126,8 @@ func KeySpecs() []command.Spec {
 			Name: "copy", Usage: "<source> <destination> [DB <destination-db>] [REPLACE]",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "6.2.0", Mode: changes,
 			Run: copyKey, MayWait: copyAcross,
-			WaitsOf:  copiesToDatabase,
-			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess, command.KeyOW | command.KeyUpdate},
+			NeedsMayWait: copiesToDatabase,
+			KeyFlags:     []command.KeyFlags{command.KeyRO | command.KeyAccess, command.KeyOW | command.KeyUpdate},
 			Complexity: "O(N) worst case for collections, where N is the number of nested items. O(1) for string " +
 				"values.",
 			Summary: "Copies the value of a key to a new key.",

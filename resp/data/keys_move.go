@@ -87,7 +87,7 @@ func importKey(c *command.Call) {
 	// List positions are timestamps, so later pushes must get later times than the imported elements. A context too far
 	// in the future is no reason to reject the object.
 	_ = c.Access.Observe(o.Context)
-	e, later := c.Access.Edit(key), func() { c.Access.Later(key) }
+	e, later := c.Access.Edit(key), func() { c.Access.AdvanceDot(key) }
 	if options.more {
 		kind.CopyMore(e, o, later)
 	} else {
@@ -102,11 +102,11 @@ func importKey(c *command.Call) {
 func removeExpired(c *command.Call) {
 	key := c.Key(1)
 	raw := c.Access.Raw(key)
-	switch next := kind.NextDue(raw); {
+	switch next := kind.NextFieldDeadline(raw); {
 	case c.Access.Expired(key):
 		kind.Clear(c.Access.Edit(key))
 	case next != object.NoDeadline && next <= c.Access.Now():
-		kind.RemoveDueFields(c.Access.Edit(key), c.Access.Now(), maxExpiredFields)
+		kind.RemoveExpiredFields(c.Access.Edit(key), c.Access.Now(), maxExpiredFields)
 	default:
 		c.Reply.Int(0)
 		return
@@ -176,7 +176,7 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 	if done {
 		return copied
 	}
-	kind.Copy(c.Access.Edit(to), o, func() { c.Access.Later(to) })
+	kind.Copy(c.Access.Edit(to), o, func() { c.Access.AdvanceDot(to) })
 	c.Access.Copied(from, to, o)
 	if moves {
 		kind.Clear(c.Access.Edit(from))
@@ -188,7 +188,7 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 func beginTransfer(r *command.Request, db uint8, name []byte, nx, moves bool) (result transfer) {
 	keys := []object.Key{r.Key(1), {DB: r.Databases.Stored(db), Name: string(name)}}
 	transaction.Of(r).Call(r, keys, func(c *command.Call) {
-		c.Noting(keys, func() { result = copyTo(c, keys[0], keys[1], nx, moves) }, func(n *command.Notes) {
+		c.WithEvents(keys, func() { result = copyTo(c, keys[0], keys[1], nx, moves) }, func(n *command.Notifier) {
 			switch {
 			case result != copied:
 			case moves:
@@ -291,7 +291,7 @@ func moveHere(c *command.Call) {
 
 // renameNoted is Access.Rename with the events of MOVE.
 func renameNoted(c *command.Call, from, to object.Key) (moved bool) {
-	c.Noting([]object.Key{from, to}, func() { moved = c.Access.Rename(from, to) }, func(n *command.Notes) {
+	c.WithEvents([]object.Key{from, to}, func() { moved = c.Access.Rename(from, to) }, func(n *command.Notifier) {
 		if moved {
 			noteMoved(n)
 		}
@@ -330,9 +330,9 @@ func move(r *command.Request) {
 		r.Fail(ErrSameObject)
 		return
 	}
-	if r.Step == nil {
+	if r.Txn == nil {
 		if !moveStandalone(r, db) {
-			transaction.AtOnce(r)
+			transaction.RunAndReply(r)
 		}
 		return
 	}

@@ -15,7 +15,7 @@ func objectSpec() command.Spec {
 		return command.Spec{
 			Name: name, Arity: 3, Flags: command.ReadOnly, Category: command.CatKeyspace,
 			Tips:     []string{"nondeterministic_output"},
-			FirstKey: 2, LastKey: 2, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO}, Group: "generic",
+			FirstKey: 2, LastKey: 2, KeyStep: 1, KeyFlags: []command.KeyFlags{command.KeyRO}, Group: "generic",
 			Since: since, Usage: "<key>",
 			Complexity: "O(1)", Summary: summary, Mode: Looks, Run: objectOf(reply),
 		}

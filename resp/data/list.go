@@ -18,7 +18,7 @@ func ListSpecs() []command.Spec {
 		pops = "O(N) where N is the number of elements returned"
 	)
 	move := func(s command.Spec) command.Spec {
-		s.Flags, s.FirstKey, s.LastKey, s.Step = command.WriteFlag|command.DenyOOM, 1, 2, 1
+		s.Flags, s.FirstKey, s.LastKey, s.KeyStep = command.WriteFlag|command.DenyOOM, 1, 2, 1
 		s.KeyFlags = []command.KeyFlags{
 			command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyInsert,
 		}
@@ -53,7 +53,7 @@ func ListSpecs() []command.Spec {
 		{
 			Name: "lmpop", Usage: "<numkeys> <key> ... (LEFT|RIGHT) [COUNT <count>]",
 			Arity: -4, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1, KeyFlags: take, Since: "7.0.0",
-			Mode: changes, Run: lMPop, WaitsOf: command.Misnumbered(1), MayWait: misnumberedPop(listSides),
+			Mode: changes, Run: lMPop, NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedPop(listSides),
 			Complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
 			Summary: "Returns multiple elements from a list after removing them. Deletes the list if the last " +
 				"element was popped.",
@@ -139,7 +139,7 @@ func ListSpecs() []command.Spec {
 		},
 	}
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatList, "list", "1.0.0")
+		specs[i] = specs[i].WithDefaults(command.CatList, "list", "1.0.0")
 	}
 	return specs
 }

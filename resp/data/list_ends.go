@@ -53,7 +53,7 @@ func popped(side kind.Side) func(*command.Call) {
 				c.Fail(command.ErrPositive)
 				return
 			}
-			c.Access.Far()
+			c.Access.AllowLongScan()
 		}
 		key := c.Key(1)
 		o, ok := readForUpdate(c, key, object.List)

@@ -11,7 +11,7 @@ import (
 
 // LINSERT key BEFORE|AFTER pivot element: the length of the list, 0 when there is none, -1 when the pivot is not in it.
 func lInsert(c *command.Call) {
-	c.Access.Far()
+	c.Access.AllowLongScan()
 	side := kind.Right
 	switch {
 	case c.Is(2, "after"):
@@ -30,12 +30,12 @@ func lInsert(c *command.Call) {
 		c.Reply.Int(0)
 		return
 	}
-	pivot := kind.SpotsOf(o, kind.Left, c.Args[3], 1)
+	pivot := kind.SortKeysOf(o, kind.Left, c.Args[3], 1)
 	if len(pivot) == 0 {
 		c.Reply.Int(-1)
 		return
 	}
-	gap, err := kind.GapBeside(o, pivot[0], side)
+	gap, err := kind.GapNextTo(o, pivot[0], side)
 	if err != nil {
 		FailErr(c, err)
 		return
@@ -55,7 +55,7 @@ func lRemMode(args [][]byte) cluster.Mode {
 // LREM key count element: the number of elements that were removed, at most count from the left, or -count from the
 // right.
 func lRem(c *command.Call) {
-	c.Access.Far()
+	c.Access.AllowLongScan()
 	limit, ok := c.Int(2)
 	if !ok {
 		return
@@ -72,7 +72,7 @@ func lRem(c *command.Call) {
 	case limit < 0:
 		side, limit = kind.Right, -max(limit, -math.MaxInt64)
 	}
-	spots := kind.SpotsOf(o, side, c.Args[3], limit)
+	spots := kind.SortKeysOf(o, side, c.Args[3], limit)
 	for _, s := range spots {
 		kind.RemoveItem(c.Access.Edit(key), s)
 	}

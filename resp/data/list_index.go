@@ -78,7 +78,7 @@ func span(length, start, stop int64) (first, n int64) {
 
 // LSET key index element
 func lSet(c *command.Call) {
-	c.Access.Far()
+	c.Access.AllowLongScan()
 	key := c.Key(1)
 	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
@@ -97,13 +97,13 @@ func lSet(c *command.Call) {
 		c.Fail(errNoIndex)
 		return
 	}
-	kind.SetItem(c.Access.Edit(key), it.Spot, c.Args[3])
+	kind.SetItem(c.Access.Edit(key), it.SortKey, c.Args[3])
 	c.Reply.SimpleString("OK")
 }
 
 // LTRIM key start stop
 func lTrim(c *command.Call) {
-	c.Access.Far()
+	c.Access.AllowLongScan()
 	start, ok := c.Int(2)
 	if !ok {
 		return

@@ -80,7 +80,7 @@ func endOfList(c *command.Call) {
 	}
 	for it := range kind.Items(o, side, "") {
 		c.Reply.Array(2)
-		c.Reply.BulkString(string(it.Spot))
+		c.Reply.BulkString(string(it.SortKey))
 		c.Reply.Bulk(it.Value())
 		return
 	}
@@ -108,9 +108,9 @@ func takeFromList(c *command.Call) {
 	if !ok {
 		return
 	}
-	present := kind.HasItem(o, kind.Spot(c.Args[2]))
+	present := kind.HasItem(o, kind.SortKey(c.Args[2]))
 	if present {
-		kind.RemoveItem(c.Access.Edit(key), kind.Spot(c.Args[2]))
+		kind.RemoveItem(c.Access.Edit(key), kind.SortKey(c.Args[2]))
 		End(c, key)
 	}
 	replyFlag(c, present)

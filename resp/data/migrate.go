@@ -26,13 +26,13 @@ func migrateSpec() command.Spec {
 			"<password>|AUTH2 (<username> <password>)] [KEYS <key> ...]",
 		Arity: -6, Flags: command.WriteFlag | command.MovableKeys, Category: command.CatKeyspace | command.CatDangerous,
 		Tips:     []string{"nondeterministic_output"},
-		FirstKey: 3, LastKey: 3, Step: 1, KeyFlags: []command.KeyFlags{
+		FirstKey: 3, LastKey: 3, KeyStep: 1, KeyFlags: []command.KeyFlags{
 			command.KeyRW | command.KeyAccess | command.KeyDelete,
 			command.KeyRW | command.KeyAccess | command.KeyDelete | command.KeyIncomplete,
 		}, Group: "generic", Since: "2.6.0",
 		Complexity: "O(N) with the size of the values",
 		Summary:    "Sends keys to a Redis, and deletes them here unless COPY is given.",
-		MayWait:    migrate, Waits: true,
+		MayWait:    migrate, WaitsLong: true,
 	}
 }
 
@@ -96,7 +96,7 @@ const migrateRounds = 10
 // MIGRATE host port key|"" destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key
 // ...]
 func migrate(r *command.Request) {
-	if r.InStep() {
+	if r.InTxn() {
 		r.Fail("ERR MIGRATE is not possible in transactions")
 		return
 	}

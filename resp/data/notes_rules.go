@@ -13,12 +13,12 @@ func WithEvents(specs []command.Spec) []command.Spec {
 	rules := eventRules()
 	for i := range specs {
 		s := &specs[i]
-		s.NotesOf = slowRules[s.Name]
-		if s.Notes == nil { // a spec may have its own rule
-			s.Notes = rules[s.Name]
+		s.EventsOf = slowRules[s.Name]
+		if s.Notify == nil { // a spec may have its own rule
+			s.Notify = rules[s.Name]
 		}
 		for j := range s.Subcommands {
-			s.Subcommands[j].Notes = rules[s.Name+"|"+s.Subcommands[j].Name]
+			s.Subcommands[j].Notify = rules[s.Name+"|"+s.Subcommands[j].Name]
 		}
 	}
 	return specs
@@ -26,8 +26,8 @@ func WithEvents(specs []command.Spec) []command.Spec {
 
 // eventRules returns, by command name, the rules that derive keyspace notifications from what a command did to its
 // keys, in Redis 8's order. A command without a rule emits none.
-func eventRules() map[string]func(*command.Notes) {
-	rules := map[string]func(*command.Notes){
+func eventRules() map[string]func(*command.Notifier) {
+	rules := map[string]func(*command.Notifier){
 		"set": noteSet, "setex": noteSetWithin, "psetex": noteSetWithin, "mset": noteEachSet,
 		"msetnx": noteEachSet, "getex": noteGetEx,
 		"pfadd": noteAdded(events.String, "pfadd"), "setbit": noteBits, "bitfield": noteBitField,
@@ -92,21 +92,21 @@ func eventRules() map[string]func(*command.Notes) {
 }
 
 // noteChange is the rule for a command that emits one event for any change to its first key, which it may delete.
-func noteChange(class events.Class, name string) func(*command.Notes) {
-	return func(n *command.Notes) {
+func noteChange(class events.Class, name string) func(*command.Notifier) {
+	return func(n *command.Notifier) {
 		if n.Changed(0) {
-			n.Tell(0, class, name)
+			n.Emit(0, class, name)
 			n.Emptied(0)
 		}
 	}
 }
 
 // noteStored is the rule for commands that store a result in their first key, or delete the key if the result is empty.
-func noteStored(class events.Class, name string) func(*command.Notes) {
-	return func(n *command.Notes) {
-		if n.There(0) {
+func noteStored(class events.Class, name string) func(*command.Notifier) {
+	return func(n *command.Notifier) {
+		if n.Exists(0) {
 			n.Replaced(0)
-			n.Tell(0, class, name)
+			n.Emit(0, class, name)
 		} else {
 			n.Emptied(0)
 		}
@@ -114,11 +114,11 @@ func noteStored(class events.Class, name string) func(*command.Notes) {
 }
 
 // noteMade is the rule for commands that reply 1 or OK if they have created key i.
-func noteMade(i int, name string) func(*command.Notes) {
-	return func(n *command.Notes) {
+func noteMade(i int, name string) func(*command.Notifier) {
+	return func(n *command.Notifier) {
 		switch {
 		case replied(n, ":0"):
-		case n.There(i):
+		case n.Exists(i):
 			noteArrival(n, i, name)
 		default: // its deadline has passed
 			n.Emptied(i)
@@ -128,32 +128,32 @@ func noteMade(i int, name string) func(*command.Notes) {
 
 // noteArrival emits the events of a key that was copied, moved or restored. Any old value is deleted first, so the key
 // counts as new.
-func noteArrival(n *command.Notes, i int, name string) {
+func noteArrival(n *command.Notifier, i int, name string) {
 	n.Keys[i].Was = false
-	n.Tell(i, events.Generic, name)
+	n.Emit(i, events.Generic, name)
 	n.Replaced(i)
 }
 
 // replied reports whether the reply is the given line.
-func replied(n *command.Notes, line string) bool { return string(n.Text()) == line+"\r\n" }
+func replied(n *command.Notifier, line string) bool { return string(n.Text()) == line+"\r\n" }
 
 // noteAdded is the rule for commands that reply with the number of new elements.
-func noteAdded(class events.Class, name string) func(*command.Notes) {
-	return func(n *command.Notes) {
+func noteAdded(class events.Class, name string) func(*command.Notifier) {
+	return func(n *command.Notifier) {
 		if !replied(n, ":0") {
-			n.Tell(0, class, name)
+			n.Emit(0, class, name)
 		}
 	}
 }
 
-func noteRemoved(n *command.Notes) {
+func noteRemoved(n *command.Notifier) {
 	for i := range n.Keys {
 		n.Emptied(i)
 	}
 }
 
-func noteSet(n *command.Notes) {
-	if !n.There(0) { // its deadline has passed
+func noteSet(n *command.Notifier) {
+	if !n.Exists(0) { // its deadline has passed
 		n.Emptied(0)
 		return
 	}
@@ -161,50 +161,50 @@ func noteSet(n *command.Notes) {
 		return
 	}
 	n.Replaced(0)
-	n.Tell(0, events.String, "set")
+	n.Emit(0, events.String, "set")
 	if len(n.Args) > 3 {
 		if o, _ := parseSet(n.Args, 3, forSet); o.unit != noUnit {
-			n.Tell(0, events.Generic, "expire")
+			n.Emit(0, events.Generic, "expire")
 		}
 	}
 }
 
-func noteSetWithin(n *command.Notes) {
+func noteSetWithin(n *command.Notifier) {
 	n.Replaced(0)
-	n.Tell(0, events.String, "set")
-	n.Tell(0, events.Generic, "expire")
+	n.Emit(0, events.String, "set")
+	n.Emit(0, events.Generic, "expire")
 }
 
-func noteEachSet(n *command.Notes) {
+func noteEachSet(n *command.Notifier) {
 	for i := range n.Keys {
 		if n.Changed(i) {
 			n.Replaced(i)
-			n.Tell(i, events.String, "set")
+			n.Emit(i, events.String, "set")
 		}
 	}
 }
 
-func noteGetEx(n *command.Notes) {
+func noteGetEx(n *command.Notifier) {
 	switch o, _ := parseSet(n.Args, 2, forGetEx); {
 	case !n.Changed(0):
-	case !n.There(0):
+	case !n.Exists(0):
 		n.Emptied(0)
 	case o.unit != noUnit:
-		n.Tell(0, events.Generic, "expire")
+		n.Emit(0, events.Generic, "expire")
 	default:
-		n.Tell(0, events.Generic, "persist")
+		n.Emit(0, events.Generic, "persist")
 	}
 }
 
 // noteBits is for changes of a string that may have changed no bit.
-func noteBits(n *command.Notes) {
+func noteBits(n *command.Notifier) {
 	if n.Changed(0) && (!n.Keys[0].Was || !kind.SameValue(n.Keys[0].Before, n.Access.Object(n.Keys[0].Key))) {
-		n.Tell(0, events.String, "setbit")
+		n.Emit(0, events.String, "setbit")
 	}
 }
 
 // noteBitField emits no setbit event if every write overflowed, although the string may have grown.
-func noteBitField(n *command.Notes) {
+func noteBitField(n *command.Notifier) {
 	ops, _ := parseBitFieldOps(n.Call)
 	writes := 0
 	for _, s := range ops {
@@ -220,40 +220,40 @@ func noteBitField(n *command.Notes) {
 	}
 }
 
-func noteExpire(n *command.Notes) {
+func noteExpire(n *command.Notifier) {
 	switch {
 	case !replied(n, ":1"):
-	case n.There(0):
-		n.Tell(0, events.Generic, "expire")
+	case n.Exists(0):
+		n.Emit(0, events.Generic, "expire")
 	default:
 		n.Emptied(0)
 	}
 }
 
-func noteRename(n *command.Notes) {
+func noteRename(n *command.Notifier) {
 	if replied(n, ":0") || n.Keys[0].Key == n.Keys[1].Key {
 		return
 	}
 	n.Keys[1].Was = false // any old value is deleted first
 	n.Begin(1)
-	n.Tell(0, events.Generic, "rename_from")
+	n.Emit(0, events.Generic, "rename_from")
 	noteArrival(n, 1, "rename_to")
 }
 
 // noteMoved is for MOVE, with the key in both databases.
-func noteMoved(n *command.Notes) {
+func noteMoved(n *command.Notifier) {
 	n.Begin(1)
-	n.Tell(0, events.Generic, "move_from")
+	n.Emit(0, events.Generic, "move_from")
 	noteArrival(n, 1, "move_to")
 }
 
-func noteListMove(n *command.Notes) {
+func noteListMove(n *command.Notifier) {
 	from, to, _ := ends(n.Args)
 	if !n.Changed(0) {
 		return
 	}
-	n.Tell(1, events.List, pushNames[to])
-	n.Tell(0, events.List, popNames[from])
+	n.Emit(1, events.List, pushNames[to])
+	n.Emit(0, events.List, popNames[from])
 	n.Emptied(0)
 }
 
@@ -263,15 +263,15 @@ var (
 )
 
 // notePops is the rule for LMPOP and ZMPOP, which pop from the first non-empty key.
-func notePops(class events.Class, first, last string, sides [2]string) func(*command.Notes) {
-	return func(n *command.Notes) {
+func notePops(class events.Class, first, last string, sides [2]string) func(*command.Notifier) {
+	return func(n *command.Notifier) {
 		name := first
 		if q, _ := parseMultiPop(n.Args[1:], sides); q.last {
 			name = last
 		}
 		for i := range n.Keys {
 			if n.Changed(i) {
-				n.Tell(i, class, name)
+				n.Emit(i, class, name)
 				n.Emptied(i)
 				return
 			}
@@ -280,25 +280,25 @@ func notePops(class events.Class, first, last string, sides [2]string) func(*com
 }
 
 // noteTrim emits ltrim for any existing list, even if nothing was removed.
-func noteTrim(n *command.Notes) {
+func noteTrim(n *command.Notifier) {
 	if n.Keys[0].Was {
-		n.Tell(0, events.List, "ltrim")
+		n.Emit(0, events.List, "ltrim")
 		n.Emptied(0)
 	}
 }
 
-func noteSetMove(n *command.Notes) {
+func noteSetMove(n *command.Notifier) {
 	if !n.Changed(0) || n.Keys[0].Key == n.Keys[1].Key {
 		return
 	}
-	n.Tell(0, events.Set, "srem")
+	n.Emit(0, events.Set, "srem")
 	n.Emptied(0)
 	if !kind.HasMember(n.Keys[1].Before, n.Args[3]) {
-		n.Tell(1, events.Set, "sadd")
+		n.Emit(1, events.Set, "sadd")
 	}
 }
 
-func noteScores(n *command.Notes) {
+func noteScores(n *command.Notifier) {
 	if !n.Changed(0) {
 		return
 	}
@@ -312,43 +312,43 @@ func noteScores(n *command.Notes) {
 			break
 		}
 	}
-	n.Tell(0, events.SortedSet, name)
+	n.Emit(0, events.SortedSet, name)
 }
 
-func noteCombined(n *command.Notes) {
+func noteCombined(n *command.Notifier) {
 	names := [...]string{mergeUnion: "zunionstore", mergeInter: "zinterstore", mergeDiff: "zdiffstore"}
 	noteStored(events.SortedSet, names[n.Args[1][0]-'0'])(n)
 }
 
-func noteEntry(n *command.Notes) {
+func noteEntry(n *command.Notifier) {
 	if !n.Changed(0) {
 		return
 	}
-	n.Tell(0, events.Stream, "xadd")
+	n.Emit(0, events.Stream, "xadd")
 	if k := n.Keys[0]; kind.StreamLength(n.Access.Object(k.Key)) <= kind.StreamLength(k.Before) {
-		n.Tell(0, events.Stream, "xtrim")
+		n.Emit(0, events.Stream, "xtrim")
 	}
 }
 
 // noteConsumer is the rule for commands that create a missing consumer. Arguments 2 and 3 are the group and the
 // consumer.
-func noteConsumer(n *command.Notes) {
+func noteConsumer(n *command.Notifier) {
 	group, name := n.Args[2], n.Args[3]
-	if n.There(0) && kind.ConsumerOf(n.Keys[0].Before, group, name) == nil &&
+	if n.Exists(0) && kind.ConsumerOf(n.Keys[0].Before, group, name) == nil &&
 		kind.ConsumerOf(n.Access.Object(n.Keys[0].Key), group, name) != nil {
-		n.Tell(0, events.Stream, "xgroup-createconsumer")
+		n.Emit(0, events.Stream, "xgroup-createconsumer")
 	}
 }
 
 // noteInternal is the rule for internal commands that store another command's result.
-func noteInternal(n *command.Notes) {
+func noteInternal(n *command.Notifier) {
 	if n.Changed(0) {
 		n.Replaced(0)
 		n.Emptied(0)
 	}
 }
 
-func noteFieldTimes(n *command.Notes) {
+func noteFieldTimes(n *command.Notifier) {
 	name := "hexpire"
 	if bytes.Contains(n.Text(), []byte(":2\r\n")) { // fieldGone
 		name = "hdel"
@@ -357,13 +357,13 @@ func noteFieldTimes(n *command.Notes) {
 }
 
 // noteExpired is the rule for the removal of expired keys and fields.
-func noteExpired(n *command.Notes) {
+func noteExpired(n *command.Notifier) {
 	switch {
 	case !n.Changed(0) && !replied(n, ":1"):
 	case n.Keys[0].Expired || n.Keys[0].Lapsed:
 		n.Begin(0)
 	default:
-		n.Tell(0, events.Hash, "hexpired")
+		n.Emit(0, events.Hash, "hexpired")
 		n.Emptied(0)
 	}
 }

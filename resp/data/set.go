@@ -15,29 +15,29 @@ func SetSpecs() []command.Spec {
 	)
 	combine := func(name, complexity, summary string, how combination) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, Step: 1,
+			Name: name, Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags: access, Tips: unordered,
 			Complexity: complexity, Mode: reads, Run: combined(how), Summary: summary,
 		}
 	}
 	store := func(name, complexity, summary string, how combination, target command.KeyFlags) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 1,
+			Name: name, Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags:   []command.KeyFlags{target | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			Complexity: complexity, ModeOf: storeMode,
 			Run: combinedInto(how), Summary: summary,
 		}
 	}
 	specs := []command.Spec{
-		combine("sdiff", total, "Returns the difference of multiple sets.", difference).Taking("<key> ..."),
-		combine("sinter", least, "Returns the intersect of multiple sets.", intersection).Taking("<key> ..."),
-		combine("sunion", total, "Returns the union of multiple sets.", union).Taking("<key> ..."),
+		combine("sdiff", total, "Returns the difference of multiple sets.", difference).WithUsage("<key> ..."),
+		combine("sinter", least, "Returns the intersect of multiple sets.", intersection).WithUsage("<key> ..."),
+		combine("sunion", total, "Returns the union of multiple sets.", union).WithUsage("<key> ..."),
 		store("sdiffstore", total, "Stores the difference of multiple sets in a key.",
-			difference, command.KeyOW).Taking("<destination> <key> ..."),
+			difference, command.KeyOW).WithUsage("<destination> <key> ..."),
 		store("sinterstore", least, "Stores the intersect of multiple sets in a key.",
-			intersection, command.KeyRW).Taking("<destination> <key> ..."),
+			intersection, command.KeyRW).WithUsage("<destination> <key> ..."),
 		store("sunionstore", total, "Stores the union of multiple sets in a key.",
-			union, command.KeyOW).Taking("<destination> <key> ..."),
+			union, command.KeyOW).WithUsage("<destination> <key> ..."),
 		{
 			Name: "sadd", Usage: "<key> <member> ...", Element: 2,
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM | command.Fast,
@@ -54,7 +54,7 @@ func SetSpecs() []command.Spec {
 			Name: "sintercard", Usage: "<numkeys> <key> ... [LIMIT <limit>]",
 			Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access,
 			Since: "7.0.0", Complexity: total,
-			Mode: reads, Run: sInterCard, WaitsOf: command.Misnumbered(1), MayWait: misnumberedSets,
+			Mode: reads, Run: sInterCard, NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedSets,
 			Summary: "Returns the number of members of the intersect of multiple sets.",
 		},
 		{
@@ -76,7 +76,7 @@ func SetSpecs() []command.Spec {
 		},
 		{
 			Name: "smove", Usage: "<source> <destination> <member>",
-			Arity: 4, Flags: command.WriteFlag | command.Fast, FirstKey: 1, LastKey: 2, Step: 1,
+			Arity: 4, Flags: command.WriteFlag | command.Fast, FirstKey: 1, LastKey: 2, KeyStep: 1,
 			Mode: changes, Run: sMove,
 			KeyFlags: []command.KeyFlags{
 				command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyInsert,
@@ -112,7 +112,7 @@ func SetSpecs() []command.Spec {
 		},
 	}
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatSet, "set", "1.0.0")
+		specs[i] = specs[i].WithDefaults(command.CatSet, "set", "1.0.0")
 	}
 	return specs
 }

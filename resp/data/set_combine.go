@@ -157,7 +157,7 @@ const manyMembers = 4096
 // storeMany is store for large results on a standalone node. It does nothing and reports false if the result is small,
 // or if its members must be replicated.
 func storeMany(c *command.Call, key object.Key, how combination, sets []members) bool {
-	if !slices.ContainsFunc(sets, func(s members) bool { return s.size() > manyMembers }) || !c.Access.Sole() {
+	if !slices.ContainsFunc(sets, func(s members) bool { return s.size() > manyMembers }) || !c.Access.Standalone() {
 		return false
 	}
 	enough, n := 0, int64(0)
@@ -168,7 +168,7 @@ func storeMany(c *command.Call, key object.Key, how combination, sets []members)
 	if enough < manyMembers {
 		return false
 	}
-	filled := c.Access.Fill(key, func(yield func(object.CellName, []byte) bool) {
+	filled := c.Access.BulkLoad(key, func(yield func(object.CellName, []byte) bool) {
 		how(sets, func(member string) bool {
 			n++
 			return yield(kind.MemberCell(member), nil)

@@ -18,7 +18,7 @@ import (
 // SiblingSpecs returns Kindred's own commands on conflicts.
 func SiblingSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
-		s.FirstKey, s.LastKey, s.Step = 1, 1, 1
+		s.FirstKey, s.LastKey, s.KeyStep = 1, 1, 1
 		s.Category, s.Group, s.Since = command.CatString, "string", command.Kindred
 		return s
 	}

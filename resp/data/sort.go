@@ -22,7 +22,7 @@ func SortSpecs() []command.Spec {
 		return command.Spec{
 			Name: name, Arity: -2, Flags: flags | command.MovableKeys,
 			Category: command.CatSet | command.CatSortedSet | command.CatList | command.CatDangerous,
-			FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			FirstKey: 1, LastKey: 1, KeyStep: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Group: "generic", Since: since,
 			Complexity: "O(N+M*log(M)) where N is the number of elements and M the number of those that are " +
 				"returned; and one read for each BY and GET of an element",
@@ -30,13 +30,14 @@ func SortSpecs() []command.Spec {
 		}
 	}
 	sort := row("sort", "1.0.0", "Sorts the elements of a list, a set or a sorted set, and may store the result.",
-		command.WriteFlag|command.DenyOOM).Taking("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) " +
+		command.WriteFlag|
+			command.DenyOOM).WithUsage("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) " +
 		"...] [ASC|DESC] [ALPHA] [STORE <destination>]")
 	sort.Target = sortTarget
 	return []command.Spec{
 		sort,
 		row("sort_ro", "7.0.0", "Returns the sorted elements of a list, a set or a sorted set.", command.ReadOnly).
-			Taking("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) ...] [ASC|DESC] [ALPHA]"),
+			WithUsage("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) ...] [ASC|DESC] [ALPHA]"),
 	}
 }
 

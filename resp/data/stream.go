@@ -112,7 +112,7 @@ func StreamSpecs() []command.Spec {
 		s := &specs[i]
 		s.Category, s.Group = command.CatStream, "stream"
 		if s.FirstKey == 0 && s.Keyword == "" && s.Subcommands == nil {
-			s.FirstKey, s.LastKey, s.Step = 1, 1, 1
+			s.FirstKey, s.LastKey, s.KeyStep = 1, 1, 1
 		}
 		if s.Subcommands != nil {
 			s.Category = 0
@@ -129,7 +129,7 @@ func xGroupSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
 		s.Flags |= command.WriteFlag
 		s.Category, s.Group = command.CatStream, "stream"
-		s.FirstKey, s.LastKey, s.Step = 2, 2, 1
+		s.FirstKey, s.LastKey, s.KeyStep = 2, 2, 1
 		if s.Since == "" {
 			s.Since = "5.0.0"
 		}
@@ -184,7 +184,7 @@ func xGroupSpec() command.Spec {
 func xInfoSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
 		s.Flags, s.Category, s.Group, s.Since, s.Mode = command.ReadOnly, command.CatStream, "stream", "5.0.0", Looks
-		s.FirstKey, s.LastKey, s.Step, s.KeyFlags = 2, 2, 1, []command.KeyFlags{command.KeyRO | command.KeyAccess}
+		s.FirstKey, s.LastKey, s.KeyStep, s.KeyFlags = 2, 2, 1, []command.KeyFlags{command.KeyRO | command.KeyAccess}
 		return s
 	}
 	consumers := command.Spec{

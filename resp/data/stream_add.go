@@ -175,7 +175,7 @@ func xAdd(c *command.Call) {
 	}
 	e := c.Access.Edit(key)
 	kind.BeginStream(e)
-	home := h.IsHome(e.Dot().Node, c.Command.Leads)
+	home := h.IsHome(e.Dot().Node, c.Command.AtFirstPrimary)
 	id := a.ID
 	switch {
 	case a.wholly:

@@ -187,8 +187,8 @@ func xAckDel(c *command.Call) {
 }
 
 // noteDeletedEntries is for commands that may change a stream's groups without deleting an entry.
-func noteDeletedEntries(n *command.Notes) {
+func noteDeletedEntries(n *command.Notifier) {
 	if k := n.Keys[0]; kind.StreamLength(n.Access.Object(k.Key)) < kind.StreamLength(k.Before) {
-		n.Tell(0, events.Stream, "xdel")
+		n.Emit(0, events.Stream, "xdel")
 	}
 }

@@ -85,7 +85,7 @@ func remember(c *command.Call, o *object.Object, message kind.Message) {
 }
 
 // noteAddition is noteEntry unless the XADD was a repeat.
-func noteAddition(n *command.Notes) {
+func noteAddition(n *command.Notifier) {
 	if k := n.Keys[0]; kind.HeadOf(n.Access.Object(k.Key)).Last != kind.HeadOf(k.Before).Last {
 		noteEntry(n)
 	}

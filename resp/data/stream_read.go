@@ -179,8 +179,8 @@ func xReadGroup(r *command.Request) {
 // runStreams reads the streams and, with BLOCK, waits if they have nothing new. Reads of pending entries never block.
 // Consumers of a group are served in arrival order.
 func runStreams(r *command.Request, s *streamRead) {
-	if s.block < 0 && r.Step == nil {
-		transaction.AtOnce(r)
+	if s.block < 0 && r.Txn == nil {
+		transaction.RunAndReply(r)
 		return
 	}
 	if !prepareStreams(r, s) {

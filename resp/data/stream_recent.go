@@ -15,7 +15,7 @@ func Redis8StreamSpecs() []command.Spec {
 			Name: "xackdel", Usage: "<key> <group> " + referencePolicyUsage + ids,
 			Arity: -6, Flags: write, Since: "8.2.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate | command.KeyDelete},
-			Mode:     changes, Run: xAckDel, Notes: noteDeletedEntries,
+			Mode:     changes, Run: xAckDel, Notify: noteDeletedEntries,
 			Summary: "Acknowledges entries for a consumer group and deletes them from the stream.",
 		},
 		{
@@ -28,7 +28,7 @@ func Redis8StreamSpecs() []command.Spec {
 			Name: "xdelex", Usage: "<key> " + referencePolicyUsage + ids,
 			Arity: -5, Flags: write, Since: "8.2.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete},
-			Mode:     changes, Run: xDelEx, Notes: noteDeletedEntries,
+			Mode:     changes, Run: xDelEx, Notify: noteDeletedEntries,
 			Summary: "Deletes entries from a stream, with a policy for the groups that still refer to them.",
 		},
 		{
@@ -45,15 +45,15 @@ func Redis8StreamSpecs() []command.Spec {
 		},
 	}
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatStream, "stream", "")
+		specs[i] = specs[i].WithDefaults(command.CatStream, "stream", "")
 	}
 	claiming := command.Spec{
 		Name: "kindred.xreadclaim", Arity: 8, Flags: command.WriteFlag,
 		KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
-		Mode:     changes, Run: xReadGroupOne, Notes: noteConsumer,
+		Mode:     changes, Run: xReadGroupOne, Notify: noteConsumer,
 		Complexity: "O(N*log(N)) with the number of entries pending in the group",
 		Summary: "Used internally by XREADGROUP with CLAIM: delivers idle and new entries of one stream to a " +
 			"consumer.",
 	}
-	return append(specs, claiming.Completed(command.CatKeyspace|command.CatDangerous, "generic", command.Kindred))
+	return append(specs, claiming.WithDefaults(command.CatKeyspace|command.CatDangerous, "generic", command.Kindred))
 }

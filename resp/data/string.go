@@ -11,8 +11,8 @@ import (
 // reads first. An idempotent command may be retried on another coordinator.
 const (
 	reads      = cluster.Read | cluster.Idempotent
-	readsCells = reads | cluster.AtOnce    // reads several cells of one collection
-	Looks      = reads | cluster.Untouched // reads metadata, which does not count as a use of the key
+	readsCells = reads | cluster.Atomic  // reads several cells of one collection
+	Looks      = reads | cluster.NoTouch // reads metadata, which does not count as a use of the key
 	sets       = cluster.Write | cluster.Idempotent
 	changes    = cluster.Read | cluster.Write
 	repeatable = cluster.Read | cluster.Write | cluster.Idempotent
@@ -53,7 +53,7 @@ func StringSpecs() []command.Spec {
 		{
 			Name: "get", Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "1.0.0",
-			Mode: reads, Near: true, Run: get,
+			Mode: reads, AllowFollowerRead: true, Run: get,
 			Summary: "Returns the string value of a key.",
 		},
 		{
@@ -104,13 +104,13 @@ func StringSpecs() []command.Spec {
 		},
 		{
 			Name: "lcs", Usage: "<key1> <key2> [LEN] [IDX] [MINMATCHLEN <len>] [WITHMATCHLEN]",
-			Arity: -3, Flags: command.ReadOnly, FirstKey: 1, LastKey: 2, Step: 1, KeyFlags: access, Since: "7.0.0",
+			Arity: -3, Flags: command.ReadOnly, FirstKey: 1, LastKey: 2, KeyStep: 1, KeyFlags: access, Since: "7.0.0",
 			Complexity: "O(N*M) where N and M are the lengths of s1 and s2, respectively", MayWait: lcs,
 			Summary: "Finds the longest common substring.",
 		},
 		{
 			Name: "mget", Usage: "<key> ...",
-			Arity: -2, Flags: command.ReadOnly | command.Fast, FirstKey: 1, LastKey: -1, Step: 1,
+			Arity: -2, Flags: command.ReadOnly | command.Fast, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags: access, Since: "1.0.0",
 			Tips: []string{"request_policy:multi_shard"}, Complexity: "O(N) where N is the number of keys to retrieve.",
 			Mode: reads, Run: mGet, Merge: command.MergeArrays,
@@ -118,7 +118,7 @@ func StringSpecs() []command.Spec {
 		},
 		{
 			Name: "mset", Usage: "(<key> <value>) ...",
-			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 2,
+			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, KeyStep: 2,
 			KeyFlags: overwrite, Since: "1.0.1",
 			Tips:       []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
 			Complexity: "O(N) where N is the number of keys to set.", Mode: sets, Run: mSet, Merge: command.MergeOK,
@@ -126,7 +126,7 @@ func StringSpecs() []command.Spec {
 		},
 		{
 			Name: "msetnx", Usage: "(<key> <value>) ...",
-			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 2, Since: "1.0.1",
+			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, KeyStep: 2, Since: "1.0.1",
 			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyInsert},
 			Tips:       []string{"request_policy:multi_shard", "response_policy:agg_min"},
 			Complexity: "O(N) where N is the number of keys to set.", Mode: changes, Run: mSetNX,
@@ -184,7 +184,7 @@ func StringSpecs() []command.Spec {
 	}
 	specs = append(specs, conditionalStringSpecs()...)
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatString, "string", "")
+		specs[i] = specs[i].WithDefaults(command.CatString, "string", "")
 	}
 	return specs
 }

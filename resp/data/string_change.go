@@ -18,7 +18,7 @@ func appendTo(c *command.Call) {
 	if o != nil && !fits(c, int64(size)+int64(len(more))) {
 		return
 	}
-	if !c.Access.Takes(int64(len(more))) {
+	if !c.Access.MayAllocate(int64(len(more))) {
 		return
 	}
 	kind.Overwrite(c.Access.Edit(key), size, more)
@@ -48,7 +48,7 @@ func setRange(c *command.Call) {
 	if !fits(c, offset) || !fits(c, offset+int64(len(part))) { // the sum of two that fit does not wrap
 		return
 	}
-	if !c.Access.Takes(int64(len(part))) {
+	if !c.Access.MayAllocate(int64(len(part))) {
 		return
 	}
 	kind.Overwrite(c.Access.Edit(key), int(offset), part)

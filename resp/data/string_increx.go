@@ -200,18 +200,18 @@ func replyBounded[N any](c *command.Call, b kind.Bounded[N], err error, write fu
 	return b.Addition, !b.Rejected
 }
 
-func noteIncrEx(n *command.Notes) {
-	if !n.Changed(0) || !n.There(0) {
+func noteIncrEx(n *command.Notifier) {
+	if !n.Changed(0) || !n.Exists(0) {
 		n.Emptied(0)
 		return
 	}
 	options, _ := parseIncrEx(n.Args)
 	if options.byFloat != nil {
-		n.Tell(0, events.String, "incrbyfloat")
+		n.Emit(0, events.String, "incrbyfloat")
 	} else {
-		n.Tell(0, events.String, "incrby")
+		n.Emit(0, events.String, "incrby")
 	}
 	if name := options.deadlineEvent(n.Keys[0].Before); name != "" {
-		n.Tell(0, events.Generic, name)
+		n.Emit(0, events.Generic, name)
 	}
 }

@@ -67,7 +67,7 @@ func mSetEx(c *command.Call) {
 }
 
 // noteMSetEx has the order of Redis, which reports the TTL of each key before its value.
-func noteMSetEx(n *command.Notes) {
+func noteMSetEx(n *command.Notifier) {
 	if !replied(n, ":1") {
 		return
 	}
@@ -75,8 +75,8 @@ func noteMSetEx(n *command.Notes) {
 	for i := range n.Keys {
 		n.Replaced(i)
 		if options.unit != noUnit {
-			n.Tell(i, events.Generic, "expire")
+			n.Emit(i, events.Generic, "expire")
 		}
-		n.Tell(i, events.String, "set")
+		n.Emit(i, events.String, "set")
 	}
 }

@@ -15,14 +15,14 @@ func zsetMemberSpecs() []command.Spec {
 		return command.Spec{
 			Name: name, Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access,
 			Since: "6.2.0", Complexity: complexity,
-			Mode: reads, Run: merged(how), WaitsOf: command.Misnumbered(1),
+			Mode: reads, Run: merged(how), NeedsMayWait: command.Misnumbered(1),
 			MayWait: misnumberedKeys(1), Summary: summary,
 		}
 	}
 	store := func(name, since, complexity, summary string, how merger) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -4, Flags: command.WriteFlag | command.DenyOOM | command.MovableKeys, FirstKey: 1,
-			LastKey: 1, Step: 1, NumKeys: 2, Since: since,
+			LastKey: 1, KeyStep: 1, NumKeys: 2, Since: since,
 			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			Complexity: complexity, MayWait: mergedInto(how), Summary: summary,
 		}
@@ -40,17 +40,17 @@ func zsetMemberSpecs() []command.Spec {
 	)
 	specs := []command.Spec{
 		combine("zdiff", diff, "Returns the difference between multiple sorted sets.", mergeDiff).
-			Taking("<numkeys> <key> ... [WITHSCORES]"),
+			WithUsage("<numkeys> <key> ... [WITHSCORES]"),
 		combine("zinter", inter, "Returns the intersect of multiple sorted sets.", mergeInter).
-			Taking(weighted + " [WITHSCORES]"),
+			WithUsage(weighted + " [WITHSCORES]"),
 		combine("zunion", union, "Returns the union of multiple sorted sets.", mergeUnion).
-			Taking(weighted + " [WITHSCORES]"),
+			WithUsage(weighted + " [WITHSCORES]"),
 		store("zdiffstore", "6.2.0", diff, "Stores the difference of multiple sorted sets in a key.", mergeDiff).
-			Taking("<destination> <numkeys> <key> ..."),
+			WithUsage("<destination> <numkeys> <key> ..."),
 		store("zinterstore", "2.0.0", inter, "Stores the intersect of multiple sorted sets in a key.", mergeInter).
-			Taking("<destination> " + weighted),
+			WithUsage("<destination> " + weighted),
 		store("zunionstore", "2.0.0", union, "Stores the union of multiple sorted sets in a key.", mergeUnion).
-			Taking("<destination> " + weighted),
+			WithUsage("<destination> " + weighted),
 		{
 			Name: "zadd", Usage: "<key> [NX|XX] [GT|LT] [CH] [INCR] (<score> <member>) ...", Element: -1,
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM | command.Fast,
@@ -77,7 +77,7 @@ func zsetMemberSpecs() []command.Spec {
 			Name: "zintercard", Usage: "<numkeys> <key> ... [LIMIT <limit>]",
 			Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access, Since: "7.0.0",
 			Complexity: "O(N*K) where N is the size of the smallest of K sorted sets.",
-			Mode:       reads, Run: zInterCard, WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
+			Mode:       reads, Run: zInterCard, NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "Returns the number of members of the intersect of multiple sorted sets.",
 		},
 		{
@@ -85,7 +85,7 @@ func zsetMemberSpecs() []command.Spec {
 			Arity: -4, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1, KeyFlags: pops, Since: "7.0.0",
 			Complexity: "O(K) + O(M*log(N)) where K is the number of keys, N the number of elements in the sorted " +
 				"set, and M of those popped.",
-			Mode: changes, Run: zMPop, WaitsOf: command.Misnumbered(1), MayWait: misnumberedPop(scoreSides),
+			Mode: changes, Run: zMPop, NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedPop(scoreSides),
 			Summary: "Returns the highest- or lowest-scoring members of the first of some sorted sets that is not " +
 				"empty after removing them.",
 		},
@@ -143,7 +143,7 @@ func zsetMemberSpecs() []command.Spec {
 		},
 	}
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatSortedSet, "sorted-set", "")
+		specs[i] = specs[i].WithDefaults(command.CatSortedSet, "sorted-set", "")
 	}
 	return specs
 }
@@ -190,45 +190,45 @@ func zsetRangeSpecs() []command.Spec {
 	}
 	specs := []command.Spec{
 		number("zcount", "2.0.0", "Returns the count of members in a sorted set that have scores within a range.",
-			zCount).Taking("<key> <min> <max>"),
+			zCount).WithUsage("<key> <min> <max>"),
 		number("zlexcount", "2.8.9", "Returns the number of members in a sorted set within a lexicographical range.",
-			zLexCount).Taking("<key> <min> <max>"),
+			zLexCount).WithUsage("<key> <min> <max>"),
 		query("zrange", "1.2.0", "", "Returns members in a sorted set within a range of indexes.",
 			rangeKind{free: true}).
-			Taking("<key> <start> <stop> [BYSCORE|BYLEX] [REV] [LIMIT (<offset> <count>)] [WITHSCORES]"),
+			WithUsage("<key> <start> <stop> [BYSCORE|BYLEX] [REV] [LIMIT (<offset> <count>)] [WITHSCORES]"),
 		query("zrangebylex", "2.8.9", "`ZRANGE` with the `BYLEX` argument",
 			"Returns members in a sorted set within a lexicographical range.",
-			rangeKind{by: byMember}).Taking("<key> <min> <max> [LIMIT (<offset> <count>)]"),
+			rangeKind{by: byMember}).WithUsage("<key> <min> <max> [LIMIT (<offset> <count>)]"),
 		query("zrangebyscore", "1.0.5", "`ZRANGE` with the `BYSCORE` argument",
 			"Returns members in a sorted set within a range of scores.",
-			rangeKind{by: byScore}).Taking("<key> <min> <max> [WITHSCORES] [LIMIT (<offset> <count>)]"),
+			rangeKind{by: byScore}).WithUsage("<key> <min> <max> [WITHSCORES] [LIMIT (<offset> <count>)]"),
 		query("zrevrange", "1.2.0", "`ZRANGE` with the `REV` argument",
 			"Returns members in a sorted set within a range of indexes in reverse order.",
-			rangeKind{by: byRank, reverse: true}).Taking("<key> <start> <stop> [WITHSCORES]"),
+			rangeKind{by: byRank, reverse: true}).WithUsage("<key> <start> <stop> [WITHSCORES]"),
 		query("zrevrangebylex", "2.8.9", "`ZRANGE` with the `REV` and `BYLEX` arguments",
 			"Returns members in a sorted set within a lexicographical range in reverse order.", rangeKind{
 				by: byMember, reverse: true,
-			}).Taking("<key> <max> <min> [LIMIT (<offset> <count>)]"),
+			}).WithUsage("<key> <max> <min> [LIMIT (<offset> <count>)]"),
 		query("zrevrangebyscore", "2.2.0", "`ZRANGE` with the `REV` and `BYSCORE` arguments",
 			"Returns members in a sorted set within a range of scores in reverse order.", rangeKind{
 				by: byScore, reverse: true,
-			}).Taking("<key> <max> <min> [WITHSCORES] [LIMIT (<offset> <count>)]"),
+			}).WithUsage("<key> <max> <min> [WITHSCORES] [LIMIT (<offset> <count>)]"),
 		rank("zrank", "Returns the index of a member in a sorted set ordered by ascending scores.", false).
-			Taking("<key> <member> [WITHSCORE]"),
+			WithUsage("<key> <member> [WITHSCORE]"),
 		rank("zrevrank", "Returns the index of a member in a sorted set ordered by descending scores.", true).
-			Taking("<key> <member> [WITHSCORE]"),
+			WithUsage("<key> <member> [WITHSCORE]"),
 		remove("zremrangebylex", "2.8.9",
 			"Removes members in a sorted set within a lexicographical range. Deletes it if all were removed.",
-			zRemRangeByLex).Taking("<key> <min> <max>"),
+			zRemRangeByLex).WithUsage("<key> <min> <max>"),
 		remove("zremrangebyrank", "2.0.0",
 			"Removes members in a sorted set within a range of indexes. Deletes it if all were removed.",
-			zRemRangeByRank).Taking("<key> <start> <stop>"),
+			zRemRangeByRank).WithUsage("<key> <start> <stop>"),
 		remove("zremrangebyscore", "1.2.0",
 			"Removes members in a sorted set within a range of scores. Deletes it if all were removed.",
-			zRemRangeByScore).Taking("<key> <min> <max>"),
+			zRemRangeByScore).WithUsage("<key> <min> <max>"),
 		{
 			Name: "zrangestore", Usage: "<dst> <src> <min> <max> [BYSCORE|BYLEX] [REV] [LIMIT (<offset> <count>)]",
-			Arity: -5, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: 2, Step: 1, Since: since,
+			Arity: -5, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: 2, KeyStep: 1, Since: since,
 			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			ModeOf:   zRangeStoreMode, Run: zRangeStore,
 			Complexity: "O(log(N)+M) where N is the number of elements in the sorted set and M of those stored.",
@@ -236,7 +236,7 @@ func zsetRangeSpecs() []command.Spec {
 		},
 	}
 	for i := range specs {
-		specs[i] = specs[i].Completed(command.CatSortedSet, "sorted-set", "")
+		specs[i] = specs[i].WithDefaults(command.CatSortedSet, "sorted-set", "")
 	}
 	return specs
 }

@@ -206,7 +206,7 @@ func removeRange(c *command.Call, by ordering) {
 		c.Reply.Int(0)
 		return
 	}
-	var found []kind.Spot
+	var found []kind.SortKey
 	for s := range kind.Between(o, object.ZSet, bounds.in(o, false), false, 0) {
 		found = append(found, s)
 	}
@@ -214,7 +214,7 @@ func removeRange(c *command.Call, by ordering) {
 	c.Reply.Int(int64(len(found)))
 }
 
-func removeScored(c *command.Call, key object.Key, found []kind.Spot) {
+func removeScored(c *command.Call, key object.Key, found []kind.SortKey) {
 	if len(found) == 0 {
 		return
 	}

@@ -35,13 +35,13 @@ func popOne(c *command.Call, greatest bool) {
 }
 
 // popScored removes up to n members with the lowest or highest scores from a sorted set.
-func popScored(c *command.Call, key object.Key, o *object.Object, n int64, greatest bool) (popped []kind.Spot) {
+func popScored(c *command.Call, key object.Key, o *object.Object, n int64, greatest bool) (popped []kind.SortKey) {
 	if o == nil || n == 0 {
 		return nil
 	}
 	end := kind.Ascend(o, object.ZSet, "")
 	if greatest {
-		end = kind.Descend(o, object.ZSet, kind.EndSpot)
+		end = kind.Descend(o, object.ZSet, kind.MaxSortKey)
 	}
 	for s := range end {
 		popped = append(popped, s)
@@ -54,7 +54,7 @@ func popScored(c *command.Call, key object.Key, o *object.Object, n int64, great
 }
 
 // writePopped replies with members and their scores.
-func writePopped(c *command.Call, popped []kind.Spot) {
+func writePopped(c *command.Call, popped []kind.SortKey) {
 	pairs(c, len(popped), true)
 	for _, s := range popped {
 		pair(c, s.Member(), s.Score())

@@ -57,7 +57,7 @@ func parseBounds(by ordering, low, high []byte) (b bounds, failure string) {
 }
 
 // in resolves the range in a sorted set. If reverse is set, ranks count from the highest score.
-func (b *bounds) in(o *object.Object, reverse bool) kind.SpotRange {
+func (b *bounds) in(o *object.Object, reverse bool) kind.SortKeyRange {
 	switch {
 	case b.by == byScore:
 		return kind.RangeOfScores(b.scores[0], b.scores[1])
@@ -142,8 +142,8 @@ func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failu
 }
 
 // of yields the matching members of a sorted set, which is nil if the key does not exist.
-func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.Spot] {
-	return func(yield func(kind.Spot) bool) {
+func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
+	return func(yield func(kind.SortKey) bool) {
 		if o == nil || q.limit == 0 || q.skip < 0 {
 			return
 		}

@@ -15,7 +15,7 @@ type Scripts struct {
 func New(h *command.Handler) *Scripts {
 	s := &Scripts{Handler: h}
 	s.scripts.init(h)
-	s.ShareScripts(metadata.Alone())
+	s.ShareScripts(metadata.Standalone())
 	h.ScriptCache = s
 	return s
 }

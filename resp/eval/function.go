@@ -149,7 +149,7 @@ func (s *scripts) addLibraries(
 	r *command.Request, codes []string, flush bool,
 	validate func(known *loadedLibraries, fresh []*script.Library) error,
 ) ([]*script.Library, error) {
-	if !r.Queued && r.Handler.Full() {
+	if !r.Queued && r.Handler.MemoryFull() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)
 	}
 	s.loading.Lock()

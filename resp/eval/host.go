@@ -74,7 +74,7 @@ func (h *scriptHost) checkCall(spec *command.Spec, args [][]byte) string {
 // allowedInScripts reports whether scripts may call a command. Blocking commands are allowed, but return immediately.
 func allowedInScripts(s *command.Spec) bool {
 	switch {
-	case len(s.Subcommands) > 0, s.Waits, s.Flags&command.NoScript != 0 && s.Block == nil:
+	case len(s.Subcommands) > 0, s.WaitsLong, s.Flags&command.NoScript != 0 && s.Block == nil:
 		return false
 	}
 	return s.Since != command.Kindred || s.OnKeys()

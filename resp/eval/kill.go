@@ -62,7 +62,7 @@ func killOnPeers(r *command.Request) (killed bool, unreachable int) {
 		if i == status.Self {
 			continue
 		}
-		reply, err := r.Handler.Cluster.Errand(node.ID, r.Session.User, command.Buf, killTimeout)
+		reply, err := r.Handler.Cluster.Forward(node.ID, r.Session.User, command.Buf, killTimeout)
 		switch {
 		case err != nil:
 			unreachable++

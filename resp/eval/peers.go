@@ -47,11 +47,11 @@ func serveScriptToPeer(r *command.Request) {
 // may call it.
 func findScript(r *command.Request, sha []byte) *script.Script {
 	h := Of(r.Handler)
-	if s := h.scripts.find(sha); s != nil || len(sha) != shaLength || h.Cluster.Sole() {
+	if s := h.scripts.find(sha); s != nil || len(sha) != shaLength || h.Cluster.Standalone() {
 		return s
 	}
 	name, user := string(bytes.ToLower(sha)), r.Session.User
-	transaction.AskOnce(r, "script "+name, func() { h.pullScript(name, user) })
+	transaction.FetchOnce(r, "script "+name, func() { h.pullScript(name, user) })
 	return h.scripts.find(sha)
 }
 
@@ -67,7 +67,7 @@ func (h *Scripts) pullScript(sha, user string) {
 		}
 		pending++
 		go func() {
-			reply, _ := h.Cluster.Errand(node.ID, user, request.Buf, peerScriptTimeout) // an error counts as a miss
+			reply, _ := h.Cluster.Forward(node.ID, user, request.Buf, peerScriptTimeout) // an error counts as a miss
 			replies <- reply
 		}()
 	}

@@ -139,7 +139,7 @@ func (s *runningScripts) watch() {
 		lockLimit := s.lockLimit()
 		for _, r := range s.list {
 			switch {
-			case r.interruptible && r.ticks*int(tickInterval) >= int(transaction.LongestHeld):
+			case r.interruptible && r.ticks*int(tickInterval) >= int(transaction.MaxLockTime):
 				r.slow = true
 				r.run.Stop(transaction.ErrSlowScript.Error())
 			case r.holdsLocks && lockLimit > 0 && s.now().Sub(r.began) > lockLimit:

@@ -24,7 +24,7 @@ func Specs() []command.Spec {
 			Since: since, NumKeys: 2,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Complexity: "Depends on the script that is executed.", Summary: summary, MayWait: how,
-			Steps: true,
+			IsScript: true,
 		}
 		if strings.HasPrefix(name, "fcall") {
 			s.Complexity = "Depends on the function that is executed."
@@ -36,17 +36,17 @@ func Specs() []command.Spec {
 	}
 	return []command.Spec{
 		run("eval", "2.6.0", "Executes a server-side Lua script.",
-			evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
+			evalText).WithUsage("<script> <numkeys> [<key> ...] [<arg> ...]"),
 		run("eval_ro", "7.0.0", "Executes a read-only server-side Lua script.",
-			evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
+			evalText).WithUsage("<script> <numkeys> [<key> ...] [<arg> ...]"),
 		run("evalsha", "2.6.0", "Executes a server-side Lua script by SHA1 digest.",
-			evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
+			evalSHA).WithUsage("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
 		run("evalsha_ro", "7.0.0", "Executes a read-only server-side Lua script by SHA1 digest.",
-			evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
+			evalSHA).WithUsage("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
 		run("fcall", "7.0.0", "Invokes a function.", callFunction).
-			Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
+			WithUsage("<function> <numkeys> [<key> ...] [<arg> ...]"),
 		run("fcall_ro", "7.0.0", "Invokes a read-only function.",
-			callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
+			callFunction).WithUsage("<function> <numkeys> [<key> ...] [<arg> ...]"),
 		scriptSpec(), functionSpec(), peerScriptSpec(),
 	}
 }

@@ -90,7 +90,7 @@ func own(batch [][][]byte) [][][]byte {
 
 func (h *tester) run(s *Session, args [][]byte) {
 	name := strings.ToLower(string(args[0]))
-	s.Ran(&name)
+	s.SetLastCommand(&name)
 	switch strings.ToUpper(name) {
 	case "PING":
 		s.Out.SimpleString("PONG")

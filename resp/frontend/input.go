@@ -70,7 +70,7 @@ func (in *input) grow(n int) {
 	if space := in.parse.Room(); space >= needed && space < size {
 		size = space
 	}
-	grown := mem.Room(size)[:len(in.data)]
+	grown := mem.Uninitialized(size)[:len(in.data)]
 	mem.Copy(grown, in.data)
 	in.data, in.own = grown, grown
 }

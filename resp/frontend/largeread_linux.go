@@ -37,7 +37,7 @@ func (l *loop) startBackgroundRead(s *loopConn) {
 
 // readLarge reads until the current argument is complete, the socket is empty, or backgroundReadMax is reached.
 func (s *loopConn) readLarge() (a backgroundResult) {
-	var yield mem.Turn
+	var yield mem.Yielder
 	for {
 		space := s.in.space()
 		n, err := readNow(s.fd, space)
@@ -57,7 +57,7 @@ func (s *loopConn) readLarge() (a backgroundResult) {
 		if !a.more || s.in.argumentArrived() || a.n >= backgroundReadMax {
 			return a
 		}
-		yield.Pass(n)
+		yield.Add(n)
 	}
 }
 

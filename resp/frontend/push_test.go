@@ -134,7 +134,7 @@ func TestSlowSubscriber(t *testing.T) {
 		slow, quick := dial(), dial()
 		to := []*Session{h.session(slow), h.session(quick)}
 		for _, s := range to {
-			s.Subscribed(1, 0, 0)
+			s.SetSubscriptions(1, 0, 0)
 		}
 		message := append(bytes.Repeat([]byte("x"), 1<<20), '\n')
 		for i := 0; h.server.Stats().OutputLimitCuts == 0; i++ {

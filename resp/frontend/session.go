@@ -83,7 +83,7 @@ type Session struct {
 	Close bool
 	// SegmentSize is handler state kept between batches: how many pipelined commands to run at once, adapted to the
 	// size of their replies. It is initially 0.
-	Stretch int
+	SegmentSize int
 	// Subscriber and Tracker are the handler's state for Pub/Sub and client-side caching, initially nil.
 	Subscriber, Tracker any
 	// Debugger is the handler's state for SCRIPT DEBUG, or nil.
@@ -128,7 +128,7 @@ func (s *Session) Update(change func()) {
 }
 
 // SetSubscriptions records the number of channels, patterns and shard channels that the client is subscribed to.
-func (s *Session) Subscribed(channels, patterns, shards int) {
+func (s *Session) SetSubscriptions(channels, patterns, shards int) {
 	s.Update(func() { s.Channels, s.Patterns, s.Shards = channels, patterns, shards })
 	if s.conn != nil {
 		s.conn.subscriber.Store(s.Subscriptions() > 0 || s.Monitor)
@@ -137,13 +137,13 @@ func (s *Session) Subscribed(channels, patterns, shards int) {
 
 // SetMonitor records whether the client runs MONITOR. Like a subscriber, such a client is exempt from the idle timeout
 // and has the Pub/Sub output limit.
-func (s *Session) Monitors(on bool) {
+func (s *Session) SetMonitor(on bool) {
 	s.Update(func() { s.Monitor = on })
-	s.Subscribed(s.Channels, s.Patterns, s.Shards)
+	s.SetSubscriptions(s.Channels, s.Patterns, s.Shards)
 }
 
 // IsSubscribed reports whether the client has any subscription. Any goroutine may call it.
-func (s *Session) Listens() bool {
+func (s *Session) IsSubscribed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Subscriptions() > 0
@@ -162,7 +162,7 @@ func (s *Session) SetProto(version uint8) {
 }
 
 // SetLastCommand records the full name of the last command for CLIENT LIST. *command must not change afterwards.
-func (s *Session) Ran(command *string) { s.command.Store(command) }
+func (s *Session) SetLastCommand(command *string) { s.command.Store(command) }
 
 // Context returns a context that is done when the connection is closed, the client hangs up, or Shutdown stops waiting.
 // It is created on first use, so that fast commands do not pay for it.

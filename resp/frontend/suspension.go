@@ -20,7 +20,7 @@ const awaitInterval = 10 * time.Millisecond
 // AwaitBatches waits until the currently suspended batches of all sessions other than except have finished, or ctx
 // ends. It does not wait for batches that start later or are blocked on other clients. It also returns if the server is
 // paused, since the pause may be holding the batches back.
-func (s *Server) Settle(ctx context.Context, except *Session) error {
+func (s *Server) AwaitBatches(ctx context.Context, except *Session) error {
 	waiting := map[*conn]uint32{}
 	for _, c := range s.all() {
 		if n := c.suspended.n.Load(); n%2 == 1 && &c.Session != except && !c.blocked.Load() {

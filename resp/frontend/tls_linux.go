@@ -35,7 +35,7 @@ func (set *loopSet) handshake(
 			return
 		}
 		stream, err := tlsstream.Handshake(handshakeConn{file, addrs}, hello,
-			tlsListener.Config(), tlsListener.Patience)
+			tlsListener.Config(), tlsListener.HandshakeTimeout)
 		if err == nil {
 			fd, err = duplicate(file)
 		}

@@ -30,7 +30,7 @@ func tlsListener(t *testing.T, must bool) (*tlsstream.Listener, *tls.Config) {
 	cert, roots := testkit.Certificate(t, "127.0.0.1")
 	config := &tls.Config{Certificates: []tls.Certificate{cert}}
 	return &tlsstream.Listener{
-		Config: func() *tls.Config { return config }, Must: must, Patience: testTimeout,
+		Config: func() *tls.Config { return config }, Must: must, HandshakeTimeout: testTimeout,
 	}, &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"}
 }
 

@@ -8,7 +8,7 @@ type Transaction struct {
 	// Bytes is the memory that Commands use.
 	Bytes int
 	// Aborted is true if a command could not be queued, so that EXEC must fail.
-	Faulty bool
+	Aborted bool
 }
 
 // subscribedAndWatched reports whether the client has subscriptions, and how many keys it watches.

@@ -107,7 +107,7 @@ func TestShutdownWithWaitingClient(t *testing.T) {
 		c := dial()
 		c.send("ECHO x\r\nWAIT x\r\n")
 		await(t, h.held)
-		if err := h.server.Settle(context.Background(), nil); err != nil {
+		if err := h.server.AwaitBatches(context.Background(), nil); err != nil {
 			t.Fatal(err)
 		}
 		if err := h.server.Shutdown(context.Background()); err != nil {

@@ -24,8 +24,8 @@ const (
 // limit shrinks as the node's unread output grows.
 func (p *pipeline) segmentLimit() int {
 	limit := MaxSegment
-	if p.s.Stretch > 0 {
-		limit = p.s.Stretch
+	if p.s.SegmentSize > 0 {
+		limit = p.s.SegmentSize
 	}
 	if unread := p.owner.unread.Load(); unread > maxLargeBytes {
 		limit = min(limit, max(1, 16>>(unread/maxLargeBytes)))
@@ -42,7 +42,7 @@ func (p *pipeline) resizeSegment() {
 	for _, c := range p.commands[:p.used] {
 		bytes += len(c.Reply)
 	}
-	p.s.Stretch = max(1, min(segmentOutput*p.used/(bytes+1), 4*p.segmentLimit(), MaxSegment))
+	p.s.SegmentSize = max(1, min(segmentOutput*p.used/(bytes+1), 4*p.segmentLimit(), MaxSegment))
 }
 
 // waitReader resumes once the client has read nearly all replies. The client may keep sending meanwhile.
@@ -67,7 +67,7 @@ const (
 
 // mustAwaitEviction reports whether the next segment has to wait for eviction. A segment waits at most once.
 func (p *pipeline) mustAwaitEviction() bool {
-	if p.waited || !p.h.Crowded() {
+	if p.waited || !p.h.Evicting() {
 		return false
 	}
 	spec := p.h.TableFor(p.s).Find(p.batch[p.next])
@@ -78,7 +78,7 @@ func (p *pipeline) mustAwaitEviction() bool {
 func (p *pipeline) waitEviction() {
 	ticker := time.NewTicker(evictionPollInterval)
 	defer ticker.Stop()
-	for deadline := time.Now().Add(evictionTimeout); p.h.Crowded() && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(evictionTimeout); p.h.Evicting() && time.Now().Before(deadline); {
 		<-ticker.C
 	}
 	p.waited = true
@@ -129,7 +129,7 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 		}
 		inner := p.h.PublicTable().Find(args[end+1:])
 		return inner != nil && (inner.Inner != nil || p.mayReplicate(p.h.PublicTable(), args[end+1:]))
-	case spec.Steps && spec.Flags&command.ReadOnly == 0:
+	case spec.IsScript && spec.Flags&command.ReadOnly == 0:
 		return !p.owner.DeclaresNoWrites(spec, args[1])
 	default:
 		return spec.Flags&command.WriteFlag != 0 || spec.Publishes() || spec.FullName() == "pfcount"

@@ -231,8 +231,8 @@ func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 		return [][]byte{checks[b.spec.Block.Kind], key}
 	}
 	w := b.wanted
-	if a.Most > 0 {
-		w.Count = min(w.Count, int64(a.Most))
+	if a.Max > 0 {
+		w.Count = min(w.Count, int64(a.Max))
 	}
 	return b.spec.Block.Attempt(b.args, &w, key)
 }
@@ -245,7 +245,7 @@ func (b *blocked) prepare(args [][]byte) {
 	b.command.DB = b.p.h.Cluster.Databases().Stored(b.waiter.Keys[0].DB)
 	b.command.Proto, b.command.Quorum = b.p.s.Out.Proto, b.waiter.Quorum
 	if b.p.s.NoTouch {
-		b.command.Mode |= cluster.Untouched
+		b.command.Mode |= cluster.NoTouch
 	}
 }
 
@@ -287,7 +287,7 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 			b.spec.Block.Reply(&w, b.args[b.wanted.First+a.Key], reply)
 		}
 	}
-	a.Outcome, b.reply = blocking.Settled, w.Buf
+	a.Outcome, b.reply = blocking.Completed, w.Buf
 }
 
 func (b *blocked) Timed() bool { return b.wanted.Timeout > 0 }

@@ -45,7 +45,7 @@ func (p *pipeline) gatherOne(args [][]byte, choice quorum.Choice) {
 		transaction.Queue(p.h, p.s, spec, args, &p.scratch)
 		p.endReply(nil, replyStart)
 		p.recorder.Meter(spec, args, 0)
-	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
+	case spec.Run != nil && (spec.NeedsMayWait == nil || !spec.NeedsMayWait(args)):
 		p.gatherKeyed(spec, args, choice)
 	case spec.FullName() == "exec":
 		p.gatherExec(spec, args, choice)
@@ -96,7 +96,7 @@ func (p *pipeline) gatherExec(exec *command.Spec, args [][]byte, choice quorum.C
 		return
 	}
 	c := p.add(p.h.Table().Find(packed.Args), packed.Args, packed.Slot, choice)
-	c.Mode, c.Known = packed.Mode|c.Mode&(cluster.Untouched|cluster.Replay), packed.Known
+	c.Mode, c.Known = packed.Mode|c.Mode&(cluster.NoTouch|cluster.Replay), packed.Known
 	p.items = append(p.items, item{spec: exec, command: c, silent: p.muted})
 	p.recorder.Ran(exec, args)
 }
@@ -151,14 +151,14 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	if p.s.Replay {
 		c.Mode |= cluster.Replay
 	}
-	c.MayBeNear = spec.Near
+	c.AllowFollowerRead = spec.AllowFollowerRead
 	return c
 }
 
 // noTouchMode returns cluster.NoTouch if the command must not count as a use of its keys, and 0 otherwise.
 func (p *pipeline) noTouchMode(spec *command.Spec) cluster.Mode {
 	if p.s.NoTouch && spec.Name != "touch" { // TOUCH always counts, as in Redis
-		return cluster.Untouched
+		return cluster.NoTouch
 	}
 	return 0
 }

@@ -149,11 +149,11 @@ func (p *pipeline) dispatchLocal() flow {
 	switch spec := p.request.Spec(); {
 	case spec.Block != nil:
 		return p.block()
-	case spec.ReadsEachKey() && p.h.Cluster.Sole():
+	case spec.ReadsEachKey() && p.h.Cluster.Standalone():
 		return p.readSnapshot()
 	case spec.ReadsEachKey():
 		return p.readOptimistically()
-	case spec.Steps:
+	case spec.IsScript:
 		return p.runScripts()
 	case spec.NeedsTransaction():
 		return p.transact()
@@ -190,7 +190,7 @@ func (p *pipeline) wait() {
 	p.request.Ctx = p.s.Context()
 	transaction.KeepQueued(p.s)
 	copied := 0
-	if spec := p.request.Spec(); spec.Flags&command.Blocking != 0 || spec.Waits {
+	if spec := p.request.Spec(); spec.Flags&command.Blocking != 0 || spec.WaitsLong {
 		p.flushStatsBefore() // copyBatch drops the earlier commands
 		p.copyBatch()
 		copied = p.copied

@@ -102,7 +102,7 @@ func (g *optimisticReads) validate() flow {
 		args := append(p.scratch.Args.Take(len(c.Args))[:0], c.Args...)
 		args[len(args)-1] = nil
 		again[i] = p.add(p.h.Table().Find(args), args, c.Slot, c.Quorum)
-		again[i].DB, again[i].Mode = c.DB, cluster.Read|cluster.Idempotent|cluster.Untouched
+		again[i].DB, again[i].Mode = c.DB, cluster.Read|cluster.Idempotent|cluster.NoTouch
 	}
 	compare := func() flow {
 		for i := 0; i < g.consistent; i++ {
@@ -171,7 +171,7 @@ func (g *optimisticReads) asTransactions() {
 		p.request = read.Request
 		p.request.Ctx = p.s.Context()
 		replyStart := len(p.s.Out.Buf)
-		transaction.AtOnce(&p.request)
+		transaction.RunAndReply(&p.request)
 		p.replied(read.Spec(), replyStart)
 	}
 	p.flushStats()
@@ -202,7 +202,7 @@ func (p *pipeline) readSnapshot() flow {
 	for i := range positions {
 		positions[i] = i
 	}
-	funcs := func(run func(engine.Body) bool) {
+	funcs := func(run func(engine.Func) bool) {
 		for keys := range slices.Chunk(positions, readChunk) {
 			args := r.Args
 			if len(keys) < len(positions) {
@@ -215,7 +215,7 @@ func (p *pipeline) readSnapshot() flow {
 			parts, emitted = append(parts, command.Part{Reply: c.Reply, Keys: keys}), append(emitted, c.Events...)
 		}
 	}
-	done := p.h.Cluster.Here(funcs)
+	done := p.h.Cluster.ViewLocal(funcs)
 	p.used = 0
 	if !done {
 		return p.transact()

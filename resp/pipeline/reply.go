@@ -110,7 +110,7 @@ func (p *pipeline) sendReplies() flow {
 			out.Buf = append(out.Buf, p.buffered[it.start:it.end]...)
 			continue
 		}
-		if c := it.command; c.Rest != nil && c.Err == nil && !it.silent {
+		if c := it.command; c.Remainder != nil && c.Err == nil && !it.silent {
 			go p.sendPages(c)
 			return suspended
 		}
@@ -150,7 +150,7 @@ func (p *pipeline) sendPages(c *cluster.Command) {
 			break
 		}
 		var err error
-		page, err = c.Rest.Next()
+		page, err = c.Remainder.Next()
 		if err == io.EOF {
 			break
 		} else if err != nil {

@@ -93,7 +93,7 @@ func (p *pipeline) gatherScripts() (all []command.Request) {
 	first := p.request
 	for len(all) < maxBatchedScripts && p.mayJoin() {
 		args := p.batch[p.next]
-		if spec := p.h.Table().Find(args); spec == nil || !spec.Steps || p.h.Refusal(p.s, spec, args) != "" {
+		if spec := p.h.Table().Find(args); spec == nil || !spec.IsScript || p.h.Refusal(p.s, spec, args) != "" {
 			break
 		}
 		if all == nil {

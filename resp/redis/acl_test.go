@@ -50,7 +50,7 @@ func TestUsersAgreeWithRedis(t *testing.T) {
 
 // twoNodes are two nodes that have the same users.
 func twoNodes(t *testing.T) (a, b *node, shared *metadata.Register) {
-	shared = metadata.Alone()
+	shared = metadata.Standalone()
 	a, b = newKeyspace(t), newKeyspace(t)
 	for _, n := range []*node{a, b} {
 		n.Share(shared)
@@ -125,7 +125,7 @@ func TestConfiguredUsersApplyOnce(t *testing.T) {
 	begin(b, "user alice on ~b +get", edited)
 
 	// Lines that the cluster wrote to a file are not applied again either.
-	if err := command.NoteLines(shared, a.Users()); err != nil {
+	if err := command.MarkFileUsers(shared, a.Users()); err != nil {
 		t.Fatal(err)
 	}
 	a.run(s, "acl setuser alice off")
@@ -142,7 +142,7 @@ func TestConfiguredUsersApplyOnce(t *testing.T) {
 		if err := a.ConfiguredUsers(nil); err != nil {
 			t.Fatal(err)
 		}
-		if !b.DefaultUser().Takes([]byte(step.holds)) {
+		if !b.DefaultUser().AcceptsPassword([]byte(step.holds)) {
 			t.Errorf("after a start with the password %s it is not %s", step.configured, step.holds)
 		}
 	}

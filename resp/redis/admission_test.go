@@ -39,7 +39,7 @@ func TestMaxmemoryBehavesLikeRedis(t *testing.T) {
 			{"full", "lmove FROM TO left left", "copy FROM TO", "mset FROM 1 TO 2", "rename FROM TO", "move TO 1"},
 		} {
 			var full atomic.Bool
-			n := newKeyspace(t, func(o *command.Options) { o.Full = full.Load })
+			n := newKeyspace(t, func(o *command.Options) { o.MemoryFull = full.Load })
 			s := n.session()
 			redis.doAll(batchOf("config set maxmemory 0", "flushall", keys.Replace("rpush FROM a b c d")))
 			n.run(s, keys.Replace("rpush FROM a b c d"), "function load '"+library+"'")
@@ -80,9 +80,9 @@ func TestNoPartialEffectsWhenFull(t *testing.T) {
 				left.Store(1 << 30)
 				out := func() bool { return left.Add(-1) < 0 }
 				n := newKeyspace(t, func(o *command.Options) {
-					o.Full = out
+					o.MemoryFull = out
 					if disk {
-						o.Full, o.Short = nil, out
+						o.MemoryFull, o.DiskFull = nil, out
 					}
 				})
 				s := n.session()

@@ -55,7 +55,9 @@ func BenchmarkServe(b *testing.B) {
 func BenchmarkRun(b *testing.B) {
 	n := newNode(b)
 	n.run(n.session(), "t.set a 1")
-	c := &cluster.Command{Args: batchOf("t.get a")[0], FirstKey: 1, LastKey: 1, Step: 1, Proto: 2, Mode: cluster.Read}
+	c := &cluster.Command{
+		Args: batchOf("t.get a")[0], FirstKey: 1, LastKey: 1, KeyStep: 1, Proto: 2, Mode: cluster.Read,
+	}
 	b.ReportAllocs()
 	for b.Loop() {
 		c.Reply = c.Reply[:0]

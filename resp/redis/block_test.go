@@ -415,7 +415,7 @@ func TestBlockedAsynchronously(t *testing.T) {
 // awaitSpec returns a command that blocks with Await until its key is a string, and returns the value.
 func awaitSpec() command.Spec {
 	return command.Spec{
-		Name: "t.await", Arity: 3, Flags: command.ReadOnly | command.Blocking, FirstKey: 1, LastKey: 1, Step: 1,
+		Name: "t.await", Arity: 3, Flags: command.ReadOnly | command.Blocking, FirstKey: 1, LastKey: 1, KeyStep: 1,
 		KeyFlags: []command.KeyFlags{command.KeyRO},
 		MayWait: func(r *command.Request) {
 			seconds, ok := data.WaitTime(r, 2)

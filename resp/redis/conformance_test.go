@@ -19,7 +19,7 @@ func TestConformance(t *testing.T) {
 		ran := 0
 		for i := range cases {
 			c := &cases[i]
-			if !c.For(persona == frontend.Cluster) || c.NotYet() != "" {
+			if !c.For(persona == frontend.Cluster) || c.SkippedFeature() != "" {
 				continue
 			}
 			ran++

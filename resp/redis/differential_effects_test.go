@@ -30,7 +30,7 @@ func TestEffectsAgreeWithRedis8(t *testing.T) {
 		t.Run(f.name, func(t *testing.T) {
 			e := newEffects(t, &f)
 			for i := range commands {
-				e.node.cluster.store.SetSole(i < commands/2)
+				e.node.cluster.store.SetStandalone(i < commands/2)
 				args := e.generator.command()
 				e.compare(args)
 				if i%3 == 0 { // the second time it often changes nothing

@@ -59,7 +59,7 @@ type fakeCluster struct {
 	waiting   func() *blocking.Service
 	databases atomic.Pointer[metadata.Databases]
 	channels  *pubsub.Service
-	feed      *feed.Keys
+	feed      *feed.KeyFeed
 	monitor   *feed.Monitor
 	deaf      bool // changes at other nodes are not reported
 	running   sync.WaitGroup
@@ -87,36 +87,36 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 	return c.run(batch, done)
 }
 
-func (c *fakeCluster) Steps(object.Slot) bool { return true }
+func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }
 
-func (c *fakeCluster) Sole() bool { return c.store.Sole() }
+func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 
-func (c *fakeCluster) Here(bodies iter.Seq[engine.Body]) bool {
-	return c.Sole() && c.store.ViewAtOnce(bodies)
+func (c *fakeCluster) ViewLocal(bodies iter.Seq[engine.Func]) bool {
+	return c.Standalone() && c.store.ViewAtOnce(bodies)
 }
 
-// Together runs a transaction in the store, with one part per key.
-func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) bool {
-	s.Leads, s.Err = true, nil
+// RunTxn runs a transaction in the store, with one part per key.
+func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) bool {
+	s.AtFirstPrimary, s.Err = true, nil
 	c.txns++
 	if c.txns == c.downAt {
 		s.Err = cluster.ErrClusterDown
 		return true
 	}
-	step := &engine.Step{Part: func(key object.Key) int { return slices.Index(s.Keys, key) }}
-	step.Body = bodyFunc(func(access *engine.Access) {
+	step := &engine.Txn{Part: func(key object.Key) int { return slices.Index(s.Keys, key) }}
+	step.Func = bodyFunc(func(access *engine.Access) {
 		s.Body.Run(access)
 		s.Err = access.Refused()
 	})
 	for _, key := range s.Keys {
-		step.Tasks = append(step.Tasks, &engine.Task{Slot: key.Slot(), By: s.By})
+		step.Tasks = append(step.Tasks, &engine.Task{Slot: key.Slot(), Origin: s.By})
 	}
 	over := func() {
 		if s.Err == nil {
-			s.Happened()
+			s.OnCommit()
 		}
 	}
-	if !c.store.Together(step, func() { over(); done() }) {
+	if !c.store.Transact(step, func() { over(); done() }) {
 		return false
 	}
 	over()
@@ -131,7 +131,7 @@ func (c *fakeCluster) newWaiting() *blocking.Service {
 		Stored: func(db uint8) uint8 {
 			return c.Databases().Stored(db)
 		}, Shown: func(db uint8) uint8 { return c.Databases().Shown(db) },
-		Standalone: c.Sole,
+		Standalone: c.Standalone,
 	})
 	c.store.SetWatcher(s.Changed)
 	return s
@@ -145,9 +145,9 @@ func (c *fakeCluster) WaitedKeys() int { return c.waiting().Keys() }
 
 func (c *fakeCluster) Channels() *pubsub.Service { return c.channels }
 
-func (c *fakeCluster) Changes() *feed.Keys { return c.feed }
+func (c *fakeCluster) Changes() *feed.KeyFeed { return c.feed }
 
-func (c *fakeCluster) HearsOf(object.Slot) bool { return !c.deaf }
+func (c *fakeCluster) TracksWrites(object.Slot) bool { return !c.deaf }
 
 func (c *fakeCluster) Monitor() *feed.Monitor { return c.monitor }
 
@@ -186,7 +186,7 @@ type fakeTask struct {
 }
 
 func (t fakeTask) Run(access *engine.Access) {
-	t.c.Leads = true
+	t.c.AtFirstPrimary = true
 	t.h.Run(access, t.c)
 }
 
@@ -202,14 +202,14 @@ func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 				continue
 			}
 		}
-		writes = writes || cmd.Mode&(cluster.Write|cluster.AtOnce) != 0
-		tasks = append(tasks, &engine.Task{Slot: cmd.Slot, Body: fakeTask{c.handler, cmd}, By: cmd.By})
+		writes = writes || cmd.Mode&(cluster.Write|cluster.Atomic) != 0
+		tasks = append(tasks, &engine.Task{Slot: cmd.Slot, Func: fakeTask{c.handler, cmd}, Origin: cmd.By})
 		commands = append(commands, cmd)
 	}
 	if !writes { // not on the shard's goroutine, which a view may wait for
 		c.running.Go(func() {
 			for i, cmd := range commands {
-				cmd.Err = c.store.View(tasks[i].Body)
+				cmd.Err = c.store.View(tasks[i].Func)
 			}
 			c.recordEvents(commands)
 			done()
@@ -266,8 +266,8 @@ func (c *fakeCluster) slots(scope keyspace.Scope, slot object.Slot) *engine.Slot
 }
 
 func (c *fakeCluster) Scan(_ context.Context, r keyspace.ScanRequest) (out keyspace.ScanResult, err error) {
-	err = c.store.Scan(c.slots(r.Scope, r.Slot), engine.Place{},
-		func(_ engine.Place, key object.Key, o *object.Object) bool {
+	err = c.store.Scan(c.slots(r.Scope, r.Slot), engine.Cursor{},
+		func(_ engine.Cursor, key object.Key, o *object.Object) bool {
 			if key.DB == r.DB && !o.Tombstone() {
 				out.Keys = append(out.Keys, key.Name)
 			}
@@ -294,8 +294,8 @@ func (c *fakeCluster) RandomKey(context.Context, uint8, quorum.Choice) (string, 
 func (c *fakeCluster) Databases() *metadata.Databases { return c.databases.Load() }
 
 func (c *fakeCluster) SwapDatabases(_ context.Context, a, b uint8) error {
-	c.databases.Store(c.Databases().Exchange(a, b))
-	c.waiting().Moved(func(db uint8) bool { return db == a || db == b })
+	c.databases.Store(c.Databases().Swap(a, b))
+	c.waiting().DatabasesSwapped(func(db uint8) bool { return db == a || db == b })
 	return nil
 }
 
@@ -320,10 +320,10 @@ func (c *fakeCluster) Flush(ctx context.Context, db int) error {
 }
 
 func (c *fakeCluster) remove(key object.Key) {
-	step := &engine.Step{Part: func(object.Key) int { return 0 }, Tasks: []*engine.Task{{Slot: key.Slot()}}}
-	step.Body = bodyFunc(func(access *engine.Access) { access.Remove([]object.Key{key}) })
+	step := &engine.Txn{Part: func(object.Key) int { return 0 }, Tasks: []*engine.Task{{Slot: key.Slot()}}}
+	step.Func = bodyFunc(func(access *engine.Access) { access.Remove([]object.Key{key}) })
 	done := make(chan struct{})
-	if !c.store.Together(step, func() { close(done) }) {
+	if !c.store.Transact(step, func() { close(done) }) {
 		<-done
 	}
 }
@@ -391,7 +391,7 @@ func (c *fakeCluster) WaitReplicas(context.Context, int) (int, error) { return c
 
 func (c *fakeCluster) Quiet() bool { return true }
 
-func (c *fakeCluster) Errand(node, user string, commands []byte, _ time.Duration) ([]byte, error) {
+func (c *fakeCluster) Forward(node, user string, commands []byte, _ time.Duration) ([]byte, error) {
 	if c.forwarded == nil {
 		return []byte("-" + eval.ErrNotBusy + "\r\n"), nil
 	}

@@ -34,8 +34,8 @@ func newKeyspaceOver(t testing.TB, o engine.Options, change ...func(*command.Opt
 }
 
 func (k listedKeys) names(db uint8, kind object.Kind, now int64) (names []string, err error) {
-	err = k.store.Scan(k.slots(keyspace.Whole, 0), engine.Place{},
-		func(_ engine.Place, key object.Key, o *object.Object) bool {
+	err = k.store.Scan(k.slots(keyspace.Whole, 0), engine.Cursor{},
+		func(_ engine.Cursor, key object.Key, o *object.Object) bool {
 			if key.DB == db && !o.Tombstone() && !o.Expired(now) && (kind == object.None || o.Kind() == kind) {
 				names = append(names, key.Name)
 			}
@@ -102,7 +102,7 @@ func (n *node) elsewhere(t *testing.T, name string, base *object.Object, change 
 	}()
 	key := object.Key{Name: name}
 	do := func(s *engine.Store, body func(*engine.Access)) []engine.Change {
-		task := &engine.Task{Slot: key.Slot(), Body: bodyFunc(body)}
+		task := &engine.Task{Slot: key.Slot(), Func: bodyFunc(body)}
 		done := make(chan struct{})
 		if !s.Do([]*engine.Task{task}, func() { close(done) }) {
 			<-done

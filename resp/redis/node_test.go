@@ -47,7 +47,7 @@ const cell object.CellName = "\x01"
 // testSpecs are keyed commands that do as little as can be.
 func testSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
-		s.FirstKey, s.LastKey, s.Step = 1, max(1, s.LastKey), 1
+		s.FirstKey, s.LastKey, s.KeyStep = 1, max(1, s.LastKey), 1
 		s.KeyFlags = []command.KeyFlags{command.KeyRW}
 		if s.Arity < 0 {
 			s.LastKey = -1
@@ -103,7 +103,7 @@ func testSpecs() []command.Spec {
 			}
 			c.Reply.SimpleString("OK")
 		}})
-	mset.Step = 2
+	mset.KeyStep = 2
 	return append(specs, mset, awaitSpec())
 }
 
@@ -172,7 +172,7 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 	n.cluster.handler = n.Handler.Handler
 	n.cluster.channels = pubsub.New(pubsub.Options{Deliver: n.Deliver})
 	n.cluster.monitor = feed.NewMonitor(feed.MonitorOptions{Show: n.Monitored})
-	n.cluster.feed = feed.NewKeys(feed.KeysOptions{Store: store, Changed: n.Changed, Lost: n.Lost})
+	n.cluster.feed = feed.NewKeyFeed(feed.KeyFeedOptions{Store: store, Changed: n.Changed, Lost: n.Lost})
 	return n
 }
 

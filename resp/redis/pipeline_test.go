@@ -283,11 +283,11 @@ func TestCommandsOfOthersNeedNoCluster(t *testing.T) {
 		{"xadd s * f v", 1}, {"xgroup create s g 0", 2},
 	} {
 		c := &cluster.Command{
-			Args: batchOf(test.line)[0], FirstKey: test.key, LastKey: test.key, Step: 1, Proto: 2,
+			Args: batchOf(test.line)[0], FirstKey: test.key, LastKey: test.key, KeyStep: 1, Proto: 2,
 			Mode: cluster.Write | cluster.Read,
 		}
 		c.Slot = c.Key(test.key).Slot()
-		task := &engine.Task{Slot: c.Slot, Body: fakeTask{h.Handler, c}}
+		task := &engine.Task{Slot: c.Slot, Func: fakeTask{h.Handler, c}}
 		done := make(chan struct{})
 		if !n.cluster.store.Do([]*engine.Task{task}, func() { close(done) }) {
 			<-done

@@ -41,7 +41,7 @@ func TestRedundantWrites(t *testing.T) {
 				}
 			}
 			for _, sole := range []bool{true, false} {
-				store.SetSole(sole)
+				store.SetStandalone(sole)
 				n.run(s, "del k", c.fill)
 				check("true false false", c.same, c.same)
 				check("true false false", "multi", c.same, c.same, "set elsewhere 1 xx", "exec")

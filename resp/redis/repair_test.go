@@ -13,7 +13,7 @@ func TestRepair(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
 	n.cluster.repair.Exchanges, n.cluster.repair.Rate = 12, 8<<20
-	n.cluster.repair.Held[antientropy.HeldAway] = 4
+	n.cluster.repair.Held[antientropy.HeldDown] = 4
 	n.cluster.repair.Peers = []antientropy.PeerStats{{ID: "b", Up: true, LastRound: time.UnixMilli(5000), Touched: 3}}
 	got := n.run(s, "repair start", "repair start some", "repair start full 1 2 3", "repair start full 16384",
 		"repair start full 9 -1",

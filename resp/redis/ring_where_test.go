@@ -16,13 +16,13 @@ func TestRingWhere(t *testing.T) {
 	s := n.session()
 	n.run(s, "hello 3")
 	dot := causal.Dot{Actor: causal.Actor{Node: 10, Birth: 11}, Time: 12}
-	holding := keyspace.Holding{
+	holding := keyspace.Summary{
 		Context: causal.Context{causal.Entry(dot)}, Kind: object.String, Deadline: 7, Cells: 1, Versions: 1, Bytes: 99,
 		Dots: []causal.Dot{dot},
 	}
 	n.cluster.replicas = []keyspace.Replica{
-		{Node: "a", Role: keyspace.Primary, Holding: holding},
-		{Node: "b", Role: keyspace.Primary, Holding: holding},
+		{Node: "a", Role: keyspace.Primary, Summary: holding},
+		{Node: "b", Role: keyspace.Primary, Summary: holding},
 		{Node: "c", Role: keyspace.Fallback, Err: errors.New("away")},
 	}
 	where := n.reply(t, s, batchOf("ring where k")).(replyMap)
@@ -48,10 +48,10 @@ func TestRingWhere(t *testing.T) {
 }
 
 func TestEqualPrimaries(t *testing.T) {
-	context := func(at causal.Time) keyspace.Holding {
-		return keyspace.Holding{Context: causal.Context{{Actor: causal.Actor{Node: 1, Birth: 1}, Time: at}}}
+	context := func(at causal.Time) keyspace.Summary {
+		return keyspace.Summary{Context: causal.Context{{Actor: causal.Actor{Node: 1, Birth: 1}, Time: at}}}
 	}
-	primary := func(h keyspace.Holding) keyspace.Replica { return keyspace.Replica{Role: keyspace.Primary, Holding: h} }
+	primary := func(h keyspace.Summary) keyspace.Replica { return keyspace.Replica{Role: keyspace.Primary, Summary: h} }
 	for name, c := range map[string]struct {
 		replicas []keyspace.Replica
 		want     bool
@@ -60,7 +60,7 @@ func TestEqualPrimaries(t *testing.T) {
 		"one":          {[]keyspace.Replica{primary(context(1))}, true},
 		"alike":        {[]keyspace.Replica{primary(context(1)), primary(context(1))}, true},
 		"different":    {[]keyspace.Replica{primary(context(1)), primary(context(2))}, false},
-		"one without":  {[]keyspace.Replica{primary(context(1)), primary(keyspace.Holding{})}, false},
+		"one without":  {[]keyspace.Replica{primary(context(1)), primary(keyspace.Summary{})}, false},
 		"one away": {[]keyspace.Replica{
 			primary(context(1)), {Role: keyspace.Primary, Err: errors.New("away")},
 		}, false},

@@ -37,7 +37,7 @@ func (d *fakeDumps) Go(run func(context.Context)) {
 }
 
 func (d *fakeDumps) Each(visit func(object.Key, *object.Object) error) error {
-	return d.store.Moment(visit)
+	return d.store.ScanSnapshot(visit)
 }
 
 func (d *fakeDumps) Write(write func(io.Writer) error) error {

@@ -155,7 +155,7 @@ func inOrder(reply any) any {
 
 // differsInScripts are the blocking commands that scripts may call from Redis 7.2 on, and WAIT and MIGRATE.
 func differsInScripts(spec *command.Spec) bool {
-	return spec.Block != nil && spec.Flags&command.NoScript != 0 || spec.Waits
+	return spec.Block != nil && spec.Flags&command.NoScript != 0 || spec.WaitsLong
 }
 
 // Scripts are refused the commands that Redis refuses them.

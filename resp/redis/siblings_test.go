@@ -87,11 +87,12 @@ func TestSiblingsAreOneSnapshot(t *testing.T) {
 	// The view finds the value as it was looked up; a second look finds the newer one.
 	view := n.cluster.store.OpenView()
 	defer view.Close()
-	view.Expect(key)
-	view.Look()
+	view.Prefetch(key)
+	view.LookUp()
 	n.run(s, "set k unseen")
 	c := &cluster.Command{
-		Args: [][]byte{[]byte("SIBLINGS"), []byte("k")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), Proto: 2,
+		Args: [][]byte{[]byte("SIBLINGS"), []byte("k")}, FirstKey: 1, LastKey: 1, KeyStep: 1,
+		Slot: key.Slot(), Proto: 2,
 	}
 	if err := view.Run(fakeTask{n.Handler.Handler, c}); err != nil {
 		t.Fatal(err)

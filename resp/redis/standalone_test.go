@@ -20,7 +20,7 @@ func (standaloneKeyspace) Preference(object.Slot) (primaries, fallbacks []string
 func TestStandaloneRepliesAlike(t *testing.T) {
 	alone, other := newKeyspace(t), newKeyspace(t)
 	alone.Handler.Cluster = standaloneKeyspace{listedKeys{alone.cluster}}
-	alone.cluster.store.SetSole(true)
+	alone.cluster.store.SetStandalone(true)
 	members := func(command string, from, to int, each func(int) string) string {
 		var b strings.Builder
 		b.WriteString(command)
@@ -74,7 +74,7 @@ func TestStandaloneRepliesAlike(t *testing.T) {
 func TestWatchSeesWhatWasThereMeanwhile(t *testing.T) {
 	for _, sole := range []bool{false, true} {
 		n := newKeyspace(t)
-		n.cluster.store.SetSole(sole)
+		n.cluster.store.SetStandalone(sole)
 		s, other := n.session(), n.session()
 		for range 2 {
 			n.expect(t, s, "watch k", "OK")

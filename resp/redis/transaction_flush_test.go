@@ -30,7 +30,7 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 	} {
 		for _, sole := range []bool{true, false} {
 			n := newKeyspace(t)
-			n.cluster.store.SetSole(sole)
+			n.cluster.store.SetStandalone(sole)
 			fill := []string{"mset a 1"}
 			for i := range c.keys {
 				fill = append(fill, fmt.Sprint("k", i, " v"))

@@ -16,7 +16,7 @@ type LocalConn struct {
 }
 
 // NewLocalConn returns a connection that MONITOR shows under name. Its commands see expired keys and fields.
-func NewInner(h *pipeline.Handler, name string) *LocalConn {
+func NewLocalConn(h *pipeline.Handler, name string) *LocalConn {
 	client := h.NewInner(name)
 	client.Replay()
 	return &LocalConn{client: client}
@@ -68,7 +68,7 @@ func queuedErrors(errs []string, reply []byte) {
 // ParseCheckpoint reads a key of the checkpoint database.
 func (c *LocalConn) ReadMark(name string) ([]byte, error) {
 	c.db = -1
-	c.client.Select(command.MarksDatabase)
+	c.client.Select(command.CheckpointDatabase)
 	value, _, ok := command.BulkOf(c.client.Run([][][]byte{{[]byte("GET"), []byte(name)}}))
 	if !ok {
 		return nil, errReplies

@@ -40,7 +40,7 @@ func placementOf(t *command.Table, u *Unit) (p placement) {
 			return p
 		}
 		p.repeatable = p.repeatable && overwrites(spec.Name, args)
-		positions := spec.Places(args)
+		positions := spec.KeyPositions(args)
 		if len(positions) == 0 {
 			p.exclusive = true
 			return p
@@ -95,7 +95,7 @@ func checkpointsOf(t *command.Table, u *Unit) (list []Checkpoint) {
 			current = db
 			continue
 		}
-		positions := t.Find(args).Places(args)
+		positions := t.Find(args).KeyPositions(args)
 		if len(positions) == 0 {
 			return nil
 		}

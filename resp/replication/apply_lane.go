@@ -153,7 +153,7 @@ func (l *lane) commands(g *group) (out []Command) {
 		last := g.units[len(g.units)-1]
 		out = append(out, Command{
 			db, [][]byte{
-				[]byte("KINDRED.MARK"), []byte(command.MarkName(g.checkpoint.Slot, db)),
+				[]byte("KINDRED.MARK"), []byte(command.CheckpointKey(g.checkpoint.Slot, db)),
 				checkpointValue(l.a.o.Source, last.End),
 			},
 		})
@@ -286,9 +286,9 @@ func (l *lane) exclusiveCommands(u *Unit, checkpoints []Checkpoint) (commands []
 	}
 	for _, m := range checkpoints {
 		set := [][]byte{
-			[]byte("SET"), []byte(command.MarkName(m.Slot, m.Database)), checkpointValue(l.a.o.Source, u.End),
+			[]byte("SET"), []byte(command.CheckpointKey(m.Slot, m.Database)), checkpointValue(l.a.o.Source, u.End),
 		}
-		commands = append(commands, Command{command.MarksDatabase, set})
+		commands = append(commands, Command{command.CheckpointDatabase, set})
 	}
 	if len(commands) < 2 {
 		return commands
@@ -322,6 +322,6 @@ type CheckpointReader interface {
 }
 
 func readCheckpoint(c Conn, source string, m Checkpoint) (int64, error) {
-	text, err := c.(CheckpointReader).ReadMark(command.MarkName(m.Slot, m.Database))
+	text, err := c.(CheckpointReader).ReadMark(command.CheckpointKey(m.Slot, m.Database))
 	return ParseCheckpoint(source, text), err
 }

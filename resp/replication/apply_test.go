@@ -77,7 +77,7 @@ func (s *store) do(commands []replication.Command) (errText string) {
 		case "SET":
 			s.values[key] = string(c.Args[2])
 		case "KINDRED.MARK":
-			s.values[fmt.Sprint(command.MarksDatabase, string(c.Args[1]))] = string(c.Args[2])
+			s.values[fmt.Sprint(command.CheckpointDatabase, string(c.Args[1]))] = string(c.Args[2])
 		case "APPEND":
 			s.values[key] += string(c.Args[2])
 		case "DEL":
@@ -107,7 +107,7 @@ func (s *store) do(commands []replication.Command) (errText string) {
 func (s *store) ReadMark(name string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return []byte(s.values[fmt.Sprint(command.MarksDatabase, name)]), nil
+	return []byte(s.values[fmt.Sprint(command.CheckpointDatabase, name)]), nil
 }
 
 // marks returns the checkpoints that a new applier finds.

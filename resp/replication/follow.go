@@ -25,8 +25,8 @@ const (
 // Cluster is the Follower's view of the nodes.
 type Cluster interface {
 	ID() string
-	// Steward returns the node that runs cluster-wide tasks, or "" if this node cannot reach a majority.
-	Steward() string
+	// Claimant returns the node that runs cluster-wide tasks, or "" if this node cannot reach a majority.
+	Claimant() string
 	// Replays reports whether all connected nodes can apply commands without expiry.
 	Replays() bool
 }
@@ -178,9 +178,9 @@ func (s *Follower) ownsWork(all []Progress) bool {
 		if p.Beat == 0 || now.Sub(time.UnixMilli(p.Beat)) > heartbeatTimeout {
 			continue
 		}
-		return p.Node == self && s.o.Cluster.Steward() != ""
+		return p.Node == self && s.o.Cluster.Claimant() != ""
 	}
-	return s.o.Cluster.Steward() == self
+	return s.o.Cluster.Claimant() == self
 }
 
 // start follows each master, from where the last node was.

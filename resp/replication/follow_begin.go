@@ -17,7 +17,7 @@ var (
 	errOccupied = errors.New("the cluster has keys, which would be lost: " +
 		"use kindred follow --replace, or FOLLOW START with REPLACE")
 	errDatabases = fmt.Errorf("a node that follows a Redis has at most %d databases: see the directive databases",
-		command.MarksDatabase)
+		command.CheckpointDatabase)
 	errOlderNodes = errors.New("nodes of an older version would expire keys that the Redis renews: upgrade them first")
 )
 
@@ -25,7 +25,7 @@ var (
 // keys. Without it, naming the current source starts another attempt with the same progress.
 func (s *Follower) Begin(ctx context.Context, t Target) error {
 	switch {
-	case s.o.Handler.Settings().Databases > command.MarksDatabase:
+	case s.o.Handler.Settings().Databases > command.CheckpointDatabase:
 		return errDatabases
 	case !s.o.Cluster.Replays():
 		return errOlderNodes

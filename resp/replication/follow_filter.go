@@ -54,7 +54,7 @@ func inSlots(table *command.Table, slots slotRanges, args [][]byte) bool {
 	if spec == nil {
 		return true
 	}
-	positions := spec.Places(args)
+	positions := spec.KeyPositions(args)
 	return len(positions) == 0 || slots.hasKey(args[positions[0]])
 }
 

@@ -36,7 +36,7 @@ const sweepBatch = 1000
 func (w *sweep) sweep(ctx context.Context) error {
 	slices.Sort(w.seen)
 	h := w.s.o.Handler
-	conn := NewInner(h, "follow")
+	conn := NewLocalConn(h, "follow")
 	for db := range h.Settings().Databases {
 		request := keyspace.ScanRequest{DB: h.Cluster.Databases().Stored(uint8(db)), Count: sweepBatch, Expired: true}
 		for more := true; more; more = request.Cursor != 0 {
@@ -92,11 +92,11 @@ func (s *Follower) keys() (total int64, err error) {
 
 // clearCheckpoints removes all checkpoints.
 func (s *Follower) clearCheckpoints(ctx context.Context) error {
-	conn := NewInner(s.o.Handler, "follow")
-	return s.o.Handler.NewInner("follow").Scan(ctx, command.MarksDatabase, func(names [][]byte) error {
+	conn := NewLocalConn(s.o.Handler, "follow")
+	return s.o.Handler.NewInner("follow").Scan(ctx, command.CheckpointDatabase, func(names [][]byte) error {
 		var gone []Command
 		for _, name := range names {
-			gone = append(gone, Command{Database: command.MarksDatabase, Args: [][]byte{[]byte("DEL"), name}})
+			gone = append(gone, Command{Database: command.CheckpointDatabase, Args: [][]byte{[]byte("DEL"), name}})
 		}
 		_, err := conn.Run(gone)
 		return err
@@ -106,8 +106,8 @@ func (s *Follower) clearCheckpoints(ctx context.Context) error {
 // checkpointsOf loads the checkpoints of a stream.
 func (s *Follower) checkpointsOf(ctx context.Context, source string) (map[Checkpoint]int64, error) {
 	found := map[Checkpoint]int64{}
-	conn := NewInner(s.o.Handler, "follow")
-	err := s.o.Handler.NewInner("follow").Scan(ctx, command.MarksDatabase, func(names [][]byte) error {
+	conn := NewLocalConn(s.o.Handler, "follow")
+	err := s.o.Handler.NewInner("follow").Scan(ctx, command.CheckpointDatabase, func(names [][]byte) error {
 		for _, name := range names {
 			text, err := conn.ReadMark(string(name))
 			if err != nil {

@@ -61,7 +61,7 @@ func newMirror() *mirror {
 }
 
 // receive takes what a round has brought, and reports whether that is anything.
-func (m *mirror) receive(all []feed.News, complete bool) (some bool) {
+func (m *mirror) receive(all []feed.LogBatch, complete bool) (some bool) {
 	for _, updates := range all {
 		for _, r := range updates.Records {
 			m.enqueue(&queued{Record: r})

@@ -68,9 +68,9 @@ func (m *model) full() bool     { return false }
 
 // round polls the stores one by one, with other things happening in between, and reads stale keys at two of them.
 func (m *model) round(r *rand.Rand, between func()) {
-	var all []feed.News
+	var all []feed.LogBatch
 	for _, store := range r.Perm(len(m.logs)) {
-		all, m.logs[store] = append(all, feed.News{Records: m.logs[store]}), nil
+		all, m.logs[store] = append(all, feed.LogBatch{Records: m.logs[store]}), nil
 		between()
 	}
 	m.mirror.receive(all, true)
@@ -140,7 +140,7 @@ func TestMirrorShedsWhatASlowReplicaHasNotTaken(t *testing.T) {
 		m.write(0, 1)
 		m.logs[0][i].Changes[0].Effect = large
 	}
-	m.mirror.receive([]feed.News{{Records: m.logs[0]}}, true)
+	m.mirror.receive([]feed.LogBatch{{Records: m.logs[0]}}, true)
 	m.logs[0] = nil
 	if err := m.mirror.shed(); err != nil || m.mirror.queue.bytes > maxQueued {
 		t.Fatalf("%d bytes are queued, %v", m.mirror.queue.bytes, err)
@@ -186,7 +186,7 @@ func TestMirrorForwardsCopies(t *testing.T) {
 		m, out := newMirror(), &output{databases: 1}
 		m.held.set(&changelog.Change{Key: a, After: changelog.Version{Digest: 1, Time: 1}})
 		m.held.set(&changelog.Change{Key: b, After: changelog.Version{Digest: 2, Time: 2}})
-		m.receive([]feed.News{{Records: []changelog.Record{{Time: after.Time, Changes: c.changes}}}}, true)
+		m.receive([]feed.LogBatch{{Records: []changelog.Record{{Time: after.Time, Changes: c.changes}}}}, true)
 		m.receive(nil, true)
 		m.advance(out)
 		var sent []string

@@ -147,7 +147,7 @@ func (o *output) setMapping(to *metadata.Databases) {
 		db := uint8(n)
 		if other := o.mapping.Shown(to.Stored(db)); other != db && int(other) < o.databases {
 			o.write([]byte("SWAPDB"), number(db), number(other))
-			o.mapping = o.mapping.Exchange(db, other)
+			o.mapping = o.mapping.Swap(db, other)
 		}
 	}
 	o.mapping = to

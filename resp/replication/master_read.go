@@ -27,7 +27,7 @@ type value struct {
 func read(c command.Cluster, keys []object.Key) []value {
 	batch := make([]*cluster.Command, len(keys))
 	for i, key := range keys {
-		batch[i] = keyspace.KeyCommand("kindred.replicate", key, cluster.Read|cluster.Idempotent|cluster.Untouched)
+		batch[i] = keyspace.KeyCommand("kindred.replicate", key, cluster.Read|cluster.Idempotent|cluster.NoTouch)
 	}
 	done := make(chan struct{})
 	if len(batch) > 0 && !c.Execute(batch, func() { close(done) }) {

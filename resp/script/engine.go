@@ -36,19 +36,19 @@ type Call struct {
 	Proto uint8
 	Host  Host
 	// Arena holds the arguments of the script's commands; if nil, the run uses a new one.
-	Room *Room
+	Arena *ArgArena
 	// Quota, if not 0, stops the run before its total allocations exceed this many bytes. See Run.QuotaExceeded.
-	Quick int
+	Quota int
 }
 
 // ArgArena holds the arguments of commands. They remain valid until Clear.
-type Room struct {
+type ArgArena struct {
 	args  mem.Arena[[]byte]
 	bytes mem.Arena[byte]
 }
 
 // Clear makes the memory available for reuse.
-func (r *Room) Clear() {
+func (r *ArgArena) Clear() {
 	r.args.Clear()
 	r.bytes.Clear()
 }
@@ -136,7 +136,7 @@ func (r *Run) Close() {
 func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 	w := r.interp
 	w.begin(c)
-	w.state.Quota(c.Quick)
+	w.state.Quota(c.Quota)
 	if err := w.state.Guard(func() {
 		w.state.Globals.SetString(w.state, "KEYS", w.list(c.Keys))
 		w.state.Globals.SetString(w.state, "ARGV", w.list(c.Args))
@@ -154,7 +154,7 @@ func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 	var keys, args lua.Value
 	f, err := w.callback(l, name)
 	if err == nil {
-		w.state.Quota(c.Quick)
+		w.state.Quota(c.Quota)
 		err = w.state.Guard(func() { keys, args = w.list(c.Keys), w.list(c.Args) })
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ func evalOnce(t *testing.T, e *Engine, text string, quick int, timeout time.Dura
 	run := e.Start()
 	defer run.Close()
 	defer time.AfterFunc(timeout, func() { run.Stop("timeout") }).Stop()
-	return string(run.Eval(s, &Call{Proto: 2, Quick: quick, Host: fixedHost{[]byte("$1\r\nr\r\n")}}, nil))
+	return string(run.Eval(s, &Call{Proto: 2, Quota: quick, Host: fixedHost{[]byte("$1\r\nr\r\n")}}, nil))
 }
 
 // libraryFunctions are the names of all functions that scripts have.

@@ -23,10 +23,10 @@ type interp struct {
 	debugger *debugger // nil in most runs
 
 	call          *Call
-	proto         uint8 // RESP version of the replies to redis.call
-	aborted       bool  // the host aborted the script
-	quotaExceeded bool  // the result exceeds Call.Quota
-	arena         *Room // holds the arguments of this run's commands
+	proto         uint8     // RESP version of the replies to redis.call
+	aborted       bool      // the host aborted the script
+	quotaExceeded bool      // the result exceeds Call.Quota
+	arena         *ArgArena // holds the arguments of this run's commands
 }
 
 func (e *Engine) newInterp() *interp {
@@ -83,9 +83,9 @@ func (w *interp) begin(c *Call) {
 	}
 	w.call, w.proto, w.aborted, w.quotaExceeded = c, 2, false, false
 	w.json = defaultJSON
-	w.arena = c.Room
+	w.arena = c.Arena
 	if w.arena == nil {
-		w.arena = &Room{}
+		w.arena = &ArgArena{}
 	}
 }
 

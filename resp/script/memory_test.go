@@ -175,7 +175,7 @@ func TestQuickCountsAllThatIsAllocated(t *testing.T) {
 	e := NewEngine(capped)
 	for _, rounds := range []string{"9", "11", "9"} {
 		run := e.Start()
-		run.Eval(s, &Call{Proto: 2, Args: [][]byte{[]byte(rounds)}, Quick: 1e6}, nil)
+		run.Eval(s, &Call{Proto: 2, Args: [][]byte{[]byte(rounds)}, Quota: 1e6}, nil)
 		if want := rounds == "11"; run.QuotaExceeded() != want || run.Ended() != want {
 			t.Errorf("%s rounds: outgrown %t, ended %t", rounds, run.QuotaExceeded(), run.Ended())
 		}

@@ -61,7 +61,7 @@ func (r *results) reserve(n int) (abort string) {
 		return "the script was ended while its result was written"
 	case size > r.w.memory:
 		return "the result of the script is too large"
-	case r.w.call.Quick > 0 && size > r.w.call.Quick:
+	case r.w.call.Quota > 0 && size > r.w.call.Quota:
 		r.w.quotaExceeded = true
 		return lua.NoMemory
 	case size+shortItem > cap(r.out.Buf)-r.start: // append would copy a long reply much more often

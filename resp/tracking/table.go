@@ -33,7 +33,7 @@ type Client struct {
 }
 
 // TracksReads reports whether the client's next reads must be recorded.
-func (c *Client) Counts() bool {
+func (c *Client) TracksReads() bool {
 	return !c.Broadcast && !(c.OptIn && !c.Announced) && !(c.OptOut && c.Announced)
 }
 
@@ -104,7 +104,7 @@ func (t *Table) Read(c *Client, key []byte) {
 }
 
 // Tracks reports whether a client's read of key is recorded, so that it is notified of the next change.
-func (t *Table) Keeps(c *Client, key []byte) bool {
+func (t *Table) Tracks(c *Client, key []byte) bool {
 	_, found := slices.BinarySearch(t.readers[string(key)], c.ID)
 	return found
 }
@@ -158,7 +158,7 @@ func (t *Table) All(f func(*Client)) {
 }
 
 // HasNoLoop reports whether a client has tracking enabled with NOLOOP.
-func (t *Table) KnowsItself(id uint64) bool {
+func (t *Table) HasNoLoop(id uint64) bool {
 	c := t.clients[id]
 	return c != nil && c.NoLoop
 }

@@ -51,9 +51,9 @@ func TestTableIsAListOfReads(t *testing.T) {
 				}
 			},
 			"read": func(t *rapid.T) {
-				if c := some(t); table.Has(c) && c.Counts() {
+				if c := some(t); table.Has(c) && c.TracksReads() {
 					name := key.Draw(t, "key")
-					if table.Keeps(c, []byte(name)) != reads[c.ID][name] {
+					if table.Tracks(c, []byte(name)) != reads[c.ID][name] {
 						t.Fatalf("%d keeps %q: want %t", c.ID, name, reads[c.ID][name])
 					}
 					table.Read(c, []byte(name))

@@ -35,7 +35,7 @@ func (b *txnFunc) Run(access *engine.Access) {
 	defer b.leases.end(false) // in case of a panic
 	b.run(access)
 	if len(b.missed) > 0 || (!b.ended && (b.savedKeys != nil || b.scripting.queries.open != nil)) {
-		access.Drop(errMoreKeys)
+		access.Abort(errMoreKeys)
 	}
 	b.leases.end(access.Refused() == nil)
 }
@@ -67,7 +67,7 @@ const (
 // allocates little.
 type runner struct {
 	r         *command.Request
-	txn       cluster.Step
+	txn       cluster.Txn
 	session   frontend.Session
 	fn        txnFunc
 	many      map[object.Key]struct{}       // index of txn.Keys, from manyKeys on
@@ -85,7 +85,7 @@ var runnerPool sync.Pool
 func newRunner() *runner {
 	a := &runner{}
 	a.onRan = a.ran
-	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.Leads }
+	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.AtFirstPrimary }
 	a.onCommit = a.committed
 	return a
 }
@@ -123,7 +123,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
 	a.txn.Quorum, a.txn.Body, a.txn.By = r.Quorum, b, r.Handler.Author(from)
-	a.txn.Keys, a.txn.Happened, b.scripting = a.keyBuf[:0], a.onCommit, &a.scripting
+	a.txn.Keys, a.txn.OnCommit, b.scripting = a.keyBuf[:0], a.onCommit, &a.scripting
 	return a
 }
 
@@ -205,7 +205,7 @@ func (a *runner) chooseKeys() {
 func (a *runner) run() (completed bool, err error) {
 	for {
 		a.chooseKeys()
-		if !a.r.Handler.Cluster.Together(a.r.Ctx, &a.txn, a.onRan) {
+		if !a.r.Handler.Cluster.RunTxn(a.r.Ctx, &a.txn, a.onRan) {
 			return false, nil
 		}
 		if err, again := a.outcome(); !again {

@@ -80,7 +80,7 @@ func (s *Txn) Flush(db int) {
 
 // SwapDatabases exchanges two databases.
 func (s *Txn) SwapDatabases(a, b uint8) {
-	s.swapped = s.databases().Exchange(a, b)
+	s.swapped = s.databases().Swap(a, b)
 	s.deferredOps.swaps = append(s.deferredOps.swaps, [2]uint8{a, b})
 	if s.record != nil {
 		swapped := s.swapped
@@ -131,7 +131,7 @@ func (s *Txn) removeAll(of flushes, listed []object.Key) {
 		s.UseKey(key)
 	}
 	keys := slices.DeleteFunc(slices.Concat(s.known, s.missed), func(key object.Key) bool { return !of.cover(key.DB) })
-	s.Access.Next()
+	s.Access.NextCommand()
 	s.Access.Remove(keys)
 }
 
@@ -161,7 +161,7 @@ func (s *Txn) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
 		return nil, err
 	case int64(len(keys))+count.Keys > cmp.Or(s.flushLimit, maxFlushed):
 		return nil, errFlushTooLarge
-	case count.Keys == 0 && s.h.Cluster.Sole(): // in a cluster the replica that counts may lag
+	case count.Keys == 0 && s.h.Cluster.Standalone(): // in a cluster the replica that counts may lag
 		return keys, nil
 	}
 	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.quorum}

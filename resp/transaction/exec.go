@@ -25,7 +25,7 @@ func execMulti(r *command.Request) {
 	}
 	t, watched := s.Transaction, s.Watched
 	command.EndMulti(s)
-	if t.Faulty {
+	if t.Aborted {
 		r.Fail(ErrExecAbort)
 		return
 	}
@@ -107,7 +107,7 @@ func (e *execution) add(args [][]byte, keysFollow bool) {
 		}
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
 	case keysFollow && mayRunAhead(spec) && !e.failed:
-		r.RunHere()
+		r.RunLocal()
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
 	default:
 		e.runBetween(r)
@@ -147,7 +147,7 @@ func (e *execution) runBetween(r *command.Request) {
 	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
 	r.Databases = r.Handler.Cluster.Databases() // the transaction may have swapped them
 	replyStart := len(e.out.Buf)
-	r.RunHere()
+	r.RunLocal()
 	e.admission.Committed = true
 	e.admission.Granted = e.admission.Granted || r.Spec().Flags&command.WriteFlag != 0
 	r.Handler.Show(r.Session, r.Spec(), r.Args)
@@ -338,7 +338,7 @@ func (e *execution) reply() {
 // mayExec reports whether the session has queued commands, none of which ACL or maxmemory could reject.
 func mayExec(h *command.Handler, s *frontend.Session) bool {
 	t := &s.Transaction
-	return s.Multi && !t.Faulty && len(t.Commands) > 0 && !h.Full() && h.AllowsAll(s, t.Commands)
+	return s.Multi && !t.Aborted && len(t.Commands) > 0 && !h.MemoryFull() && h.AllowsAll(s, t.Commands)
 }
 
 // MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait must.
@@ -391,7 +391,7 @@ func StartExec(r *command.Request, rec *command.Recorder, done func()) bool {
 
 // admitTransaction applies maxmemory to a transaction before it runs. refusal is the reply to EXEC, or empty.
 func admitTransaction(h *command.Handler, commands [][][]byte) (a command.Admission, refusal string) {
-	if !h.Full() {
+	if !h.MemoryFull() {
 		return command.Admission{Granted: true}, ""
 	}
 	if slices.ContainsFunc(commands, h.DeniesOOM) {
@@ -403,14 +403,14 @@ func admitTransaction(h *command.Handler, commands [][][]byte) (a command.Admiss
 // mayRunOutOfDisk reports whether an EXEC of several transactions could be rejected for a nearly full disk after the
 // first has committed.
 func mayRunOutOfDisk(h *command.Handler, commands [][][]byte) bool {
-	if !h.Short() {
+	if !h.DiskFull() {
 		return false
 	}
 	var split, grows bool
 	for _, args := range commands {
 		spec := h.Table().Find(args)
 		split = split || (!joinsTxn(spec) && !spec.Publishes() && !mayRunAhead(spec))
-		grows = grows || h.DeniesOOM(args) || (spec.Steps && !spec.ChangesNothing())
+		grows = grows || h.DeniesOOM(args) || (spec.IsScript && !spec.ChangesNothing())
 	}
 	return split && grows
 }

@@ -46,13 +46,13 @@ func PackExec(
 	keys := names[:0]
 	plan := scratch.Bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
 	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
-	args, mode := 0, cluster.Read|cluster.AtOnce
+	args, mode := 0, cluster.Read|cluster.Atomic
 	var buf [usuallyQueued]*command.Spec
 	specs := buf[:0]
 	for _, queued := range t.Commands {
 		spec := h.Table().Find(queued)
 		specs = append(specs, spec)
-		if spec.Run == nil || !spec.ArityOK(len(queued)) || (spec.WaitsOf != nil && spec.WaitsOf(queued)) {
+		if spec.Run == nil || !spec.ArityOK(len(queued)) || (spec.NeedsMayWait != nil && spec.NeedsMayWait(queued)) {
 			return SlotExec{}, false
 		}
 		keys = spec.AppendKeyNames(keys, queued)
@@ -74,7 +74,7 @@ func PackExec(
 		plan = append(plan, w.Version...)
 	}
 	if slices.ContainsFunc(keys[1:], func(key []byte) bool { return object.SlotOf(key) != slot }) ||
-		!h.Cluster.Steps(slot) {
+		!h.Cluster.SupportsTxns(slot) {
 		return SlotExec{}, false
 	}
 	if len(watched) > 0 && h.Cluster.Monitor().Wanted() {
@@ -168,7 +168,7 @@ type slotTxn struct {
 
 var slotTxnPool = sync.Pool{New: func() any {
 	s := &slotTxn{session: frontend.Session{Authenticated: true}}
-	s.has, s.atFirstPrimary = s.hasKey, func() bool { return s.of.Leads }
+	s.has, s.atFirstPrimary = s.hasKey, func() bool { return s.of.AtFirstPrimary }
 	return s
 }}
 

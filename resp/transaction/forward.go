@@ -45,15 +45,15 @@ func runRemote(r *command.Request, commands [][][]byte, readOnly bool) (reply []
 		}
 	}
 	var slot object.Slot
-	if at := r.Spec().Places(r.Args); len(at) > 0 {
+	if at := r.Spec().KeyPositions(r.Args); len(at) > 0 {
 		slot = object.SlotOf(r.Args[at[0]])
 	}
 	primaries, fallbacks := r.Handler.Cluster.Preference(slot)
 	for _, node := range slices.Concat(primaries, fallbacks) {
-		replies, err := r.Handler.Cluster.Errand(node, r.Session.User, w.Buf, forwardTimeout)
+		replies, err := r.Handler.Cluster.Forward(node, r.Session.User, w.Buf, forwardTimeout)
 		reply = lastReply(replies)
 		switch {
-		case readOnly && len(reply) == 0, err != nil && cluster.NoErrand(err):
+		case readOnly && len(reply) == 0, err != nil && cluster.NotForwarded(err):
 		case len(reply) == 0: // the node was lost or timed out
 			return nil, true, cluster.ErrNoQuorum
 		case isDeclined(reply):
@@ -101,7 +101,7 @@ func Forwardable(r *command.Request) [][][]byte {
 // forwardableMulti returns the session's MULTI ... EXEC, or nil if another node cannot run it.
 func forwardableMulti(r *command.Request) [][][]byte {
 	t := &r.Session.Transaction
-	if !r.Session.Multi || t.Faulty || len(t.Commands) == 0 {
+	if !r.Session.Multi || t.Aborted || len(t.Commands) == 0 {
 		return nil
 	}
 	for _, args := range t.Commands {

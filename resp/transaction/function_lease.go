@@ -33,7 +33,7 @@ func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.R
 	if library == nil || !library.Stateful() {
 		return lua.Start()
 	}
-	if !s.Access.Stay() { // the library's variables are committed when the run ends
+	if !s.Access.RequireShards() { // the library's variables are committed when the run ends
 		return nil
 	}
 	for _, lease := range s.leases {
@@ -43,7 +43,7 @@ func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.R
 	}
 	timeout, timeoutErr := cmp.Or(s.h.Settings().BusyReplyThreshold, time.Minute), errLeased
 	if s.interruptible {
-		timeout, timeoutErr = LongestHeld, ErrSlowScript
+		timeout, timeoutErr = MaxLockTime, ErrSlowScript
 	}
 	lease := lua.Lease(library, timeout)
 	if lease == nil {
@@ -55,4 +55,4 @@ func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.R
 }
 
 // RepeatWithLease discards a run that found a library to be stateful, so that it is repeated.
-func (s *Txn) RepeatWithLease() { s.Access.Drop(errLeaseFirst) }
+func (s *Txn) RepeatWithLease() { s.Access.Abort(errLeaseFirst) }

@@ -151,7 +151,7 @@ func (c keyChanges) scan(w *resp.Writer, args [][]byte, reply []byte) {
 	}
 	if string(cursor) == "0" {
 		for key, o := range c.changed {
-			listed := !c.voided && fits(c.s.Access.Shown(c.s.Access.Before(key)))
+			listed := !c.voided && fits(c.s.Access.Visible(c.s.Access.Before(key)))
 			if fits(o) && !listed && glob.Match(pattern, key.Name) {
 				names = append(names, key.Name)
 			}

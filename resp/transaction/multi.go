@@ -54,7 +54,7 @@ func Specs() []command.Spec {
 		}),
 		row(command.Spec{
 			Name: "watch", Usage: "<key> ...",
-			Arity: -2, Flags: flags | command.Fast | command.AllowBusy, FirstKey: 1, LastKey: -1, Step: 1,
+			Arity: -2, Flags: flags | command.Fast | command.AllowBusy, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "2.2.0",
 			Complexity: "O(1) for every key.", Summary: "Has EXEC do nothing when one of the keys has changed by then.",
 			MayWait: watchKeys,
@@ -129,7 +129,7 @@ func KeyVersion(c *command.Call) { c.Reply.Bulk(versionOf(c.Access, c.Key(1))) }
 func versionOf(access *engine.Access, key object.Key) []byte {
 	o := access.Raw(key)
 	version := make([]byte, versionSize)
-	if access.Shown(o) != nil {
+	if access.Visible(o) != nil {
 		version[0] = 1
 	}
 	if o != nil {
@@ -168,7 +168,7 @@ func Queue(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][
 	case t.Bytes+size > maxQueued:
 		command.FailMulti(s)
 		s.Out.Error(errLongMulti)
-	case h.Full() && h.DeniesOOM(args):
+	case h.MemoryFull() && h.DeniesOOM(args):
 		h.Reject(s, spec, command.ErrOutOfMemory)
 	default:
 		s.Update(func() {

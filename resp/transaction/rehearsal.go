@@ -78,7 +78,7 @@ func (s *Txn) fetch(spec *command.Spec, args [][]byte, proto uint8) (reply []byt
 		return queryResult{reply: w.Buf}
 	}
 	// A standalone node needs no cache, except for RANDOMKEY, which would lead each run to a different key.
-	if s.h.Cluster.Sole() && spec.FullName() != "randomkey" {
+	if s.h.Cluster.Standalone() && spec.FullName() != "randomkey" {
 		return get(s).reply, true
 	}
 	a, ok := s.cachedQuery(fmt.Sprintf("%d %d %d %q", db, mapping.Stored(db), proto, args), get)
@@ -100,7 +100,7 @@ func (s *Txn) cachedQuery(text string, get func(*Txn) queryResult) (found queryR
 		return found, true
 	case a.bytes > maxCachedBytes:
 		s.Abort(errQueriesTooLarge)
-	case len(s.known) == 0 || s.h.Cluster.Sole():
+	case len(s.known) == 0 || s.h.Cluster.Standalone():
 		return s.runQuery(&q), true
 	case a.open == nil:
 		a.open = &q
@@ -132,8 +132,8 @@ func (s *Txn) beginQueries() {
 
 // FetchOnce calls fetch, which waits for other nodes. In a transaction it does so in a rehearsal, and later runs skip
 // the call, which text identifies.
-func AskOnce(r *command.Request, text string, fetch func()) {
-	if r.Step == nil {
+func FetchOnce(r *command.Request, text string, fetch func()) {
+	if r.Txn == nil {
 		fetch()
 		return
 	}

@@ -19,7 +19,7 @@ const (
 )
 
 // MaxLockTime is about how long a script may hold its locks before it is interrupted.
-const LongestHeld = 10 * time.Millisecond
+const MaxLockTime = 10 * time.Millisecond
 
 // permitted returns the error if the flags of a script or function forbid this request, and "" otherwise.
 func permitted(r *command.Request, flags script.Flags) string {
@@ -30,7 +30,7 @@ func permitted(r *command.Request, flags script.Flags) string {
 		return ErrClusterFlag
 	case r.Spec().Flags&command.ReadOnly != 0 && flags&script.NoWrites == 0:
 		return ErrWritesInRO
-	case command.NeedsMemory(flags) && (Of(r) == nil || !Of(r).admission.Granted) && r.Handler.Full():
+	case command.NeedsMemory(flags) && (Of(r) == nil || !Of(r).admission.Granted) && r.Handler.MemoryFull():
 		return command.ErrOutOfMemory
 	}
 	return ""
@@ -62,10 +62,10 @@ func (s *Txn) ScriptReply() *resp.Writer { return &s.scripting.reply }
 // RunScript sets the buffers and limits of call, and calls run to execute it. A SELECT in the script does not outlast
 // it.
 func (s *Txn) RunScript(call *script.Call, run func()) {
-	call.Room = &s.scripting.args
+	call.Arena = &s.scripting.args
 	memory := ScriptMemory
 	if s.interruptible {
-		call.Quick, memory = quickMemory, quickMemory
+		call.Quota, memory = quickMemory, quickMemory
 	}
 	s.boundReplies(min(memory/2, s.h.LongestReply)) // a reply exists twice while the script converts it
 	s.Access.Written()                              // starts counting
@@ -110,7 +110,7 @@ func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bo
 // Abort fails the transaction. It is not retried, even if it has found new keys.
 func (s *Txn) Abort(why error) {
 	s.missed, s.ended = nil, true
-	s.Access.Drop(why)
+	s.Access.Abort(why)
 }
 
 // stopped reports whether the run will be discarded for a reason other than missing keys.
@@ -120,8 +120,8 @@ func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.q
 type scripting struct {
 	queries queryCache
 	calls   scriptCalls
-	reply   resp.Writer // of the last command
-	args    script.Room // the store references values until it has committed them
+	reply   resp.Writer     // of the last command
+	args    script.ArgArena // the store references values until it has committed them
 }
 
 // clear resets the state when the transaction has ended.

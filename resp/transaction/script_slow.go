@@ -143,7 +143,7 @@ func (c *recording) replay(s *Txn) bool {
 
 // leave makes the final transaction run without holding shards, and reports false if the run must restart for that. A
 // recording with a flush stays on the shards, because only there can it delete keys without leaving tombstones.
-func (c *recording) leave(s *Txn) bool { return c.hasEffects || s.Access.Leave() }
+func (c *recording) leave(s *Txn) bool { return c.hasEffects || s.Access.RunOptimistically() }
 
 // trialFunc is a transaction function whose effects are always discarded.
 type trialFunc struct {
@@ -165,7 +165,7 @@ func trialRun(r *command.Request, fn func(*Txn)) (leases, error) {
 	trial := &trialFunc{txnFunc: &a.fn}
 	a.txn.Body = trial
 	done := make(chan struct{})
-	if !r.Handler.Cluster.Together(r.Ctx, &a.txn, func() { close(done) }) {
+	if !r.Handler.Cluster.RunTxn(r.Ctx, &a.txn, func() { close(done) }) {
 		<-done
 	}
 	if !errors.Is(a.txn.Err, errMoreKeys) {

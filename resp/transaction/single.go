@@ -40,7 +40,7 @@ func (c *Single) Start(r *command.Request) bool {
 }
 
 func (c *Single) run(s *Txn) {
-	s.interruptible, s.named = c.r.Spec().Steps, c.r.Spec().Merge != nil
+	s.interruptible, s.named = c.r.Spec().IsScript, c.r.Spec().Merge != nil
 	c.out.Buf = c.out.Buf[:0]
 	s.Do(&c.out, c.r.Spec(), c.r.Args)
 	c.deferredOps = s.deferredOps

@@ -67,7 +67,7 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		w.Error(command.ErrOutOfMemory)
 	case spec.Block != nil:
 		s.attempt(w, spec, args)
-	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
+	case spec.Run != nil && (spec.NeedsMayWait == nil || !spec.NeedsMayWait(args)):
 		c := &s.command
 		reply := c.Reply
 		command.Prepare(c, spec, args, 0)
@@ -88,7 +88,7 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 
 // call runs a command of a script or EXEC. It reports false, without a reply, if the run must end.
 func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
-	if len(s.deferredOps.flushes) > 0 && spec.OnKeys() && !spec.Steps {
+	if len(s.deferredOps.flushes) > 0 && spec.OnKeys() && !spec.IsScript {
 		applied := s.applyFlushes()
 		if !applied {
 			return false
@@ -100,7 +100,7 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	switch {
 	case spec.Publishes():
 		s.publish(w, spec, args)
-	case spec.ChangesDatabases(), spec.Steps, looksUpScripts(spec):
+	case spec.ChangesDatabases(), spec.IsScript, looksUpScripts(spec):
 		s.Do(w, spec, args)
 	case queriesCluster(spec):
 		return s.queryCluster(w, spec, args)
@@ -129,13 +129,13 @@ func (s *Txn) StoredDB() uint8 { return s.databases().Stored(s.session.DB) }
 
 func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *command.Request {
 	r := s.h.NewRequest(s.session, spec, args, s.quorum)
-	r.Ctx, r.Reply, r.Databases, r.Step = s.ctx, w, s.databases(), s
+	r.Ctx, r.Reply, r.Databases, r.Txn = s.ctx, w, s.databases(), s
 	return &r
 }
 
 // Of returns the transaction that a request is part of, or nil.
 func Of(r *command.Request) *Txn {
-	s, _ := r.Step.(*Txn)
+	s, _ := r.Txn.(*Txn)
 	return s
 }
 
@@ -175,8 +175,8 @@ func (s *Txn) run(c *cluster.Command) {
 			s.UseKey(key)
 		}
 	}
-	c.Leads = s.atFirstPrimary()
-	s.Access.Next()
+	c.AtFirstPrimary = s.atFirstPrimary()
+	s.Access.NextCommand()
 	s.h.RunAdmitted(s.Access, c, &s.admission, s.maxReply)
 	s.events = append(s.events, c.Events...)
 }
@@ -205,7 +205,7 @@ func (s *Txn) attempt(w *resp.Writer, spec *command.Spec, args [][]byte) {
 }
 
 // RunAndReply runs the request's command as a transaction, waits, and replies.
-func AtOnce(r *command.Request) {
+func RunAndReply(r *command.Request) {
 	out := resp.Writer{Proto: r.Reply.Proto}
 	if err := RunAsTransaction(r, &out); err != nil {
 		r.FailErr(err)
@@ -257,7 +257,7 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 	for _, key := range keys {
 		s.UseKey(key)
 	}
-	s.Access.Next()
+	s.Access.NextCommand()
 	c := &command.Call{Access: s.Access, Handler: r.Handler, Settings: r.Settings(), Command: &cluster.Command{}}
 	run(c)
 	s.events = append(s.events, c.Command.Events...)
@@ -269,10 +269,10 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 // emitCompositeEvents adds the events of a command whose MayWait ran in the transaction.
 func (s *Txn) emitCompositeEvents(r *command.Request, reply []byte) {
 	wanted := r.Settings().Events
-	if wanted == 0 || r.Spec().NotesOf == nil || len(reply) < 3 || reply[0] == '-' {
+	if wanted == 0 || r.Spec().EventsOf == nil || len(reply) < 3 || reply[0] == '-' {
 		return
 	}
-	for _, e := range r.Spec().NotesOf(r, string(reply[:len(reply)-2])) {
+	for _, e := range r.Spec().EventsOf(r, string(reply[:len(reply)-2])) {
 		if e.Class&wanted != 0 {
 			s.events = append(s.events, e)
 		}
@@ -287,7 +287,7 @@ func (s *Txn) show(from string, args [][]byte) {
 	}
 	line := s.h.MonitorLine(s.session.DB, from, args)
 	s.footprint.other += commandOverhead + len(line)
-	s.afterCommit = append(s.afterCommit, func() { m.Tell(line) })
+	s.afterCommit = append(s.afterCommit, func() { m.Publish(line) })
 }
 
 // showSent is show for a command that the client has sent itself.

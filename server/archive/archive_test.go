@@ -22,7 +22,7 @@ type content map[backup.Bucket]map[string]string
 func named(values map[string]string) content {
 	out := content{}
 	for name, value := range values {
-		b := backup.PlaceOf(object.Key{Name: name}).Bucket()
+		b := backup.PositionOf(object.Key{Name: name}).Bucket()
 		if out[b] == nil {
 			out[b] = map[string]string{}
 		}
@@ -129,7 +129,7 @@ func TestBackupsHaveWhatWasWritten(t *testing.T) {
 	changed := named(map[string]string{"k7": "new"})
 	for name, value := range first {
 		second[name] = value
-		if b := backup.PlaceOf(object.Key{Name: name}).Bucket(); changed[b] != nil && name != "k7" {
+		if b := backup.PositionOf(object.Key{Name: name}).Bucket(); changed[b] != nil && name != "k7" {
 			changed[b][name] = value
 		}
 	}
@@ -158,7 +158,7 @@ func TestAbandonedBucketsAreWrittenAgain(t *testing.T) {
 	key := object.Key{Name: "k"}
 	large := []byte(strings.Repeat("x", packBytes+pieceBytes))
 	for _, size := range []int{10, len(large), 20} {
-		w.Begin(backup.PlaceOf(key).Bucket())
+		w.Begin(backup.PositionOf(key).Bucket())
 		if err := w.Add(backup.Record{Key: key, Size: size, Object: large[:size]}); err != nil {
 			t.Fatal(err)
 		}

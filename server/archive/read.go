@@ -76,7 +76,7 @@ func (r *Reader) Unit(ctx context.Context, i int, visit func(backup.Record) erro
 			if record, b, err = backup.Next(b); err != nil {
 				break
 			}
-			bucket := backup.PlaceOf(record.Key).Bucket()
+			bucket := backup.PositionOf(record.Key).Bucket()
 			where, single := r.where[bucket]
 			if r.logical || (len(u.packs) == 1 && single && where == at) || (len(u.packs) > 1 && bucket == u.bucket) {
 				err = visit(record)

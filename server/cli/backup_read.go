@@ -32,7 +32,7 @@ type stream struct {
 	pages    chan streamPage
 	rest     []byte // unread part of the current page
 	head     backup.Record
-	position backup.Place // of head
+	position backup.Position // of head
 	done     bool
 }
 
@@ -94,7 +94,7 @@ func (s *stream) advance() (err error) {
 	if s.head, s.rest, err = backup.Next(s.rest); err != nil {
 		return err
 	}
-	s.position = backup.PlaceOf(s.head.Key)
+	s.position = backup.PositionOf(s.head.Key)
 	return nil
 }
 
@@ -191,7 +191,7 @@ func (c *copier) copy(list []bucketPlan) (done int, err error) {
 
 // next takes the records at the next position in a bucket from all streams. It returns none at the bucket's end.
 func next(streams []*stream, bucket backup.Bucket) (out []found, err error) {
-	first, some := backup.Place(0), false
+	first, some := backup.Position(0), false
 	for _, s := range streams {
 		if !s.done && s.position.Bucket() == bucket && (!some || s.position < first) {
 			first, some = s.position, true

@@ -144,7 +144,7 @@ func (w *restoreWriter) record(r backup.Record) error {
 
 // selects reports whether the options select a key.
 func (w *restoreWriter) selects(db int, name string) bool {
-	return !command.IsMark(db, name) && (len(w.DB) == 0 || slices.Contains(w.DB, db)) &&
+	return !command.IsCheckpoint(db, name) && (len(w.DB) == 0 || slices.Contains(w.DB, db)) &&
 		(len(w.Match) == 0 || slices.ContainsFunc(w.Match, func(p string) bool { return glob.Match(p, name) }))
 }
 

@@ -340,9 +340,9 @@ var errNodeDied = errors.New("the client's node died")
 func (o *op) envelope(choice quorum.Choice) *cluster.Command {
 	first := envelopeArgs + keyAt(o.args[0])
 	c := &cluster.Command{
-		FirstKey: first, LastKey: first, Step: 1, Mode: o.mode, Proto: 2, Slot: object.SlotOf(o.key), Quorum: choice,
+		FirstKey: first, LastKey: first, KeyStep: 1, Mode: o.mode, Proto: 2, Slot: object.SlotOf(o.key), Quorum: choice,
 	}
-	c.MayBeNear = o.mode == reads
+	c.AllowFollowerRead = o.mode == reads
 	for _, a := range append([]string{envelope, strconv.Itoa(o.id)}, o.args...) {
 		c.Args = append(c.Args, []byte(a))
 	}

@@ -313,7 +313,7 @@ func (w *harness) forget(m *member, rng *rand.Rand) {
 	for _, key := range w.keys() {
 		if rng.IntN(2) == 0 {
 			k := object.Key{Name: key}
-			tasks = append(tasks, &engine.Task{Slot: k.Slot(), Body: forgetting{k}})
+			tasks = append(tasks, &engine.Task{Slot: k.Slot(), Func: forgetting{k}})
 		}
 	}
 	done := make(chan struct{})

@@ -66,7 +66,7 @@ func (r runner) Run(access *engine.Access, c *cluster.Command) {
 		id, _ = strconv.Atoi(string(c.Args[1]))
 		inner.Args = c.Args[envelopeArgs:]
 		at := keyAt(string(inner.Args[0]))
-		inner.FirstKey, inner.LastKey, inner.Step = at, at, 1
+		inner.FirstKey, inner.LastKey, inner.KeyStep = at, at, 1
 	}
 	key := inner.Key(inner.FirstKey)
 	before := access.Raw(key)
@@ -131,7 +131,7 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 	w := r.w
 	ch := &change{
 		opID: id, key: key.Name, name: string(c.Args[0]), at: time.Since(w.start), run: r.run,
-		atFallback: access.StandsIn(),
+		atFallback: access.IsFallback(),
 	}
 	if before != nil {
 		ch.base = before.Context

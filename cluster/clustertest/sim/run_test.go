@@ -288,7 +288,7 @@ func (w *harness) checkTrees() (out []violation) {
 			return append(out, violation{"cluster", fmt.Sprintf("node %d does not run", i)})
 		}
 		want := map[object.Slot]*merkle.Tree{}
-		err := r.store.Scan(&all, engine.Place{}, func(p engine.Place, key object.Key, o *object.Object) bool {
+		err := r.store.Scan(&all, engine.Cursor{}, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 			if want[p.Slot] == nil {
 				want[p.Slot] = &merkle.Tree{}
 			}
@@ -298,7 +298,7 @@ func (w *harness) checkTrees() (out []violation) {
 		if err != nil {
 			return append(out, violation{"cluster", fmt.Sprintf("node %d: %v", i, err)})
 		}
-		if n := r.node.RepairStatus().Mended; n > 0 {
+		if n := r.node.RepairStatus().Corrected; n > 0 {
 			out = append(out,
 				violation{"cluster", fmt.Sprintf("node %d: %d trees were wrong and have been repaired", i, n)})
 		}

@@ -34,7 +34,7 @@ func TestConformance(t *testing.T) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%d %s", i, c.Name), func(t *testing.T) {
-					if what := c.NotYet(); what != "" {
+					if what := c.SkippedFeature(); what != "" {
 						t.Skip("not yet: ", what)
 					}
 					ran++
