@@ -40,8 +40,10 @@ func (c *client) wait(line string) {
 	synctest.Wait()
 }
 
+// On a standalone node, as on Redis, blocked clients are served before the next command of the client that pushed.
 func TestBlockedClientsAreServedInOrder(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
+		n.cluster.store.SetStandalone(true)
 		a, b, c, pusher := dial(), dial(), dial(), dial()
 		a.wait("blpop other k 0")
 		b.wait("brpop k 0")
