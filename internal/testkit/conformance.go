@@ -48,28 +48,6 @@ func (c *ConformanceCase) For(cluster bool) bool {
 	return !c.Skipped && (c.Tags != "cluster" || cluster) && (c.Tags != "standalone" || !cluster)
 }
 
-// needs lists, by feature, the commands whose cases the conformance tests skip.
-var needs = map[string][]string{
-	"transactions": {"multi", "exec", "discard", "watch", "unwatch"},
-	"publish and subscribe": {
-		"publish", "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "pubsub", "spublish",
-		"ssubscribe", "sunsubscribe",
-	},
-}
-
-// SkippedFeature returns the feature in needs that the case uses, or "" if it uses none.
-func (c *ConformanceCase) SkippedFeature() string {
-	for i := range c.Command {
-		name := strings.ToLower(string(c.Args(i)[0]))
-		for what, commands := range needs {
-			if slices.Contains(commands, name) {
-				return what
-			}
-		}
-	}
-	return ""
-}
-
 // Args splits the i-th command into arguments. Quotes group words and are removed.
 func (c *ConformanceCase) Args(i int) (args [][]byte) {
 	line := c.Command[i]

@@ -1,7 +1,9 @@
 package redis
 
 import (
+	"bufio"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
@@ -19,7 +21,7 @@ func TestConformance(t *testing.T) {
 		ran := 0
 		for i := range cases {
 			c := &cases[i]
-			if !c.For(persona == frontend.Cluster) || c.SkippedFeature() != "" {
+			if !c.For(persona == frontend.Cluster) {
 				continue
 			}
 			ran++
@@ -28,7 +30,7 @@ func TestConformance(t *testing.T) {
 				s := n.session()
 				s.Persona = persona
 				for i := range c.Command {
-					if differs := c.Differs(i, plain(n.reply(t, s, [][][]byte{c.Args(i)}))); differs != "" {
+					if differs := c.Differs(i, plain(n.firstReply(t, s, c.Args(i)))); differs != "" {
 						t.Error(differs)
 					}
 				}
@@ -38,6 +40,20 @@ func TestConformance(t *testing.T) {
 			t.Error("no case was run")
 		}
 	}
+}
+
+// firstReply runs a command. SUBSCRIBE and its kin reply once per channel, and the cases list only the first reply.
+func (n *node) firstReply(t *testing.T, s *frontend.Session, args [][]byte) any {
+	t.Helper()
+	batch := [][][]byte{args}
+	if !strings.HasSuffix(strings.ToLower(string(args[0])), "subscribe") {
+		return n.reply(t, s, batch)
+	}
+	replies, err := readReplies(bufio.NewReader(strings.NewReader(n.serve(s, batch))), 1)
+	if err != nil {
+		t.Fatalf("%q: %v", args, err)
+	}
+	return replies[0]
 }
 
 // plain converts a reply to its JSON form.

@@ -43,7 +43,8 @@ func TestATransactionOutlivesItsBatches(t *testing.T) {
 func TestWhatAScriptWritesOutlivesItsMemory(t *testing.T) {
 	const write = `eval 'for i = 1, 300 do
 		local v = ARGV[1] .. i
-		redis.call("set", "s" .. ARGV[1], v) redis.call("rpush", "l", v) redis.call("lpop", "l") redis.call("rpush", "l", v) redis.call("hset", "h", v, v)
+		redis.call("set", "s" .. ARGV[1], v) redis.call("rpush", "l", v) redis.call("lpop", "l")
+		redis.call("rpush", "l", v) redis.call("hset", "h", v, v)
 	end' 0 `
 	n := newKeyspace(t)
 	s := n.session()

@@ -34,9 +34,6 @@ func TestConformance(t *testing.T) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%d %s", i, c.Name), func(t *testing.T) {
-					if what := c.SkippedFeature(); what != "" {
-						t.Skip("not yet: ", what)
-					}
 					ran++
 					conform(t, address, c)
 				})
