@@ -12,9 +12,9 @@ import (
 
 const module = "github.com/kindredkv/kindred/"
 
-// floors have every package in its place, from the top of the house to the ground: a package imports only packages of
-// floors below its own. A new package gets a place here, on the lowest floor that is above all that it imports.
-var floors = []string{
+// layers lists every package, top layer first. A package may import only from layers below its own. A new package goes
+// into the lowest layer that is above everything it imports.
+var layers = []string{
 	"bench bench/chaos",
 
 	"docs",
@@ -92,12 +92,13 @@ var pure = map[string][]string{
 	"cluster/subscription": {"internal/glob"},
 }
 
-// places are the packages that alone know a library, in their tests too. The benchmark measures Pebble without a store.
-var places = map[string][]string{
+// importers are the only packages that may import a library, tests included. The benchmark measures Pebble without a
+// store.
+var importers = map[string][]string{
 	"github.com/cockroachdb/pebble/": {"engine/disk", "engine/disk/disktest", "bench"},
 }
 
-// impure are packages of the standard library that reach outside or run beside.
+// impure are packages of the standard library that do I/O or imply concurrency.
 var impure = []string{"os", "io/fs", "net", "net/http", "os/exec", "log", "log/slog", "context"}
 
 type listedPackage struct {
@@ -128,44 +129,44 @@ func listPackages(t *testing.T) map[string]listedPackage {
 	}
 }
 
-// floorsOf tells the floor of each package, counted from the top.
-func floorsOf(t *testing.T) map[string]int {
+// layersOf returns the layer of each package, counted from the top.
+func layersOf(t *testing.T) map[string]int {
 	t.Helper()
-	floor := map[string]int{}
-	var folders []string // in the order of the floors
-	for i, names := range floors {
+	layer := map[string]int{}
+	var folders []string // in the order of the layers
+	for i, names := range layers {
 		for name := range strings.FieldsSeq(names) {
-			if _, twice := floor[name]; twice {
-				t.Errorf("%s has two places in floors", name)
+			if _, twice := layer[name]; twice {
+				t.Errorf("%s is twice in layers", name)
 			}
-			floor[name] = i
+			layer[name] = i
 			folder, _, _ := strings.Cut(name, "/")
 			if at := slices.Index(folders, folder); at < 0 {
 				folders = append(folders, folder)
 			} else if at != len(folders)-1 {
-				t.Errorf("%s is below a floor of %s: the floors of a folder stand together",
+				t.Errorf("%s is below a layer of %s: the layers of a folder stand together",
 					name, folders[len(folders)-1])
 			}
 		}
 	}
-	return floor
+	return layer
 }
 
 func TestCallsRunDownwards(t *testing.T) {
-	packages, floor := listPackages(t), floorsOf(t)
-	for name := range floor {
+	packages, layer := listPackages(t), layersOf(t)
+	for name := range layer {
 		if _, ok := packages[name]; !ok {
 			t.Errorf("there is no package %s", name)
 		}
 	}
 	for name, p := range packages {
-		if _, ok := floor[name]; !ok {
-			t.Errorf("%s has no place in floors", name)
+		if _, ok := layer[name]; !ok {
+			t.Errorf("%s is not in layers", name)
 			continue
 		}
 		for _, imported := range p.Imports {
 			below, ours := strings.CutPrefix(imported, module)
-			if ours && floor[below] <= floor[name] {
+			if ours && layer[below] <= layer[name] {
 				t.Errorf("%s imports %s, which is not below it", name, below)
 			}
 		}
@@ -185,7 +186,7 @@ func TestPurePackagesStayPure(t *testing.T) {
 				t.Errorf("%s imports %s", name, below)
 			}
 			if slices.Contains(impure, imported) {
-				t.Errorf("%s imports %s, which reaches outside", name, imported)
+				t.Errorf("%s imports %s, which is not pure", name, imported)
 			}
 		}
 	}
@@ -194,7 +195,7 @@ func TestPurePackagesStayPure(t *testing.T) {
 func TestLibrariesHaveTheirPlace(t *testing.T) {
 	for name, p := range listPackages(t) {
 		for _, imported := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
-			for library, known := range places {
+			for library, known := range importers {
 				if strings.HasPrefix(imported, library) && !slices.Contains(known, name) {
 					t.Errorf("%s imports %s, which only %s may", name, imported, known)
 				}

@@ -4,13 +4,19 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 const (
-	mostFileLines     = 500
-	mostFunctionLines = 80 // without tables
+	maxFileLines     = 500
+	maxFunctionLines = 80  // without tables
+	maxColumns       = 120 // a tab is four
 )
 
 // oversized are files, and functions of files, that may be longer, with the reason.
@@ -25,7 +31,8 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 		if lines <= limit {
 			return
 		}
-		if used[name] = true; oversized[name] == "" {
+		used[name] = true
+		if oversized[name] == "" {
 			t.Errorf("%s has %d lines, more than %d", name, lines, limit)
 		}
 	}
@@ -38,10 +45,10 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 					t.Fatal(err)
 				}
 				path := name + "/" + file
-				check(path, set.File(parsed.Pos()).LineCount(), mostFileLines)
+				check(path, set.File(parsed.Pos()).LineCount(), maxFileLines)
 				for _, d := range parsed.Decls {
 					if f, ok := d.(*ast.FuncDecl); ok {
-						check(path+" "+f.Name.Name, lengthOf(set, f), mostFunctionLines)
+						check(path+" "+f.Name.Name, lengthOf(set, f), maxFunctionLines)
 					}
 				}
 			}
@@ -50,6 +57,26 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 	for name := range oversized {
 		if !used[name] {
 			t.Errorf("%s is short: take it from oversized", name)
+		}
+	}
+}
+
+// structTag matches a field with a tag, which cannot be wrapped.
+var structTag = regexp.MustCompile(" `[a-z]+:\".*\"`$")
+
+func TestLinesAreShort(t *testing.T) {
+	for name, p := range listPackages(t) {
+		for _, file := range slices.Concat(p.GoFiles, p.IgnoredGoFiles, p.TestGoFiles, p.XTestGoFiles) {
+			source, err := os.ReadFile(filepath.Join(p.Dir, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, line := range strings.Split(string(source), "\n") {
+				columns := utf8.RuneCountInString(line) + 3*strings.Count(line, "\t")
+				if columns > maxColumns && !structTag.MatchString(line) {
+					t.Errorf("%s/%s:%d has %d columns", name, file, i+1, columns)
+				}
+			}
 		}
 	}
 }
