@@ -2,7 +2,8 @@
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 GO      ?= go
 
-.PHONY: help demo run build test race pages mutants sim pauses chaos lint bench clients releases dist distcheck manifest image
+.PHONY: help demo run build test race soak pages mutants sim pauses chaos lint bench clients
+.PHONY: releases dist distcheck manifest image
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z]+:.*## / {printf "  %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -16,24 +17,35 @@ run: build ## build and start one node on 127.0.0.1:6379 with its data in ./data
 build: ## build the static binary bin/kindred
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/kindred ./server/cmd/kindred
 
-# The timeout is for machines that are busy with other work. Packages whose tests wait much go first, for others to use the processors meanwhile.
-# The test that fills a disk comes last, by itself: compactions must keep up with it.
+# The timeout is for machines that are busy with other work. server/cmd/kindred goes first: its tests mostly wait, so
+# other packages can use the processors meanwhile. The test that fills a disk runs last and alone, because compactions
+# must keep up with it.
 FILLS := ^TestDeletingMakesRoom$$
-# The shorter tests collect garbage less often, and the tools that build them do.
+# Less garbage collection speeds up the short tests and the compiler.
 QUICKLY := GOGC=400 $(GO) test -short
-test: ## run the tests, which need only Go; LONG=1 for all that they can try
+test: ## run the tests, which need only Go; LONG=1 adds those with large data
 	$(if $(LONG),$(GO) test,$(QUICKLY)) -timeout 30m -skip '$(FILLS)' ./server/cmd/kindred ./...
 	$(if $(LONG),$(GO) test -timeout 10m -run '$(FILLS)' ./server/cmd/kindred)
 
-# Where goroutines share state, which takes package sync. It needs a C compiler. The detector would sleep for a second whenever a process ends.
-SHARE := $(GO) list -f '{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./resp/... ./engine/... ./cluster/... ./internal/... | awk '/ sync/ { print $$1 }'
-# Whole clusters on fake time get one processor. The timers of a bubble share one state of the detector, which crashes when two run at once: golang/go#78156.
+# The packages whose goroutines share state: those that import sync.
+IMPORTS := {{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}
+SHARE := $(GO) list -f '$(IMPORTS)' ./resp/... ./engine/... ./cluster/... ./internal/... | awk '/ sync/ { print $$1 }'
+# The race detector needs a C compiler. By default it sleeps for a second whenever a process ends.
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -timeout 30m -race -short
-race: ## run the shorter tests under the race detector, where goroutines share state
-	$(RACE) $$($(SHARE) | grep -v '/clustertest$$')
-	$(RACE) -cpu 1 ./cluster/clustertest
+# Whole clusters on fake time get one processor, because the detector crashes when two timers of one synctest bubble
+# run at once (golang/go#78156).
+race: ## run the shorter tests under the race detector; LONG=1 adds whole clusters
+	$(RACE) $$($(SHARE) | grep -v '/clustertest')
+	$(if $(LONG),$(RACE) ./cluster/clustertest/sim)
+	$(if $(LONG),$(RACE) -cpu 1 ./cluster/clustertest)
 
-mutants: ## break the rules that the promise rests on by turns, and crash at every crash point: tests must notice
+soak: ## the long form of all randomized checks; as root it includes chaos
+	KINDRED_SOAK=1 $(MAKE) test LONG=1
+	$(MAKE) race LONG=1
+	$(MAKE) chaos SKIP=1
+	$(MAKE) bench SHORT=1
+
+mutants: ## break each rule of replication in turn, and crash at every crash point: tests must notice
 	$(GO) test -tags mutants -run 'TestMutants|TestCrashPoints' ./cluster/clustertest/sim ./cluster/clustertest
 
 SEEDS ?= 100
@@ -54,12 +66,12 @@ pages: ## write the parts of docs/ that are made from the code
 	KINDRED_PAGES=write $(GO) test -count=1 -run '^TestPage' ./server/... ./resp/...
 
 lint: ## gofmt, go vet, staticcheck
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt'ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
+	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "not gofmt'ed: $$files"; exit 1; }
 	$(GO) vet ./...
 	$(GO) tool staticcheck ./...
 
-bench: build ## measure against redis-server and a Redis Cluster; SHORT=1 for a smoke run
-	$(GO) run ./bench $(if $(SHORT),-short)
+bench: build ## measure against redis-server and a Redis Cluster; SHORT=1 for a smoke run, ARGS for flags
+	$(GO) run ./bench $(if $(SHORT),-short) $(ARGS)
 
 clients: build ## run real clients against one node and three
 	clients/run
