@@ -203,3 +203,13 @@ func TestLibrariesHaveTheirPlace(t *testing.T) {
 		}
 	}
 }
+
+// Without package testkit, rapid draws a new seed in every run, and a test can fail by chance.
+func TestPropertyTestsAreSeeded(t *testing.T) {
+	for name, p := range listPackages(t) {
+		imports := slices.Concat(p.TestImports, p.XTestImports)
+		if slices.Contains(imports, "pgregory.net/rapid") && !slices.Contains(imports, module+"internal/testkit") {
+			t.Errorf("the tests of %s use rapid and do not import internal/testkit", name)
+		}
+	}
+}

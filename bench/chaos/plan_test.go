@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 func TestPlan(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // replica is a View of keys in memory.

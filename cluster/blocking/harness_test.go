@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // harness is a set of nodes with clients, and one list per key, as if all replicas were always equal. The schedule is

@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 	"github.com/kindredkv/kindred/internal/wire"
 	"pgregory.net/rapid"
 )

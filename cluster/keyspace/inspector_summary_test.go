@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // dotSize is the size of an encoded dot.

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/cluster/ring"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // clusterID is the id of a node's cluster as it is known and on disk, which must be the same.

@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/cluster/membership"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // After any swaps the mapping is a permutation, and swapping a pair twice changes nothing.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 func idOf(i int) ring.NodeID { return ring.NodeID(fmt.Sprintf("%04x%036x", i, i)) }

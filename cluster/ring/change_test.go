@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 func samePlacement(a, b func(object.Slot) []NodeID) bool {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/internal/glob"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // want is a subscription in the model.

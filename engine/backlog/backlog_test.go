@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/backlog"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // TestSince compares a log with the list of all that was added: what it gives is the end of that, in order, and it says

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // bitsOf is a bitmap with a byte for each bit.

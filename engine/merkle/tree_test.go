@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // TestTreeDependsOnContentOnly replaces digests of keys in random order and compares with a tree built afresh.

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/engine/causal"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // world is a few replicas of one key, changed at random through Edit and brought together at random by whole objects

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // sequence is what the counts must tell of.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 const cell object.CellName = "\x01"
@@ -61,6 +62,9 @@ func TestCellsOfAGenerationAreOneRange(t *testing.T) {
 			At:   causal.Time(rapid.Uint64Range(1, 1<<62).Draw(t, "at")),
 		}
 		name := object.CellName(rapid.SliceOfN(rapid.Byte(), 1, 20).Draw(t, "name"))
+		if name[0] == object.CellsEnd[0] {
+			name = object.CellsEnd // no other name begins with this byte
+		}
 		for _, key := range [][]byte{g.AppendCell(nil, name), g.AppendPiece(nil, 3)} {
 			if bytes.Compare(key, g.AppendPrefix(nil)) < 0 || bytes.Compare(key, g.End()) >= 0 ||
 				string(key) >= LocalPrefix {

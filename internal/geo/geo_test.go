@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 func anywhere(t *rapid.T, label string) Position {

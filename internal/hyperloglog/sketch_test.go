@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
 // someText is a sketch of some elements, few or many, in either encoding.
