@@ -80,6 +80,7 @@ async function checkPages(page) {
 // A key is found, changed and deleted with the keyboard alone.
 async function checkKeyboard(page, client) {
   await go(page, "#/keys?match=con:&key=con:<img src=x onerror=alert(1)>", "its replicas are equal");
+  await shows(page, `value of ${hostile[0]}`);
   await press(page, "Edit");
   await page.keyboard.press("Tab");
   await page.keyboard.down("Control");
@@ -113,6 +114,7 @@ async function checkFarKey(page, client) {
     await page.waitForSelector(".detail-of", { hidden: true });
     await page.locator(".list tbody tr:last-child a").click();
     await shows(page, "its replicas are equal");
+    await shows(page, "a far value"); // the value and the replicas are separate requests
     const inView = (e) => e.getBoundingClientRect().top >= 0 && e.getBoundingClientRect().bottom <= innerHeight;
     same([await page.$eval(".key-name", inView), await page.$eval(".value", inView)], [true, true], `at ${width}`);
   }
