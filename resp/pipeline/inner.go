@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -20,8 +21,9 @@ type Inner struct {
 // NewInner returns an in-process client that MONITOR shows under name.
 func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession(name)} }
 
-// Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master.
-func (i *Inner) Replay() { i.s.Replay = true }
+// Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master. They use strict
+// quorums, so that each one supersedes the one before it, even if another node coordinates it.
+func (i *Inner) Replay() { i.s.Replay, i.s.Quorum.Strict = true, quorum.Strict }
 
 // Select sets the database of subsequent commands.
 func (i *Inner) Select(db uint8) { i.s.DB = db }

@@ -180,6 +180,17 @@ func TestQuorumGoesWithTheCommand(t *testing.T) {
 	}
 }
 
+// A sloppy plain SET can become a sibling of the write before it, which a copy of a Redis must not have.
+func TestReplayedWritesAreStrict(t *testing.T) {
+	n := newKeyspace(t)
+	client := n.NewInner("test")
+	client.Replay()
+	client.Run([][][]byte{{[]byte("SET"), []byte("k"), []byte("v")}})
+	if got, want := strings.Join(n.cluster.quorums, " "), "0/0/2"; got != want {
+		t.Errorf("quorums %s, want %s", got, want)
+	}
+}
+
 func TestImpossibleQuorumsChangeNothing(t *testing.T) {
 	n := newNode(t)
 	s := n.session()

@@ -65,7 +65,7 @@ func queuedErrors(errs []string, reply []byte) {
 	}
 }
 
-// ParseCheckpoint reads a key of the checkpoint database.
+// ReadMark reads a key of the checkpoint database.
 func (c *LocalConn) ReadMark(name string) ([]byte, error) {
 	c.db = -1
 	c.client.Select(command.CheckpointDatabase)

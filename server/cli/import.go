@@ -97,6 +97,10 @@ func (i *importing) write() error {
 			return err
 		}
 		defer conn.close()
+		// Each write must supersede the one before it. A user who may not run QUORUM imports with the node's quorums.
+		if _, err := conn.conn.Do("QUORUM", "STRICT"); err != nil && replyError(err) == "" {
+			return err
+		}
 		options.Conns = append(options.Conns, &lane{client: conn})
 	}
 	i.to = replication.NewApplier(options)
