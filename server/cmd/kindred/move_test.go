@@ -132,7 +132,7 @@ func (m *move) round(n int, failover bool) {
 			c.outlive(shortTTL.Milliseconds())
 		})
 	default:
-		c.all("CLIENT KILL TYPE replica")
+		m.disconnectFollower(c)
 		m.write(m.writer, moveRound/2)
 	}
 	m.follow(n % len(m.nodes))
@@ -154,6 +154,34 @@ func (m *move) round(n int, failover bool) {
 	}
 }
 
+// disconnectFollower closes the master's connections to all replicas but the real ones. Those may reconnect with a new
+// snapshot, which has consumers that the replication stream omits.
+func (m *move) disconnectFollower(master *client) {
+	spared := map[string]bool{}
+	for _, replica := range []*node{m.spare, m.oracle} {
+		c := replica.client()
+		for _, address := range clientFields(c, "master", "laddr") {
+			spared[address] = true
+		}
+		_ = c.Close()
+	}
+	for _, address := range clientFields(master, "replica", "addr") {
+		if !spared[address] {
+			master.do("CLIENT", "KILL", "ADDR", address) // it may be gone by now
+		}
+	}
+}
+
+// clientFields returns one field of CLIENT LIST for each client of a type.
+func clientFields(c *client, clientType, field string) (values []string) {
+	for word := range strings.FieldsSeq(c.do("CLIENT", "LIST", "TYPE", clientType)) {
+		if value, ok := strings.CutPrefix(word, field+"="); ok {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
 // failover kills the master when its replicas have all that clients wrote, and promotes one.
 func (m *move) failover() {
 	c := m.master.client()
@@ -166,8 +194,8 @@ func (m *move) failover() {
 	m.master, m.writer = m.spare, m.spare.conn()
 }
 
-// awaitSurvey waits until the follower knows the master's replicas, which CLIENT KILL may have hidden from its last
-// INFO. That takes two more requests: the second proves that the first was answered.
+// awaitSurvey waits until the follower knows the master's replicas, which its last INFO may have missed.
+// That takes two more requests: the second proves that the first was answered.
 func awaitSurvey(master *client) {
 	own := 0
 	others := func() int {
