@@ -32,10 +32,12 @@ IMPORTS := {{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{joi
 SHARE := $(GO) list -f '$(IMPORTS)' ./resp/... ./engine/... ./cluster/... ./internal/... | awk '/ sync/ { print $$1 }'
 # The race detector needs a C compiler. By default it sleeps for a second whenever a process ends.
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -timeout 30m -race -short
+# Comparisons with a real Redis have one client, and are slow under the detector.
+COMPARISONS := Conformance|BehavesLikeRedis|AgreeWithRedis|RedisOrder
 # Whole clusters on fake time get one processor, because the detector crashes when two timers of one synctest bubble
 # run at once (golang/go#78156).
-race: ## run the shorter tests under the race detector; LONG=1 adds whole clusters
-	$(RACE) $$($(SHARE) | grep -v '/clustertest')
+race: ## run the shorter tests under the race detector; LONG=1 adds whole clusters and comparisons with Redis
+	$(RACE) $(if $(LONG),,-skip '$(COMPARISONS)') $$($(SHARE) | grep -v '/clustertest')
 	$(if $(LONG),$(RACE) ./cluster/clustertest/sim)
 	$(if $(LONG),$(RACE) -cpu 1 ./cluster/clustertest)
 
