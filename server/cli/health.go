@@ -51,7 +51,10 @@ func (c *HealthCommand) Run(out io.Writer) error {
 		return errors.New("--all needs the client port: name it with -p or -s")
 	}
 	result, err := c.query()
-	for c.Watch && mayHeal(result, err) {
+	for resets := 0; c.Watch && mayHeal(result, err, resets); {
+		if wasReset(err) {
+			resets++
+		}
 		time.Sleep(healthPause)
 		result, err = c.query()
 	}
@@ -64,13 +67,19 @@ func (c *HealthCommand) Run(out io.Writer) error {
 	return no("not healthy: " + plain(result.Reason))
 }
 
-// mayHeal reports whether retrying may succeed. The only retryable error is a refused connection, as from a starting
-// node.
-func mayHeal(result *healthResult, err error) bool {
+// maxResets bounds the retries after broken connections: a port that speaks another protocol breaks every one.
+const maxResets = 20
+
+// mayHeal reports whether retrying may succeed. A starting node refuses connections, and a dying one resets them.
+func mayHeal(result *healthResult, err error, resets int) bool {
 	if err != nil {
-		return errors.Is(err, syscall.ECONNREFUSED)
+		return errors.Is(err, syscall.ECONNREFUSED) || (wasReset(err) && resets < maxResets)
 	}
 	return !result.Healthy
+}
+
+func wasReset(err error) bool {
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.EOF)
 }
 
 // query checks the node named by the flags, or else the local one. It searches for that on every call, since it may
