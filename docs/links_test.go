@@ -1,3 +1,4 @@
+// Package docs tests that the links and file names in the manual are valid.
 package docs
 
 import (

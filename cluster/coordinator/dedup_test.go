@@ -14,12 +14,12 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-var sampleMark = dedup.RequestID{Origin: 7, Number: 300}
+var sampleID = dedup.RequestID{Origin: 7, Number: 300}
 
 // changeWithID is a replicate request with the change of an attempt at a command.
 func changeWithID(attempt uint8) []byte {
 	key, o, _ := sampleChange()
-	reqID := sampleMark
+	reqID := sampleID
 	reqID.Attempt = attempt
 	var m message
 	m.change(key, effect{reqID: reqID, reply: []byte(":1\r\n")}, formObject, object.Append(nil, o))
@@ -29,7 +29,7 @@ func changeWithID(attempt uint8) []byte {
 // hintWithID is a request to keep that change.
 func hintWithID(attempt uint8) []byte {
 	key, o, _ := sampleChange()
-	reqID := sampleMark
+	reqID := sampleID
 	reqID.Attempt = attempt
 	return joined(func(m *message) {
 		m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{reqID: reqID, reply: []byte(":1\r\n")})
@@ -50,9 +50,9 @@ func piggybackedHint(piggyback dedup.Piggyback) []byte {
 	})
 }
 
-func claimOf(attempt uint8) []byte {
+func prepareOf(attempt uint8) []byte {
 	key, _, _ := sampleChange()
-	reqID := sampleMark
+	reqID := sampleID
 	reqID.Attempt = attempt
 	return appendRequestID(wire.AppendKey(nil, key), reqID)
 }
@@ -60,8 +60,8 @@ func claimOf(attempt uint8) []byte {
 // TestAReplicaTakesOneAttempt checks that a replica's responses to two attempts depend on which arrives first.
 func TestAReplicaTakesOneAttempt(t *testing.T) {
 	held := wire.AppendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
-	rider, told := dedup.Piggyback{Effects: []dedup.Effect{{ID: sampleMark, Reply: []byte(":1\r\n")}}},
-		dedup.Piggyback{After: sampleMark}
+	carried, told := dedup.Piggyback{Effects: []dedup.Effect{{ID: sampleID, Reply: []byte(":1\r\n")}}},
+		dedup.Piggyback{After: sampleID}
 	free := []byte{byte(dedup.Free)}
 	type txn struct {
 		kind uint8
@@ -70,24 +70,24 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 	}
 	for name, steps := range map[string][]txn{
 		"the change arrives first": {
-			{KindReplicate, changeWithID(0), []byte{replicaHas}}, {KindPrepare, claimOf(1), held},
+			{KindReplicate, changeWithID(0), []byte{replicaHas}}, {KindPrepare, prepareOf(1), held},
 			{KindReplicate, changeWithID(1), []byte{replicaSuperseded}},
 		},
 		"the claim arrives first": {
-			{KindPrepare, claimOf(1), []byte{byte(dedup.Free)}},
+			{KindPrepare, prepareOf(1), []byte{byte(dedup.Free)}},
 			{KindReplicate, changeWithID(0), []byte{replicaSuperseded}},
 			{KindReplicate, changeWithID(1), []byte{replicaHas}},
 		},
 		"the change is to be kept for another": {
-			{KindHint, hintWithID(0), []byte{replicaHas}}, {KindPrepare, claimOf(1), held},
+			{KindHint, hintWithID(0), []byte{replicaHas}}, {KindPrepare, prepareOf(1), held},
 			{KindHint, hintWithID(1), []byte{replicaSuperseded}},
 		},
-		"the change rides with another": {{KindReplicate, piggybacked(rider), []byte{replicaHas}},
-			{KindPrepare, claimOf(1), held}},
-		"it rides with a hint": {{KindHint, piggybackedHint(rider), []byte{replicaHas}},
-			{KindPrepare, claimOf(1), held}},
-		"it rides behind the claim": {{KindPrepare, claimOf(1), free}, {KindReplicate, piggybacked(rider),
-			[]byte{replicaRefuse}}, {KindHint, piggybackedHint(rider), []byte{replicaRefuse}}},
+		"its id is piggybacked": {{KindReplicate, piggybacked(carried), []byte{replicaHas}},
+			{KindPrepare, prepareOf(1), held}},
+		"its id comes with a hint": {{KindHint, piggybackedHint(carried), []byte{replicaHas}},
+			{KindPrepare, prepareOf(1), held}},
+		"piggybacked after prepare": {{KindPrepare, prepareOf(1), free}, {KindReplicate, piggybacked(carried),
+			[]byte{replicaRefuse}}, {KindHint, piggybackedHint(carried), []byte{replicaRefuse}}},
 		"the message with its mark is lost": {
 			{KindReplicate, piggybacked(told), []byte{replicaGap}},
 			{KindHint, piggybackedHint(told), []byte{replicaGap}},
@@ -95,16 +95,16 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 			{KindReplicate, piggybacked(told), []byte{replicaHas}},
 		},
 		"the command is reserved": {
-			{KindReserve, claimOf(0), free}, {KindPrepare, claimOf(1), []byte{byte(dedup.InDoubt)}},
+			{KindReserve, prepareOf(0), free}, {KindPrepare, prepareOf(1), []byte{byte(dedup.InDoubt)}},
 			{KindReplicate, changeWithID(1), []byte{replicaSuperseded}},
 			{KindReplicate, changeWithID(0), []byte{replicaHas}},
 		},
-		"it is reserved behind the claim": {{KindPrepare, claimOf(1), free},
-			{KindReserve, claimOf(0), []byte{byte(dedup.Later)}}},
+		"it is reserved after the prepare": {{KindPrepare, prepareOf(1), free},
+			{KindReserve, prepareOf(0), []byte{byte(dedup.Later)}}},
 		"it is reserved behind an earlier attempt": {{KindReplicate, changeWithID(0), []byte{replicaHas}},
-			{KindReserve, claimOf(1), []byte{byte(dedup.Later)}}},
-		"it comes behind the claim": {
-			{KindPrepare, claimOf(1), []byte{byte(dedup.Free)}}, {KindHint, hintWithID(0), []byte{replicaSuperseded}},
+			{KindReserve, prepareOf(1), []byte{byte(dedup.Later)}}},
+		"it comes after the prepare": {
+			{KindPrepare, prepareOf(1), []byte{byte(dedup.Free)}}, {KindHint, hintWithID(0), []byte{replicaSuperseded}},
 			{KindHint, hintWithID(1), []byte{replicaHas}},
 		},
 	} {
@@ -125,7 +125,7 @@ func TestARetryIsNotRunAgain(t *testing.T) {
 	c := newCaller(t)
 	run := func(attempt uint8) string {
 		command := sampleCommand()
-		command.RequestID = sampleMark
+		command.RequestID = sampleID
 		command.RequestID.Attempt = attempt
 		kind, payload := RunParts([]*Command{command}, 0, true)
 		r := c.ask(t, kind, bytes.Join(payload, nil))
@@ -151,7 +151,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 	settle := func(found bool) *Command {
 		command := sampleCommand()
 		command.Quorum.W = 1
-		command.RequestID = sampleMark.Next()
+		command.RequestID = sampleID.Next()
 		command.happened = found
 		done := make(chan struct{})
 		c.prepareUntil([]*Command{command}, func() { close(done) }, time.Now())
@@ -162,7 +162,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 		t.Errorf("it is answered %q, %v", command.Reply, command.Err)
 	}
 	item := &prepareItem{command: sampleCommand(), c: c, reply: []byte(":1\r\n")}
-	item.command.RequestID = sampleMark.Next()
+	item.command.RequestID = sampleID.Next()
 	c.replica.apply(&engine.Task{Slot: item.command.Slot, Func: adopted{item}})
 	if command := settle(false); command.Err != nil || string(command.Reply) != ":1\r\n" {
 		t.Errorf("with the effect here it is answered %q, %v", command.Reply, command.Err)
@@ -173,7 +173,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 func TestKeysInDoubt(t *testing.T) {
 	u := inDoubtSet{begun: time.Now()}
 	command := sampleCommand()
-	command.RequestID, command.Before = sampleMark, time.Now().Add(time.Hour)
+	command.RequestID, command.Before = sampleID, time.Now().Add(time.Hour)
 	ops := []op{{command: command, reqID: command.RequestID}}
 	key := command.Key(command.FirstKey)
 	d := trackInDoubt(&u, ops)
@@ -210,7 +210,7 @@ func TestRollBack(t *testing.T) {
 	c.ask(t, KindRun, appendRun([]*Command{sampleCommand()}))
 	own := sampleCommand().Key(sampleCommand().FirstKey)
 	rollBack := func(key object.Key, o *object.Object) bool {
-		r := &rollbackTask{key: key, reqID: sampleMark, theirs: o, rep: &c.replicaWork.replica}
+		r := &rollbackTask{key: key, reqID: sampleID, theirs: o, rep: &c.replicaWork.replica}
 		r.Slot, r.Func = key.Slot(), r
 		done := make(chan struct{})
 		if !c.replicaWork.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {
@@ -239,17 +239,17 @@ func TestRollBack(t *testing.T) {
 // FuzzServeRequestIDs sends arbitrary bytes as requests about commands with request ids.
 func FuzzServeRequestIDs(f *testing.F) {
 	command := sampleCommand()
-	command.RequestID = sampleMark
+	command.RequestID = sampleID
 	_, run := RunParts([]*Command{command, sampleCommand()}, time.Hour, true)
 	f.Add(uint8(0), bytes.Join(run, nil))
-	f.Add(uint8(1), claimOf(1))
+	f.Add(uint8(1), prepareOf(1))
 	f.Add(uint8(2), changeWithID(0))
 	f.Add(uint8(3), hintWithID(0))
 	f.Add(uint8(1), binary.AppendUvarint(nil, 1<<40))
-	piggyback := dedup.Piggyback{After: sampleMark, Effects: []dedup.Effect{{ID: sampleMark, Reply: []byte("+OK\r\n")}}}
+	piggyback := dedup.Piggyback{After: sampleID, Effects: []dedup.Effect{{ID: sampleID, Reply: []byte("+OK\r\n")}}}
 	f.Add(uint8(2), piggybacked(piggyback))
 	f.Add(uint8(3), piggybackedHint(piggyback))
-	f.Add(uint8(4), claimOf(0))
+	f.Add(uint8(4), prepareOf(0))
 	c := newCaller(f)
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
 		kinds := []uint8{KindRunWithIDs, KindPrepare, KindReplicate, KindHint, KindReserve}
@@ -269,7 +269,7 @@ func TestNothingOvertakesALateCommand(t *testing.T) {
 		return command
 	}
 	before, late, read, other := command("k", Read), command("k", Write), command("k", Read), command("another", Read)
-	late.RequestID, late.Before = sampleMark, time.Now().Add(-time.Second)
+	late.RequestID, late.Before = sampleID, time.Now().Add(-time.Second)
 	done := make(chan struct{})
 	if !c.Execute([]*Command{before, late, read, other}, func() { close(done) }) {
 		<-done

@@ -50,7 +50,7 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 	c.Ring, c.Peers = func() *ring.Table { return table }, peers
 	key, _, _ := sampleChange()
 	command := &Command{
-		RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
+		RequestID: sampleID, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
 		KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 		Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 	}

@@ -69,7 +69,7 @@ func TestRollbackWaitsForOthers(t *testing.T) {
 		run(t, c.Store, key,
 			func(access *engine.Access) { access.Merge(key, theirs) },
 			func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("void")) })
-		err := c.replica.rollBack(&rollback{key: key, reqID: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}})
+		err := c.replica.rollBack(&rollback{key: key, reqID: sampleID, replicas: []ring.NodeID{c.Self, otherNode}})
 		if err != nil {
 			t.Errorf("it was not taken back: %v", err)
 		}
@@ -138,7 +138,7 @@ func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 			key, theirs, _ := sampleChange()
 			c.Peers = supersedingPeers{latePeers{object: theirs}}
 			command := &Command{
-				RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1,
+				RequestID: sampleID, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1,
 				LastKey: 1, KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 				Mode: Write, Quorum: quorum.Choice{R: 1, W: w, Strict: quorum.Strict},
 			}
@@ -182,7 +182,7 @@ func TestRollbackNeedsNothingOfTheCommand(t *testing.T) {
 		key, theirs, _ := sampleChange()
 		c.Peers = refusingPeers{supersedingPeers{latePeers{object: theirs}}}
 		command := &Command{
-			RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")},
+			RequestID: sampleID, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")},
 			FirstKey: 1, LastKey: 1,
 			KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 			Mode: Write, Quorum: quorum.Choice{R: 1, W: 2, Strict: quorum.Strict},

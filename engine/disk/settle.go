@@ -11,11 +11,11 @@ import (
 // Dirty rows get to the tables out of turn for a reader that walks, and when no more come. That may be all of a turn at
 // once, and commits go on meanwhile.
 const (
-	// stintBytes is how many bytes the tables are given between two pauses, and stintTime about how long that takes.
-	stintBytes, stintTime = 128 << 10, time.Millisecond
-	// burstStints is after how many stints Pebble has to catch up. Memtables fill faster than it flushes them, and it
-	// stops all commits when they are too many.
-	burstStints = 16
+	// chunkBytes is how many bytes the tables are given between two pauses, and chunkTime about how long that takes.
+	chunkBytes, chunkTime = 128 << 10, time.Millisecond
+	// burstChunks is the number of chunks after which Pebble must catch up. Memtables fill faster than it flushes them,
+	// and it stops all commits when they are too many.
+	burstChunks = 16
 )
 
 // settleDutyCycle throttles Settle. Flushes and compactions follow from its work, and with all of them running a commit
@@ -32,14 +32,14 @@ func (d *Disk) Settle() error {
 	return d.behind.settleBy(0, object.Slots, func() {
 		if !d.Short() {
 			select {
-			case <-time.After(settleDutyCycle.RestAfter(stintTime)):
+			case <-time.After(settleDutyCycle.RestAfter(chunkTime)):
 			case <-d.stop:
 			}
 		}
 	})
 }
 
-// settleBy feeds slots in stints, with a pause after each. Stints go on from call to call, for a walk has the slots fed
+// settleBy feeds slots in chunks, with a pause after each. Chunks go on from call to call, for a walk has the slots fed
 // one by one.
 func (w *behind) settleBy(first, end object.Slot, pause func()) error {
 	if w.rows == nil {
@@ -58,10 +58,10 @@ func (w *behind) settleBy(first, end object.Slot, pause func()) error {
 		if err != nil {
 			return err
 		}
-		if before/stintBytes != after/stintBytes {
+		if before/chunkBytes != after/chunkBytes {
 			pause()
 		}
-		if before/(burstStints*stintBytes) != after/(burstStints*stintBytes) {
+		if before/(burstChunks*chunkBytes) != after/(burstChunks*chunkBytes) {
 			w.disk.awaitTables()
 		}
 	}

@@ -193,7 +193,7 @@ func appendRune(b []byte, r rune) []byte {
 	return utf8.AppendRune(b, r)
 }
 
-// unicode parses a \uXXXX escape or a surrogate pair of them. It also returns their length, or 0 if they are invalid.
+// unicode parses a \u escape or a surrogate pair of them. It also returns their length, or 0 if they are invalid.
 func (d *decoder) unicode() (rune, int) {
 	high, ok := d.hex4(d.pos + 2)
 	if !ok {
