@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/following"
 )
@@ -133,7 +134,7 @@ func followWait(r *command.Request) {
 		r.Fail(errNoFollower)
 		return
 	}
-	ms, ok := command.ParseInt(r.Args[2])
+	ms, ok := redisint.Parse(r.Args[2])
 	if !ok || ms < 0 || ms > math.MaxInt32 {
 		r.Fail("ERR timeout is not an integer or out of range")
 		return

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"github.com/kindredkv/kindred/engine/usage"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -26,7 +27,7 @@ func hotkeys(r *command.Request) {
 	limit := int64(defaultHotkeys)
 	isNumber := true
 	if len(r.Args) > 1 {
-		limit, isNumber = command.ParseInt(r.Args[1])
+		limit, isNumber = redisint.Parse(r.Args[1])
 	}
 	switch {
 	case !isNumber:

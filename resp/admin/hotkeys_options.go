@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -41,7 +42,7 @@ func parseProfile(r *command.Request) (p *usage.Profile, failure string) {
 
 // upTo parses a number from 1 to limit. For anything else it returns the given failure.
 func upTo(arg []byte, limit int64, otherwise string) (n int64, failure string) {
-	n, ok := command.ParseInt(arg)
+	n, ok := redisint.Parse(arg)
 	if !ok || n < 1 || n > limit {
 		return 0, otherwise
 	}

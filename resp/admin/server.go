@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/following"
@@ -114,8 +115,8 @@ func flush(r *command.Request, db int) {
 
 // SWAPDB index1 index2. After OK, the swap is visible on all reachable nodes.
 func swapDB(r *command.Request) {
-	first, ok := command.ParseInt(r.Args[1])
-	second, also := command.ParseInt(r.Args[2])
+	first, ok := redisint.Parse(r.Args[1])
+	second, also := redisint.Parse(r.Args[2])
 	databases := int64(r.Settings().Databases)
 	switch {
 	case r.Session.Persona == frontend.Cluster:

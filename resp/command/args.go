@@ -15,9 +15,6 @@ func EqualFold(arg []byte, word string) bool {
 	return true
 }
 
-// ParseInt reads an integer argument.
-func ParseInt(b []byte) (int64, bool) { return redisint.Parse(b) }
-
 func Texts(args [][]byte) []string {
 	out := make([]string, len(args))
 	for i, arg := range args {
@@ -28,7 +25,7 @@ func Texts(args [][]byte) []string {
 
 // Numbered parses the numkeys argument at position i. On failure it returns an error reply.
 func Numbered(args [][]byte, i int, name string) (keys int, errText string) {
-	n, ok := ParseInt(args[i])
+	n, ok := redisint.Parse(args[i])
 	switch {
 	case !ok:
 		return 0, ErrNotInteger

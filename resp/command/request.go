@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -81,7 +82,7 @@ func (r *Request) Is(i int, word string) bool { return EqualFold(r.Args[i], word
 
 // Int parses argument i as a 64-bit integer. On failure it replies with an error.
 func (r *Request) Int(i int) (n int64, ok bool) {
-	n, ok = ParseInt(r.Args[i])
+	n, ok = redisint.Parse(r.Args[i])
 	if !ok {
 		r.Fail(ErrNotInteger)
 	}

@@ -3,6 +3,7 @@ package command
 import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/internal/redisint"
 )
 
 // MigratedKeys returns the key positions of MIGRATE: the third argument, or all after KEYS.
@@ -202,7 +203,7 @@ func (s *Spec) numbered(args [][]byte) (first, last int) {
 	if s.NumKeys >= len(args) {
 		return 0, 0
 	}
-	n, ok := ParseInt(args[s.NumKeys])
+	n, ok := redisint.Parse(args[s.NumKeys])
 	step := max(1, s.KeyStep)
 	if !ok || n < 1 || n > int64((len(args)-1-s.NumKeys)/step) {
 		return 0, 0

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -130,7 +131,7 @@ func hello(r *command.Request) {
 	s := r.Session
 	proto := s.Out.Proto
 	if len(r.Args) > 1 {
-		n, ok := command.ParseInt(r.Args[1])
+		n, ok := redisint.Parse(r.Args[1])
 		switch {
 		case !ok:
 			r.Fail("ERR Protocol version is not an integer or out of range")

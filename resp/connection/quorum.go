@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -66,7 +67,7 @@ func quorumOption(r *command.Request, choice *quorum.Choice, i int) (next int, o
 	case r.Is(i, "strict"):
 		choice.Strict = quorum.Strict
 	case (r.Is(i, "r") || r.Is(i, "w")) && i+1 < len(r.Args):
-		n, ok := command.ParseInt(r.Args[i+1])
+		n, ok := redisint.Parse(r.Args[i+1])
 		if !ok || n < 1 || n > int64(r.Settings().Replicas) {
 			r.FailErr(fmt.Errorf("%w: a key has %d replicas, so R and W are 1 to %d", quorum.ErrImpossible,
 				r.Settings().Replicas, r.Settings().Replicas))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -73,7 +74,7 @@ func bitOffset(c *command.Call, i int, width int64) (at int64, ok bool) {
 	if width > 0 && len(arg) > 0 && arg[0] == '#' {
 		arg, times = arg[1:], width
 	}
-	at, ok = command.ParseInt(arg)
+	at, ok = redisint.Parse(arg)
 	if !ok || at < 0 || at > 8*c.Settings.ProtoMaxBulkLen || at*times>>3 >= c.Settings.ProtoMaxBulkLen {
 		c.Fail("ERR bit offset is not an integer or out of range")
 		return 0, false
@@ -96,7 +97,7 @@ func setBit(c *command.Call) {
 	if !ok {
 		return
 	}
-	bit, ok := command.ParseInt(c.Args[3])
+	bit, ok := redisint.Parse(c.Args[3])
 	if !ok || bit&^1 != 0 {
 		c.Fail("ERR bit is not an integer or out of range")
 		return

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/geo"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -100,7 +101,7 @@ func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, failure string) 
 		q.order = -1
 	case command.EqualFold(word, "count") && more >= 1:
 		var ok bool
-		q.count, ok = command.ParseInt(rest[1])
+		q.count, ok = redisint.Parse(rest[1])
 		if !ok {
 			return 0, command.ErrNotInteger
 		}
@@ -199,7 +200,7 @@ func parsePosition(longitude, latitude []byte) (p geo.Position, failure string) 
 
 // parseVertices reads the number of vertices of a polygon and their positions, which more arguments may follow.
 func parseVertices(args [][]byte) (vertices []geo.Position, failure string) {
-	n, ok := command.ParseInt(args[0])
+	n, ok := redisint.Parse(args[0])
 	switch {
 	case !ok || n != int64(int32(n)):
 		return nil, "ERR invalid number of vertices"

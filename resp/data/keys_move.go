@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
@@ -345,7 +346,7 @@ func move(r *command.Request) {
 
 // database parses a database number. On failure it writes the error reply.
 func database(r *command.Request, arg []byte) (db uint8, ok bool) {
-	n, ok := command.ParseInt(arg)
+	n, ok := redisint.Parse(arg)
 	switch {
 	case !ok:
 		r.Fail(command.ErrNotInteger)

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -81,7 +82,7 @@ func listEncoding(o *object.Object) string {
 }
 
 func stringEncoding(value []byte) string {
-	_, isInt := command.ParseInt(value)
+	_, isInt := redisint.Parse(value)
 	switch {
 	case isInt:
 		return "int"
@@ -111,7 +112,7 @@ func collectionEncoding(o *object.Object) string {
 	}
 	integers, short := shown == object.Set, n <= maximum
 	for el := range kind.Elements(o, shown, 0) {
-		_, isInt := command.ParseInt([]byte(el.Name))
+		_, isInt := redisint.Parse([]byte(el.Name))
 		integers = integers && isInt
 		short = short && len(el.Name) <= kind.MaxListpackValue &&
 			(shown != object.Hash || len(el.Value(o)) <= kind.MaxListpackValue)
@@ -172,7 +173,7 @@ const sharedIntegers = 10000
 
 // OBJECT REFCOUNT key
 func objectRefCount(c *command.Call, o *object.Object) {
-	if n, ok := command.ParseInt(kind.Value(o)); ok && n >= 0 && n < sharedIntegers {
+	if n, ok := redisint.Parse(kind.Value(o)); ok && n >= 0 && n < sharedIntegers {
 		c.Reply.Int(1<<31 - 1)
 		return
 	}

@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -21,7 +22,7 @@ type multiPop struct {
 
 // parseMultiPop reads numkeys key [key ...] side [COUNT count].
 func parseMultiPop(args [][]byte, sides [2]string) (q multiPop, failure string) {
-	n, ok := command.ParseInt(args[0])
+	n, ok := redisint.Parse(args[0])
 	switch {
 	case !ok || n < 1:
 		return q, errNumKeys
@@ -38,7 +39,7 @@ func parseMultiPop(args [][]byte, sides [2]string) (q multiPop, failure string) 
 		if q.count > 0 || len(rest) < 2 || !command.EqualFold(rest[0], "count") {
 			return q, command.ErrSyntax
 		}
-		q.count, ok = command.ParseInt(rest[1])
+		q.count, ok = redisint.Parse(rest[1])
 		if !ok || q.count < 1 {
 			return q, errCount
 		}

@@ -2,6 +2,7 @@ package data
 
 import (
 	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -22,7 +23,7 @@ func storedAny(reply string) bool { return len(reply) > 0 && reply[0] == ':' && 
 
 // mergedEvent emits nothing if all keys are in one slot, because kindred.combine then emits the event.
 func mergedEvent(r *command.Request, reply string) []events.Event {
-	if keys, _ := command.ParseInt(r.Args[2]); !storedAny(reply) || command.SlotOfAll(r.Args[1], r.Args[3:3+keys]) {
+	if keys, _ := redisint.Parse(r.Args[2]); !storedAny(reply) || command.SlotOfAll(r.Args[1], r.Args[3:3+keys]) {
 		return nil
 	}
 	return []events.Event{{Class: events.SortedSet, Name: r.Spec().Name, Key: r.Key(1)}}

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -42,7 +43,7 @@ func parseDeletion(args [][]byte) (policy kind.ReferencePolicy, ids [][]byte, fa
 		case isPolicy && !chosen:
 			policy, chosen, args = named, true, args[1:]
 		case command.EqualFold(args[0], "ids") && len(args) > 1:
-			n, ok := command.ParseInt(args[1])
+			n, ok := redisint.Parse(args[1])
 			if !ok || n < 1 {
 				return policy, nil, "ERR Number of IDs must be a positive integer"
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -73,7 +74,7 @@ func parseIncrEx(args [][]byte) (o incrExOptions, failure string) {
 func (o *incrExOptions) parseIncrement(arg []byte, float bool) (failure string) {
 	var ok bool
 	if !float {
-		o.byInt, ok = command.ParseInt(arg)
+		o.byInt, ok = redisint.Parse(arg)
 		if !ok {
 			return "ERR Increment is not an integer or out of range"
 		}
@@ -92,7 +93,7 @@ func (o *incrExOptions) parseIncrement(arg []byte, float bool) (failure string) 
 // intBounds parses the bounds at two argument positions. Position 0 means the limit of the type.
 func intBounds(args [][]byte, lower, upper int) (b kind.Bounds[int64], failure string) {
 	b = kind.Bounds[int64]{Lower: math.MinInt64, Upper: math.MaxInt64}
-	failure = parseIncrBounds(&b, args, lower, upper, command.ParseInt, "an integer or out of range")
+	failure = parseIncrBounds(&b, args, lower, upper, redisint.Parse, "an integer or out of range")
 	if failure == "" && b.Lower > b.Upper {
 		failure = errBoundsCrossed
 	}

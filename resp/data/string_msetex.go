@@ -5,12 +5,13 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
 // parseMSetEx parses the arguments of MSETEX. The pairs are args[2:end].
 func parseMSetEx(args [][]byte) (end int, o setOptions, failure string) {
-	n, ok := command.ParseInt(args[1])
+	n, ok := redisint.Parse(args[1])
 	switch {
 	case !ok || n < 1 || n > math.MaxInt32:
 		return 0, o, "ERR invalid numkeys value"

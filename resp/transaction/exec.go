@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
@@ -230,7 +231,7 @@ func (t *execTxn) nameKeys(pending []queued, r *command.Request) {
 		if q.reply != nil {
 			continue
 		}
-		n, ok := command.ParseInt(q.args[len(q.args)-1])
+		n, ok := redisint.Parse(q.args[len(q.args)-1])
 		if ok && q.spec.FullName() == "select" && n >= 0 && n <= math.MaxUint8 {
 			db = uint8(n)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -135,7 +136,7 @@ func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
 		var one []byte
 		one, replies, _ = command.FirstReply(replies)
 		if len(args) == 2 && command.EqualFold(args[0], "select") && len(one) > 0 && one[0] == '+' {
-			if n, ok := command.ParseInt(args[1]); ok {
+			if n, ok := redisint.Parse(args[1]); ok {
 				db = uint8(n)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -221,7 +222,7 @@ func appendNamedKeys(r *command.Request, keys []object.Key) []object.Key {
 	var buf [command.UsualKeys][]byte
 	keys = appendKeys(keys, r.Databases.Stored(r.Session.DB), r.Spec().AppendKeyNames(buf[:0], r.Args))
 	if r.Spec().FullName() == "move" {
-		if db, ok := command.ParseInt(r.Args[2]); ok && db >= 0 && db <= math.MaxUint8 {
+		if db, ok := redisint.Parse(r.Args[2]); ok && db >= 0 && db <= math.MaxUint8 {
 			keys = append(keys, object.Key{DB: r.Databases.Stored(uint8(db)), Name: string(r.Args[1])})
 		}
 	}
