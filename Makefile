@@ -72,8 +72,8 @@ lint: ## gofmt, go vet, staticcheck
 	$(GO) vet ./...
 	$(GO) tool staticcheck ./...
 
-bench: build ## measure against redis-server and a Redis Cluster; SHORT=1 for a smoke run, ARGS for flags
-	$(GO) run ./bench $(if $(SHORT),-short) $(ARGS)
+bench: build ## measure against Redis and Valkey; BRIEF=1 takes ten minutes, SHORT=1 is a smoke run; ARGS for flags
+	$(GO) run ./bench $(if $(BRIEF),-brief) $(if $(SHORT),-short) $(ARGS)
 
 clients: build ## run real clients against one node and three
 	clients/run

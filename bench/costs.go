@@ -52,7 +52,7 @@ var costRows = []costRow{
 // cost is the servers' CPU time per command, in microseconds.
 type cost struct{ small, large, peer float64 }
 
-// measureCosts prints the CPU time of commands by collection size, for Kindred and redis-server.
+// measureCosts prints the CPU time of commands by collection size, for Kindred and Redis.
 func (f *fleet) measureCosts() error {
 	for _, begin := range []func() error{f.startRedis, f.startKindred} {
 		if err := begin(); err != nil {
@@ -69,8 +69,8 @@ func (f *fleet) measureCosts() error {
 			return fmt.Errorf("fill %s: %w", s.name, err)
 		}
 	}
-	fmt.Printf("| command | P | %d elements, µs | %d elements, µs | ratio | redis-server, µs |\n"+
-		"|---|--:|--:|--:|--:|--:|\n", smallElements, large)
+	fmt.Printf("| command | P | %d elements, µs | %d elements, µs | ratio | %s, µs |\n"+
+		"|---|--:|--:|--:|--:|--:|\n", smallElements, large, f.redis.name)
 	for _, r := range costRows {
 		if !strings.Contains(r.command, f.only) {
 			continue

@@ -61,7 +61,7 @@ func (f *fleet) measureFaults() (results []faultResult, err error) {
 
 // failKindred injects a fault into the third of three nodes. The clients are split between the other two.
 func (f *fleet) failKindred(fault fault, port int, duration time.Duration) (healthy, faulted probeResult, err error) {
-	s, err := f.startNodes(port, 3)
+	s, err := f.startNodes(f.settings.kindred, port, 3)
 	defer s.stop()
 	if err != nil {
 		return healthy, faulted, err
@@ -81,7 +81,7 @@ func (f *fleet) failKindred(fault fault, port int, duration time.Duration) (heal
 
 // failRedis injects a fault into a master of a Redis Cluster, probed by a cluster-aware client.
 func (f *fleet) failRedis(fault fault, port int, duration time.Duration) (probeResult, error) {
-	s, err := f.startRedisNodes(port, "--cluster-node-timeout", "5000")
+	s, err := f.startRedisNodes(port, 1, "--cluster-node-timeout", "5000")
 	defer s.stop()
 	if err != nil {
 		return probeResult{}, err

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // growthResult shows how the cost of commands changes at ten times the scale.
@@ -29,12 +27,12 @@ type grown struct {
 func (f *fleet) measureGrowth() (g growthResult, err error) {
 	var nodes [2]grown
 	for i, share := range []int{1, 10} {
-		s := &system{name: "kindred", port: f.base + 220 + i}
-		nodes[i] = grown{s, f.scale(10_000_000) / share, f.scale(1_000_000) / share, f.scale(10_000) / share}
+		s, err := f.startNode(f.settings.kindred, f.base+220+i, "--maxclients", "11000")
 		defer s.stop()
-		if err := f.startGrown(s); err != nil {
+		if err != nil {
 			return g, err
 		}
+		nodes[i] = grown{s, f.scale(10_000_000) / share, f.scale(1_000_000) / share, f.scale(10_000) / share}
 	}
 	for _, rowsOf := range []func([2]grown) ([]row, error){f.clientRows, f.memberRows, f.keyRows} {
 		rows, err := rowsOf(nodes)
@@ -50,17 +48,9 @@ func (f *fleet) measureGrowth() (g growthResult, err error) {
 	g.keys = nodes[0].keys
 	g.resident, err = nodes[0].memory("VmRSS")
 	if err == nil {
-		g.start, err = f.crashAndStart(nodes[0])
+		g.start, err = f.crashAndStart(nodes[0].system, g.keys)
 	}
 	return g, err
-}
-
-func (f *fleet) startGrown(s *system) error {
-	dir := filepath.Join(f.dir, fmt.Sprint("kindred-", s.port))
-	p, err := f.launch(dir, s.port, f.settings.kindred,
-		kindredArgs(s.port, filepath.Join(dir, "data"), "--maxclients", "11000")...)
-	s.processes = []*process{p}
-	return err
 }
 
 // tenfold returns a row whose load depends on each node's scale.
@@ -68,7 +58,7 @@ func tenfold(name string, nodes [2]grown, loadOf func(grown) load) row {
 	return row{
 		name: name, load: loadOf(nodes[0]), peerLoad: new(loadOf(nodes[1])),
 		kindred: side{system: nodes[0].system, port: nodes[0].port},
-		peer:    side{system: nodes[1].system, port: nodes[1].port},
+		peers:   []side{{system: nodes[1].system, port: nodes[1].port}},
 	}
 }
 
@@ -100,7 +90,7 @@ func (f *fleet) memberRows(nodes [2]grown) (rows []row, _ error) {
 
 func (f *fleet) keyRows(nodes [2]grown) (rows []row, _ error) {
 	for _, n := range nodes {
-		if err := n.fillKeys(); err != nil {
+		if err := errors.Join(flushAll(n.system), fill(n.port, n.keys, writeKeys)); err != nil {
 			return nil, err
 		}
 	}
@@ -113,51 +103,30 @@ func (f *fleet) keyRows(nodes [2]grown) (rows []row, _ error) {
 	return rows, nil
 }
 
-func (n grown) client() *redis.Client {
-	return redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", n.port), ReadTimeout: time.Minute})
-}
-
-// numbered returns a key name in redis-benchmark's format.
-func numbered(i int) string { return fmt.Sprintf("key:%012d", i) }
-
-// fillKeys flushes the node and writes all its keys.
-func (n grown) fillKeys() error {
-	const atOnce = 1000
-	c, ctx, value := n.client(), context.Background(), strings.Repeat("x", 100)
-	defer c.Close()
-	err := c.FlushAll(ctx).Err()
-	for from := 0; from < n.keys && err == nil; from += atOnce {
-		_, err = c.Pipelined(ctx, func(p redis.Pipeliner) error {
-			for i := from; i < min(n.keys, from+atOnce); i++ {
-				p.Set(ctx, numbered(i), value, 0)
-			}
-			return nil
-		})
-	}
-	return err
-}
-
 // crashAndStart kills the node after a write load, and returns the time from restart to the first read. It fails if any
 // key is missing.
-func (f *fleet) crashAndStart(n grown) (time.Duration, error) {
-	writes := load{test: "set", pipeline: 16, requests: f.scale(1_000_000), clients: 50, random: n.keys}
-	if _, err := writes.run(n.system, n.port, false); err != nil {
+func (f *fleet) crashAndStart(s *system, keys int) (time.Duration, error) {
+	writes := load{test: "set", pipeline: 16, requests: f.scale(1_000_000), clients: 50, random: keys}
+	if _, err := writes.run(s, s.port, false); err != nil {
 		return 0, err
 	}
-	if err := n.processes[0].kill(); err != nil {
+	crashed := s.processes[0]
+	if err := crashed.kill(); err != nil {
 		return 0, err
 	}
 	began := time.Now()
-	if err := f.startGrown(n.system); err != nil {
+	p, err := f.launch(filepath.Dir(crashed.log), s.port, crashed.cmd.Path, crashed.cmd.Args[1:]...)
+	if err != nil {
 		return 0, err
 	}
-	c, ctx := n.client(), context.Background()
+	s.processes[0] = p
+	c, ctx := connect(s.port), context.Background()
 	defer c.Close()
-	read := c.Get(ctx, numbered(n.keys-1)).Err()
+	read := c.Get(ctx, numbered(keys-1)).Err()
 	took := time.Since(began)
-	keys, err := c.DBSize(ctx).Result()
-	if err == nil && keys != int64(n.keys) {
-		err = fmt.Errorf("%d of %d keys are there after a crash", keys, n.keys)
+	found, err := c.DBSize(ctx).Result()
+	if err == nil && found != int64(keys) {
+		err = fmt.Errorf("%d of %d keys are there after a crash", found, keys)
 	}
 	return took, errors.Join(read, err)
 }

@@ -1,8 +1,10 @@
-// Command bench compares Kindred with redis-server and a Redis Cluster on the same machine.
+// Command bench compares Kindred with Redis, Valkey and a Redis Cluster on the same machine.
 //
 // All systems run at the same time and are measured alternately, so that background noise affects them equally. Every
 // figure is the median of the repeats. The results go to figures.md and figures.svg in the output directory. NOTES.md,
 // which is not generated, explains the figures and is appended to figures.md.
+//
+// With -brief it prints only the main tables, in ten minutes: see brief.go.
 //
 // Start reading at rows.go for the workloads, measure.go for the method and report.go for the output.
 package main
@@ -39,6 +41,11 @@ type settings struct {
 	growth     bool
 	part       int
 	peers      []*system // external servers, from -peer
+	// brief selects the brief form, which the fields below configure.
+	brief    bool
+	sections string
+	before   string
+	update   bool
 }
 
 func main() {
@@ -59,7 +66,11 @@ func main() {
 	flag.BoolVar(&s.recoveries, "recoveries", false, "measure only the recoveries; -only filters them")
 	flag.BoolVar(&s.faults, "faults", false, "measure only the effect of faults on clients; -only filters them")
 	flag.BoolVar(&s.growth, "growth", false, "print only the cost of ten times the clients, elements and keys")
-	flag.IntVar(&s.part, "part", 1, "divide the keys and hints for growth and recoveries by this number")
+	flag.IntVar(&s.part, "part", 1, "divide the loads of -brief, growth and recoveries by this number")
+	flag.BoolVar(&s.brief, "brief", false, "print only the main tables, in ten minutes; -only filters them")
+	flag.StringVar(&s.sections, "sections", briefSections, "the sections of -brief; there are also "+longSections)
+	flag.StringVar(&s.before, "before", "", "a second Kindred binary, as one more contestant of -brief")
+	flag.BoolVar(&s.update, "update", false, "put the sections of -brief into figures.md in the output directory")
 	const peerUsage = "also compare with an external server, NAME=HOST:PORT, which keeps the written data; repeatable"
 	flag.Func("peer", peerUsage, func(text string) error {
 		peer, err := parsePeer(text)
@@ -74,7 +85,14 @@ func main() {
 }
 
 func run(s settings) (err error) {
-	if s.short {
+	peers, err := findPrograms()
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(os.Stderr, peers.missingText())
+	if s.short && s.brief {
+		s.repeats, s.part, s.update = 1, 200, false
+	} else if s.short {
 		s.repeats, s.part = 1, 50
 		s.out, err = os.MkdirTemp("", "kindred-bench-results")
 		if err != nil {
@@ -85,7 +103,7 @@ func run(s settings) (err error) {
 	if err != nil {
 		return err
 	}
-	f := &fleet{settings: s, dir: dir}
+	f := &fleet{settings: s, programs: peers, dir: dir}
 	defer f.close()
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
@@ -95,6 +113,8 @@ func run(s settings) (err error) {
 		os.Exit(1)
 	}()
 	switch {
+	case s.brief:
+		return f.measureBrief(os.Stdout, s.sections)
 	case s.costs:
 		return f.measureCosts()
 	case s.messages:
@@ -130,10 +150,10 @@ func (f *fleet) measurePage() (err error) {
 	switch {
 	case f.recoveries:
 		p.recoveries, err = f.measureRecoveries()
-		return errors.Join(err, report(f.settings, p))
+		return errors.Join(err, report(f.settings, f.programs, p))
 	case f.faults:
 		p.faults, err = f.measureFaults()
-		return errors.Join(err, report(f.settings, p))
+		return errors.Join(err, report(f.settings, f.programs, p))
 	}
 	if err := f.start(); err != nil {
 		return err
@@ -157,5 +177,5 @@ func (f *fleet) measurePage() (err error) {
 			p.sections, failed[5] = f.measureSections()
 		}
 	}
-	return errors.Join(errors.Join(failed[:]...), report(f.settings, p))
+	return errors.Join(errors.Join(failed[:]...), report(f.settings, f.programs, p))
 }

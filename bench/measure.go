@@ -10,13 +10,13 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// row is one comparison: the same load on Kindred and on its peer.
+// row is one comparison: the same load on Kindred and on its peers, of which the fastest counts.
 type row struct {
 	name     string
 	load     load
 	kindred  side
-	peer     side
-	peerLoad *load   // the peer's load, if it differs
+	peers    []side
+	peerLoad *load   // the peers' load, if it differs
 	target   float64 // target ratio, or 0
 	types    bool    // it belongs to the table of data types
 }
@@ -37,6 +37,7 @@ type figures struct {
 
 type result struct {
 	row
+	against       *system // the fastest peer
 	kindred, peer figures
 	ratio         float64 // median of the per-repeat ratios
 }
@@ -82,46 +83,54 @@ func (f *fleet) measure() ([]result, error) {
 // measureRows interleaves the repeats of all rows, so that changes in the machine's speed affect them equally. running
 // lists the systems that share the machine.
 func (f *fleet) measureRows(rows []row, running ...*system) ([]result, error) {
-	samples := make([]struct{ kindred, peer []figures }, len(rows))
+	samples := make([][][]figures, len(rows)) // by row, side and repeat
 	for repeat := range f.repeats {
 		for i, r := range rows {
-			fmt.Printf("%d/%d %-45s", repeat+1, f.repeats, r.name)
-			// Alternate which side goes first, in case the machine slows down during the run.
-			order := []*side{&rows[i].kindred, &rows[i].peer}
-			if repeat%2 == 1 {
-				order[0], order[1] = order[1], order[0]
+			sides := append([]side{r.kindred}, r.peers...)
+			if repeat == 0 {
+				samples[i] = make([][]figures, len(sides))
 			}
-			for _, s := range order {
-				l := r.load
-				if s == &rows[i].peer && r.peerLoad != nil {
+			for turn := range sides {
+				// Rotate which side goes first, in case the machine slows down during the run.
+				j, l := (turn+repeat)%len(sides), r.load
+				if j > 0 && r.peerLoad != nil {
 					l = *r.peerLoad
 					l.clients = cmp.Or(l.clients, r.load.clients)
 				}
-				got, err := f.sample(l, s, running)
+				got, err := f.sample(l, &sides[j], running)
 				if err != nil {
 					return nil, err
 				}
-				if s == &rows[i].kindred {
-					samples[i].kindred = append(samples[i].kindred, got)
-				} else {
-					samples[i].peer = append(samples[i].peer, got)
-				}
+				samples[i][j] = append(samples[i][j], got)
 			}
-			last := len(samples[i].kindred) - 1
-			k, p := samples[i].kindred[last], samples[i].peer[last]
-			fmt.Printf(" %9.0f against %9.0f  %.2f\n", k.rate, p.rate, k.rate/p.rate)
+			sofar := r.resultOf(samples[i])
+			fmt.Printf("%d/%d %-45s %9.0f against %9.0f  %.2f\n",
+				repeat+1, f.repeats, r.name, sofar.kindred.rate, sofar.peer.rate, sofar.ratio)
 		}
 	}
 	results := make([]result, len(rows))
 	for i, r := range rows {
-		results[i] = result{row: r, kindred: medians(samples[i].kindred), peer: medians(samples[i].peer)}
-		var ratios []float64
-		for j := range samples[i].kindred {
-			ratios = append(ratios, samples[i].kindred[j].rate/samples[i].peer[j].rate)
-		}
-		results[i].ratio = median(ratios)
+		results[i] = r.resultOf(samples[i])
 	}
 	return results, nil
+}
+
+// resultOf compares Kindred's samples, which come first, with those of the peer with the highest median rate.
+func (r row) resultOf(samples [][]figures) result {
+	fastest := 1
+	for i := 2; i < len(samples); i++ {
+		if medians(samples[i]).rate > medians(samples[fastest]).rate {
+			fastest = i
+		}
+	}
+	var ratios []float64
+	for i, ours := range samples[0] {
+		ratios = append(ratios, ours.rate/samples[fastest][i].rate)
+	}
+	return result{
+		row: r, against: r.peers[fastest-1].system, kindred: medians(samples[0]), peer: medians(samples[fastest]),
+		ratio: median(ratios),
+	}
 }
 
 // warmUp populates every system, so that reads find values and files have reached their size.
@@ -144,6 +153,9 @@ func (f *fleet) sample(l load, s *side, running []*system) (figures, error) {
 			return figures{}, err
 		}
 		defer func() { _ = f.readQuorum(2) }()
+	}
+	if f.short {
+		running = nil // the figures of a smoke run do not matter
 	}
 	if err := awaitIdle(running); err != nil {
 		return figures{}, err

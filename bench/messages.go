@@ -29,7 +29,7 @@ const publishers = 50
 // messageResult is one system's result for a messageRow.
 type messageResult struct{ rate, cpu float64 } // deliveries per second; server CPU µs per delivery
 
-// measureMessages prints the Pub/Sub throughput of Kindred, redis-server and a Redis Cluster.
+// measureMessages prints the Pub/Sub throughput of Kindred, Redis and a Redis Cluster.
 func (f *fleet) measureMessages(w io.Writer) error {
 	one, err := f.messageSystems(false)
 	if err != nil {
@@ -73,24 +73,19 @@ func (f *fleet) measureMessages(w io.Writer) error {
 func (f *fleet) messageSystems(three bool) (both [2]*system, err error) {
 	const capacity = 12_000
 	if three {
-		both[0], err = f.startNodes(f.base+20, 3)
+		both[0], err = f.startNodes(f.settings.kindred, f.base+20, 3)
 		if err != nil {
 			return both, err
 		}
-		both[1], err = f.startRedisNodes(f.base + 30)
+		both[1], err = f.startRedisNodes(f.base+30, 1)
 		return both, err
 	}
 	more := []string{"--maxclients", strconv.Itoa(capacity)}
-	both = [2]*system{{name: "kindred", port: f.base + 10}, {name: "redis-server", port: f.base}}
-	kindredDir, redisDir := f.dir+"/kindred", f.dir+"/redis"
-	p, err := f.launch(kindredDir, both[0].port, f.settings.kindred,
-		kindredArgs(both[0].port, kindredDir+"/data", more...)...)
-	both[0].processes = append(both[0].processes, p)
+	both[0], err = f.startNode(f.settings.kindred, f.base+10, more...)
 	if err != nil {
 		return both, err
 	}
-	p, err = f.launch(redisDir, f.base, "redis-server", redisArgs(f.base, redisDir, more...)...)
-	both[1].processes = append(both[1].processes, p)
+	both[1], err = f.startServer(f.servers[0], f.base, more...)
 	return both, err
 }
 

@@ -49,8 +49,8 @@ func (f *fleet) measureParts(w io.Writer) error {
 			return err
 		}
 	}
-	fmt.Fprintf(w, "| command | %d bytes, µs | %d bytes, µs | ratio | %d bytes, redis-server, µs |\n"+
-		"|---|--:|--:|--:|--:|\n", little, large, large)
+	fmt.Fprintf(w, "| command | %d bytes, µs | %d bytes, µs | ratio | %d bytes, %s, µs |\n"+
+		"|---|--:|--:|--:|--:|\n", little, large, large, f.redis.name)
 	for _, command := range partCommands {
 		took := make([][]float64, len(all))
 		for range times {

@@ -65,9 +65,12 @@ func (p *process) stop() {
 	}
 }
 
-// kill sends SIGKILL and waits for the process to exit.
+// kill sends SIGKILL to the process and its children, and waits for it to exit.
 func (p *process) kill() error {
-	if err := p.cmd.Process.Kill(); err != nil {
+	if p.cmd.Process == nil || p.cmd.ProcessState != nil {
+		return os.ErrProcessDone
+	}
+	if err := syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL); err != nil {
 		return err
 	}
 	_ = p.cmd.Wait() // the error only reports the signal

@@ -67,7 +67,7 @@ func (f *fleet) scale(n int) int { return n / f.part }
 // startTestCluster starts a cluster and populates it.
 func (f *fleet) startTestCluster(nodes int) (*testCluster, error) {
 	f.testClusters++
-	s, err := f.startNodes(f.base+500+10*f.testClusters, nodes)
+	s, err := f.startNodes(f.settings.kindred, f.base+500+10*f.testClusters, nodes)
 	w := &testCluster{fleet: f, system: s, keys: f.scale(1_000_000)}
 	if err != nil {
 		return w, err

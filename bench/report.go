@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -13,13 +12,13 @@ import (
 
 // methodText describes the method. Its argument is the number of repeats.
 const methodText = "Loads run `redis-benchmark -c 50 -d 100 -r 1000000`, with 100-byte values. Figures are medians\n" +
-	"of %d repeats that alternate with the peer, and the ratio is the median of the per-repeat\n" +
-	"ratios. Both sides log writes to disk and sync once a second (`appendonly yes`, `appendfsync\n" +
+	"of %d repeats that alternate with the peers, and the ratio is the median of the per-repeat ratios\n" +
+	"to the fastest. All sides log writes to disk and sync once a second (`appendonly yes`, `appendfsync\n" +
 	"everysec`). Each measurement starts when no server has background work left, and the background\n" +
 	"work that it causes counts towards its CPU time.\n\n"
 
 // report writes figures.md and figures.svg.
-func report(s settings, p page) error {
+func report(s settings, peers programs, p page) error {
 	own, external, types := tablesOf(p.results)
 	m := p.memory
 	if err := os.MkdirAll(s.out, 0o755); err != nil {
@@ -27,8 +26,7 @@ func report(s settings, p page) error {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Figures\nWritten by `make bench` on %s.\n\n", time.Now().UTC().Format("2006-01-02"))
-	fmt.Fprintf(&b, "%s. %d processors, shared by servers and client, %s, %s.\n",
-		cpuModel(), runtime.NumCPU(), runtime.Version(), toolVersion("redis-server"))
+	fmt.Fprintf(&b, "%s\n%s", machine(), peers.missingText())
 	fmt.Fprintf(&b, methodText, s.repeats)
 	b.WriteString("![ratios](figures.svg)\n\n")
 	reportRows(&b, own)
@@ -39,13 +37,10 @@ func report(s settings, p page) error {
 	b.WriteString(
 		"\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
 	reportRows(&b, types)
-	fmt.Fprintf(&b, "\n| memory and start | measured | target |\n|---|--:|--:|\n")
-	fmt.Fprintf(&b, "| resident, %d values, maxmemory 256mb | %d MB (peak %d) | 600 MB |\n",
-		m.values, m.resident>>20, m.peak>>20)
+	fmt.Fprintf(&b, "\n| memory | measured | target |\n|---|--:|--:|\n")
 	fmt.Fprintf(&b, "| %d idle connections, additional | %d MB | 250 MB |\n", m.connections, m.idle>>20)
-	fmt.Fprintf(&b, "| time from start to the first reply, same store | %.2f s | 2 s |\n", m.start.Seconds())
-	fmt.Fprintf(&b, "| peak of the node in the rows above, no maxmemory | %d MB (redis-server %d) | – |\n",
-		m.peakKindred>>20, m.peakRedis>>20)
+	fmt.Fprintf(&b, "| peak of the node in the rows above, no maxmemory | %d MB (%s %d) | – |\n",
+		m.peakKindred>>20, peers.servers[0].name, m.peakRedis>>20)
 	reportGrowth(&b, p.growth)
 	reportFaults(&b, p.faults)
 	reportRecoveries(&b, p.recoveries)
@@ -74,7 +69,7 @@ func tablesOf(results []result) (own, external, types []result) {
 		switch {
 		case r.types:
 			types = append(types, r)
-		case r.row.peer.system.external():
+		case r.against.external():
 			external = append(external, r)
 		default:
 			own = append(own, r)
@@ -89,14 +84,14 @@ func reportRows(b *strings.Builder, results []result) {
 	b.WriteString("|---|--:|---|--:|--:|--:|--:|--:|---|---|\n")
 	for _, r := range results {
 		target, cpu := "–", "–"
-		if !r.row.peer.system.external() {
+		if !r.against.external() {
 			cpu = fmt.Sprintf("%.1f", r.peer.cpu)
 		}
 		if r.target > 0 {
 			target = fmt.Sprintf("%.2f", r.target)
 		}
 		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %s | %s | %s |\n",
-			r.name, r.kindred.rate, r.row.peer.system.name,
+			r.name, r.kindred.rate, r.against.name,
 			r.peer.rate, r.ratio, target, r.kindred.cpu, cpu, latencies(r.kindred), latencies(r.peer))
 	}
 }
@@ -185,18 +180,10 @@ func cpuModel() string {
 	return "unknown processor"
 }
 
-func toolVersion(name string) string {
-	out, err := exec.Command(name, "--version").Output()
-	if err != nil {
-		return name
-	}
-	fields := strings.Fields(string(out))
-	for _, f := range fields {
-		if v, ok := strings.CutPrefix(f, "v="); ok {
-			return name + " " + v
-		}
-	}
-	return name
+// machine describes where the figures are measured.
+func machine() string {
+	return fmt.Sprintf("%s, %d processors shared by servers and client, %s.",
+		cpuModel(), runtime.NumCPU(), runtime.Version())
 }
 
 // plot draws the ratios as bars, with a tick at each target.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,11 +22,13 @@ func (f *fleet) rows() []row {
 	return kept
 }
 
-func (f *fleet) sides() (one, redisOne, three, redisThree side) {
+func (f *fleet) sides() (one side, redisOne []side, three side, redisThree []side) {
 	one = side{system: f.kindred, port: f.kindred.port}
-	redisOne = side{system: f.redis, port: f.redis.port}
+	for _, s := range append([]*system{f.redis}, f.otherServers...) {
+		redisOne = append(redisOne, side{system: s, port: s.port})
+	}
 	three = side{system: f.kindredThree, port: f.kindredThree.port, cluster: true}
-	redisThree = side{system: f.redisCluster, port: f.redisCluster.port, cluster: true}
+	redisThree = []side{{system: f.redisCluster, port: f.redisCluster.port, cluster: true}}
 	return one, redisOne, three, redisThree
 }
 
@@ -40,20 +43,20 @@ func (f *fleet) stringRows() (rows []row) {
 	through := f.throughOne()
 	readOne := three
 	readOne.prepare = func() error { return f.readQuorum(1) }
-	add := func(name, test string, pipeline, requests int, kindred, peer side, target float64) {
+	add := func(name, test string, pipeline, requests int, kindred side, peers []side, target float64) {
 		rows = append(rows, row{
 			name: name, load: load{test: test, pipeline: pipeline, requests: requests}, kindred: kindred,
-			peer: peer, target: target,
+			peers: peers, target: target,
 		})
 	}
 	add("PING P1, one node", "ping_mbulk", 1, 200_000, one, redisOne, 0)
 	add("PING P16, one node", "ping_mbulk", 16, 1_500_000, one, redisOne, 0)
-	add("SET P1, one node", "set", 1, 200_000, one, redisOne, 0.95)
-	add("GET P1, one node", "get", 1, 200_000, one, redisOne, 1.0)
-	add("SET P16, one node", "set", 16, 1_000_000, one, redisOne, 0.9)
-	add("GET P16, one node", "get", 16, 1_500_000, one, redisOne, 1.0)
+	add("SET P1, one node", "set", 1, 200_000, one, redisOne, unpipelinedAim)
+	add("GET P1, one node", "get", 1, 200_000, one, redisOne, unpipelinedAim)
+	add("SET P16, one node", "set", 16, 1_000_000, one, redisOne, pipelinedAims["set"])
+	add("GET P16, one node", "get", 16, 1_500_000, one, redisOne, pipelinedAims["get"])
 	for _, p := range f.peers {
-		peer := side{system: p, port: p.port}
+		peer := []side{{system: p, port: p.port}}
 		add("SET P1, one node against "+p.name, "set", 1, 100_000, one, peer, 0)
 		add("GET P1, one node against "+p.name, "get", 1, 100_000, one, peer, 0)
 		add("SET P16, one node against "+p.name, "set", 16, 400_000, one, peer, 0)
@@ -71,8 +74,8 @@ func (f *fleet) stringRows() (rows []row) {
 	add("GET P1, three nodes", "get", 1, 100_000, three, redisThree, 0.5)
 	add("SET P16, three nodes", "set", 16, 400_000, three, redisThree, 0.35)
 	add("GET P16, three nodes", "get", 16, 600_000, three, redisThree, 0.35)
-	add("GET P1, three nodes, R=1 against one node", "get", 1, 100_000, readOne, one, 0.8)
-	add("GET P16, three nodes, R=1 against one node", "get", 16, 600_000, readOne, one, 0.8)
+	add("GET P1, three nodes, R=1 against one node", "get", 1, 100_000, readOne, []side{one}, 0.8)
+	add("GET P16, three nodes, R=1 against one node", "get", 16, 600_000, readOne, []side{one}, 0.8)
 	add("SET P1, through port of one of three", "set", 1, 100_000, through, redisThree, 0)
 	add("GET P1, through port of one of three", "get", 1, 100_000, through, redisThree, 0)
 	add("SET P16, through port of one of three", "set", 16, 400_000, through, redisThree, 0)
@@ -122,14 +125,15 @@ func typeRequests(test string) (p1, p16 int) {
 // typeRows are redis-benchmark's default list, and collections of a million elements.
 func (f *fleet) typeRows() (rows []row) {
 	one, redisOne, three, redisThree := f.sides()
-	add := func(name string, l load, kindred, peer side, target float64) {
-		rows = append(rows, row{name: name, load: l, kindred: kindred, peer: peer, target: target, types: true})
+	add := func(name string, l load, kindred side, peers []side, target float64) {
+		rows = append(rows, row{name: name, load: l, kindred: kindred, peers: peers, target: target, types: true})
 	}
 	for _, test := range defaultList {
 		name := strings.ToUpper(test)
 		many, more := typeRequests(test)
-		add(name+" P1, one node", load{test: test, pipeline: 1, requests: many}, one, redisOne, 0.9)
-		add(name+" P16, one node", load{test: test, pipeline: 16, requests: more}, one, redisOne, 0.7)
+		add(name+" P1, one node", load{test: test, pipeline: 1, requests: many}, one, redisOne, unpipelinedAim)
+		add(name+" P16, one node", load{test: test, pipeline: 16, requests: more}, one, redisOne,
+			cmp.Or(pipelinedAims[test], 0.7))
 		// With --cluster, redis-benchmark ends on a 250 ms tick, so a short run would make both sides look alike.
 		add(name+" P1, three nodes", load{test: test, pipeline: 1, requests: 100_000}, three, redisThree, 0.4)
 	}
@@ -141,10 +145,13 @@ func (f *fleet) typeRows() (rows []row) {
 	return append(rows, f.scriptRows()...)
 }
 
-// prepareTypes loads the scripts and, if any row needs them, creates the large collections on both single nodes.
+// prepareTypes loads the scripts and, if any row needs them, creates the large collections on the single nodes.
 func (f *fleet) prepareTypes(rows []row) error {
-	if err := f.loadScripts(); err != nil {
-		return err
+	singles := append([]*system{f.redis, f.kindred}, f.otherServers...)
+	for _, s := range append(singles, f.kindredThree) {
+		if err := loadScripts(s); err != nil {
+			return err
+		}
 	}
 	if !slices.ContainsFunc(rows, func(r row) bool { return strings.Contains(r.name, " 1M ") }) {
 		return nil
@@ -153,7 +160,7 @@ func (f *fleet) prepareTypes(rows []row) error {
 	if f.short {
 		n = 10_000
 	}
-	for _, s := range []*system{f.redis, f.kindred} {
+	for _, s := range singles {
 		if err := fillCollections(s.port, "large", n); err != nil {
 			return fmt.Errorf("fill collections of %s: %w", s.name, err)
 		}

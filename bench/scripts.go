@@ -5,8 +5,6 @@ import (
 	"crypto/sha1"
 	"fmt"
 	"strings"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // swap is a typical small script: a compare-and-set with an expiry.
@@ -32,19 +30,13 @@ func queueing(prefix string) []string {
 		strings.Fields(fmt.Sprintf("%[1]sid %[1]sjobs %[1]sorder %[1]swaiting %[1]sactive %[1]sdone", prefix))...)
 }
 
-// loadScripts loads the scripts into the systems that run them.
-func (f *fleet) loadScripts() error {
-	for _, s := range []side{
-		{system: f.redis, port: f.redis.port}, {system: f.kindred, port: f.kindred.port}, f.throughOne(),
-	} {
-		c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", s.port)})
-		for _, script := range []string{swap, enqueue} {
-			if err := c.ScriptLoad(context.Background(), script).Err(); err != nil {
-				return fmt.Errorf("load a script into %s: %w", s.system.name, err)
-			}
-		}
-		if err := c.Close(); err != nil {
-			return err
+// loadScripts loads the scripts into a system.
+func loadScripts(s *system) error {
+	c := connect(s.processes[0].port)
+	defer c.Close()
+	for _, script := range []string{swap, enqueue} {
+		if err := c.ScriptLoad(context.Background(), script).Err(); err != nil {
+			return fmt.Errorf("load a script into %s: %w", s.name, err)
 		}
 	}
 	return nil
@@ -70,16 +62,15 @@ func (f *fleet) scriptRows() (rows []row) {
 				return l
 			}
 			name := fmt.Sprintf("%s P%d", r.name, pipeline)
-			target := map[int]float64{1: 0.8, 16: 0.5}[pipeline]
 			rows = append(rows, row{
-				name: name, load: sized(r.load, 30_000+10_000*pipeline), kindred: one, peer: redisOne,
-				target: target, types: true,
+				name: name, load: sized(r.load, 30_000+10_000*pipeline), kindred: one, peers: redisOne,
+				target: scriptAim, types: true,
 			})
 			if r.other != nil {
 				given := sized(r.load, 20_000)
 				rows = append(rows, row{
 					name: name + ", three nodes, several slots against one", load: sized(*r.other, 20_000),
-					kindred: three, peer: three, peerLoad: &given, target: 0.7, types: true,
+					kindred: three, peers: []side{three}, peerLoad: &given, target: 0.7, types: true,
 				})
 			}
 		}

@@ -18,8 +18,8 @@ func (f *fleet) measureStalls(w io.Writer) error {
 		return err
 	}
 	node := &testCluster{fleet: f, system: f.kindred}
-	fmt.Fprintln(w, "| load | commits | stalls | longest commit | target | p99.9 ms, kindred / redis-server |\n"+
-		"|---|--:|--:|--:|--:|--:|")
+	fmt.Fprintf(w, "| load | commits | stalls | longest commit | target | p99.9 ms, kindred / %s |\n"+
+		"|---|--:|--:|--:|--:|--:|\n", f.redis.name)
 	var commitsBefore, stallsBefore int64
 	for _, l := range stallLoads {
 		l.pipeline, l.clients, l.requests = 16, 50, f.scale(l.requests)

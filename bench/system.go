@@ -8,12 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // system is a server or cluster under test: its processes and its client address.
@@ -64,10 +63,12 @@ func parsePeer(text string) (*system, error) {
 // fleet holds all systems of a run.
 type fleet struct {
 	settings
+	programs
 	dir string
 
 	redis, redisCluster, kindred, kindredThree *system
-	testClusters                               int // number of testClusters started
+	otherServers                               []*system // the single peers besides redis
+	testClusters                               int       // number of testClusters started
 
 	mu      sync.Mutex // guards the fields below
 	started []*process
@@ -103,7 +104,7 @@ func (s *system) stop() {
 
 // systems returns the systems that start starts, and the external peers.
 func (f *fleet) systems() []*system {
-	return append([]*system{f.redis, f.redisCluster, f.kindred, f.kindredThree}, f.peers...)
+	return slices.Concat([]*system{f.redis, f.redisCluster, f.kindred, f.kindredThree}, f.otherServers, f.peers)
 }
 
 // stop stops what start has started.
@@ -125,12 +126,12 @@ func (f *fleet) close() {
 	_ = os.RemoveAll(f.dir)
 }
 
-// clear stops every launched process and removes its files.
+// clear kills every launched process and removes its files.
 func (f *fleet) clear() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range f.started {
-		p.stop()
+		_ = p.kill() // it may have ended
 	}
 	f.started = nil
 	if f.closed {
@@ -145,7 +146,20 @@ func (f *fleet) start() error {
 			return err
 		}
 	}
+	for i, p := range f.servers[1:] {
+		s, err := f.startServer(p, f.base+1+i)
+		if err != nil {
+			return err
+		}
+		f.otherServers = append(f.otherServers, s)
+	}
 	return nil
+}
+
+// startSingle starts a system of one process.
+func (f *fleet) startSingle(p program, dir string, port int, args ...string) (*system, error) {
+	started, err := f.launch(dir, port, p.path, args...)
+	return &system{name: p.name, port: port, processes: []*process{started}}, err
 }
 
 // redisArgs configures redis-server with Kindred's default durability: an append-only file, synced once a second.
@@ -155,53 +169,57 @@ func redisArgs(port int, dir string, more ...string) []string {
 	}, more...)
 }
 
-func (f *fleet) startRedis() error {
-	f.redis = &system{name: "redis-server", port: f.base}
-	dir := filepath.Join(f.dir, "redis")
-	p, err := f.launch(dir, f.base, "redis-server", redisArgs(f.base, dir)...)
-	f.redis.processes = append(f.redis.processes, p)
+// startServer starts one Redis or Valkey.
+func (f *fleet) startServer(p program, port int, more ...string) (*system, error) {
+	dir := filepath.Join(f.dir, fmt.Sprint("redis-", port))
+	return f.startSingle(p, dir, port, redisArgs(port, dir, more...)...)
+}
+
+func (f *fleet) startRedis() (err error) {
+	f.redis, err = f.startServer(f.servers[0], f.base)
 	return err
 }
 
 func (f *fleet) startRedisCluster() (err error) {
-	f.redisCluster, err = f.startRedisNodes(f.base + 10)
+	f.redisCluster, err = f.startRedisNodes(f.base+10, 1)
 	return err
 }
 
-// startRedisNodes starts a Redis Cluster of three masters, the first three processes, and their replicas.
-func (f *fleet) startRedisNodes(first int, more ...string) (*system, error) {
-	s := &system{name: "Redis Cluster 3+3", port: first, cluster: true}
+// startRedisNodes starts a Redis Cluster of three masters, the first three processes, with some replicas each.
+func (f *fleet) startRedisNodes(first, replicas int, more ...string) (*system, error) {
+	s := &system{name: fmt.Sprintf("%s Cluster 3+%d", f.servers[0].name, 3*replicas), port: first, cluster: true}
 	create := []string{"--cluster", "create"}
-	for i := range 6 {
+	for i := range 3 + 3*replicas {
 		port := first + i
-		dir := filepath.Join(f.dir, fmt.Sprint("redis-", port))
-		p, err := f.launch(dir, port,
-			"redis-server", redisArgs(port, dir, append(more, "--cluster-enabled", "yes")...)...)
-		s.processes = append(s.processes, p)
+		node, err := f.startServer(f.servers[0], port, append(more, "--cluster-enabled", "yes")...)
+		s.processes = append(s.processes, node.processes...)
 		if err != nil {
 			return s, err
 		}
 		create = append(create, fmt.Sprint("127.0.0.1:", port))
 	}
-	create = append(create, "--cluster-replicas", "1", "--cluster-yes")
+	create = append(create, "--cluster-replicas", strconv.Itoa(replicas), "--cluster-yes")
 	if out, err := exec.Command("redis-cli", create...).CombinedOutput(); err != nil {
 		return s, fmt.Errorf("create the Redis Cluster: %w\n%s", err, out)
 	}
-	return s, f.awaitCluster(first)
+	return s, s.awaitCluster(0)
 }
 
-// awaitCluster waits until a node reports cluster_state:ok.
-func (f *fleet) awaitCluster(port int) error {
-	c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", port)})
-	defer c.Close()
-	for start := time.Now(); time.Since(start) < 30*time.Second; time.Sleep(100 * time.Millisecond) {
-		info, err := c.ClusterInfo(context.Background()).Result()
-		if err == nil && len(info) > 16 && info[:16] == "cluster_state:ok" {
-			time.Sleep(time.Second) // let the other nodes catch up
-			return nil
+// awaitCluster waits until every node reports cluster_state:ok, on its port plus an offset.
+func (s *system) awaitCluster(offset int) error {
+	began := time.Now()
+	for _, p := range s.processes {
+		c := connect(p.port + offset)
+		defer c.Close()
+		for !strings.HasPrefix(c.ClusterInfo(context.Background()).Val(), "cluster_state:ok") {
+			if time.Since(began) > 30*time.Second {
+				return fmt.Errorf("the cluster on port %d is not ready", p.port+offset)
+			}
+			time.Sleep(100 * time.Millisecond)
 		}
 	}
-	return fmt.Errorf("the cluster on port %d is not ready", port)
+	time.Sleep(time.Second) // let the nodes agree on the slots
+	return nil
 }
 
 // kindredArgs sets only the port, the directory and the log level.
@@ -209,35 +227,42 @@ func kindredArgs(port int, dir string, more ...string) []string {
 	return append([]string{"serve", "--port", strconv.Itoa(port), "--dir", dir, "--loglevel", "warning"}, more...)
 }
 
-func (f *fleet) startKindred() error {
-	port := f.base + 100
-	f.kindred = &system{name: "kindred", port: port}
-	p, err := f.launch(filepath.Join(f.dir, "kindred"), port, f.settings.kindred,
-		kindredArgs(port, filepath.Join(f.dir, "kindred", "data"))...)
-	f.kindred.processes = append(f.kindred.processes, p)
+// startNode starts one Kindred.
+func (f *fleet) startNode(path string, port int, more ...string) (*system, error) {
+	dir := filepath.Join(f.dir, fmt.Sprint("kindred-", port))
+	return f.startSingle(program{"kindred", path}, dir, port, kindredArgs(port, filepath.Join(dir, "data"), more...)...)
+}
+
+func (f *fleet) startKindred() (err error) {
+	f.kindred, err = f.startNode(f.settings.kindred, f.base+100)
 	return err
 }
 
 func (f *fleet) startKindredThree() (err error) {
-	f.kindredThree, err = f.startNodes(f.base+110, 3)
+	f.kindredThree, err = f.startClusterPorts(f.settings.kindred)
+	return err
+}
+
+// startClusterPorts starts three nodes for clients of the cluster protocol.
+func (f *fleet) startClusterPorts(path string) (*system, error) {
+	s, err := f.startNodes(path, f.base+110, 3)
 	if err != nil {
-		return err
+		return s, err
 	}
-	f.kindredThree.port, f.kindredThree.cluster = f.kindredThree.port+1000, true
-	return f.awaitCluster(f.kindredThree.port)
+	s.port, s.cluster = s.port+1000, true
+	return s, s.awaitCluster(1000)
 }
 
 // startNodes starts a Kindred cluster.
-func (f *fleet) startNodes(port, n int) (*system, error) {
+func (f *fleet) startNodes(path string, port, n int) (*system, error) {
 	s := &system{name: fmt.Sprint("kindred ×", n), port: port}
 	for i := range n {
-		dir := filepath.Join(f.dir, fmt.Sprint("kindred-", port+i))
 		var join []string
 		if i > 0 {
 			join = []string{"--join", fmt.Sprint("127.0.0.1:", port)}
 		}
-		p, err := f.launch(dir, port+i, f.settings.kindred, kindredArgs(port+i, filepath.Join(dir, "data"), join...)...)
-		s.processes = append(s.processes, p)
+		node, err := f.startNode(path, port+i, join...)
+		s.processes = append(s.processes, node.processes...)
 		if err != nil {
 			return s, err
 		}

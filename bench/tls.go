@@ -18,7 +18,7 @@ var tlsRows = []load{
 	{test: "get", pipeline: 16, requests: 1_000_000, clients: 50},
 }
 
-// measureTLS prints the TLS throughput of one node and of redis-server.
+// measureTLS prints the TLS throughput of one node and of Redis.
 func (f *fleet) measureTLS(w io.Writer) error {
 	certificate, key := filepath.Join(f.dir, "cert.pem"), filepath.Join(f.dir, "key.pem")
 	made, err := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
@@ -34,19 +34,15 @@ func (f *fleet) measureTLS(w io.Writer) error {
 			"--tls-ca-cert-file", certificate, "--tls-auth-clients", "no",
 		}
 	}
-	kindred, redis := &system{name: "kindred", port: f.base + 11}, &system{name: "redis-server", port: f.base + 1}
-	p, err := f.launch(f.dir+"/kindred", f.base+10, f.settings.kindred,
-		kindredArgs(f.base+10, f.dir+"/kindred/data", more(f.base+10)...)...)
-	kindred.processes = append(kindred.processes, p)
+	kindred, err := f.startNode(f.settings.kindred, f.base+10, more(f.base+10)...)
 	if err != nil {
 		return err
 	}
-	p, err = f.launch(f.dir+"/redis", f.base, "redis-server", redisArgs(f.base, f.dir+"/redis", more(f.base)...)...)
-	redis.processes = append(redis.processes, p)
+	redis, err := f.startServer(f.servers[0], f.base, more(f.base)...)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(w, "| over TLS | kindred /s | redis-server /s | ratio |\n|---|--:|--:|--:|")
+	fmt.Fprintf(w, "| over TLS | kindred /s | %s /s | ratio |\n|---|--:|--:|--:|\n", redis.name)
 	for _, l := range tlsRows {
 		if f.short {
 			l.requests /= 50
@@ -61,7 +57,7 @@ func (f *fleet) measureTLS(w io.Writer) error {
 				if err := awaitIdle([]*system{kindred, redis}); err != nil {
 					return err
 				}
-				got[i], failed[i] = l.run(s, s.port, false)
+				got[i], failed[i] = l.run(s, s.port+1, false)
 				rates[i] = append(rates[i], got[i].rate)
 			}
 			if err := errors.Join(failed[:]...); err != nil {

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// maxmemoryMB is the limit of the evicting cache, and of the store that exceeds its memory.
+const maxmemoryMB = 64
+
+// resident returns a step that waits, and then reads a line of the process's status in MB.
+func (f *fleet) resident(c column, line string, wait time.Duration) step {
+	c.smaller = true
+	return step{c, func(s *system) (float64, error) {
+		time.Sleep(wait / time.Duration(f.part))
+		size, err := s.memory(line)
+		return float64(size) / (1 << 20), err
+	}}
+}
+
+// bounded measures the peak resident size, which may exceed maxmemory by a tenth plus 40 MB.
+func (f *fleet) bounded(table string) step {
+	return f.resident(column{table: table, name: "peak resident MB", absolute: true, aim: 1.1*maxmemoryMB + 40},
+		"VmHWM", 0)
+}
+
+// residentSize writes each data set to a fresh server. The peer keeps no append-only file, whose buffers would count.
+func (f *fleet) residentSize() contest {
+	const table = "resident MB"
+	holding := func(name string, n int, write writer) step {
+		return f.resident(column{table: table, name: name}, "VmRSS", 2*time.Second).
+			after(func(s *system) error { return fill(s.port, f.scale(n), write) })
+	}
+	flushed := f.resident(column{table: table, name: "after FLUSHALL", absolute: true}, "VmRSS", 5*time.Second).
+		after(flushAll)
+	empty := f.resident(column{table: table, name: "empty", absolute: true}, "VmRSS", 0)
+	rounds := []round{
+		{empty, holding("2 M keys", 2_000_000, writeKeys), flushed}, {holding("1 M hashes", 1_000_000, writeHashes)},
+	}
+	for _, kind := range collectionKinds {
+		rounds = append(rounds, round{holding(kind+" of 1 M", 1_000_000, writeMembers("large", kind))})
+	}
+	return contest{title: "Memory", once: true, rounds: rounds, contestants: slices.Concat(
+		f.singleNodes(", `dir \"\"`", 1.25, "--dir", ""), f.singleNodes(", on disk", 1.5),
+		[]contestant{f.singleServer(f.valkey(), "--appendonly", "no")},
+	)}
+}
+
+// evictingCache fills a cache with a Zipf trace, and then writes new keys to it. Neither side uses the disk.
+func (f *fleet) evictingCache() contest {
+	table := fmt.Sprintf("`maxmemory %dmb`, `allkeys-lru`", maxmemoryMB)
+	limit := []string{"--maxmemory", fmt.Sprint(maxmemoryMB, "mb"), "--maxmemory-policy", "allkeys-lru"}
+	hits := step{column{table: table, name: "Zipf hits, %", digits: 1, aim: 1}, func(s *system) (float64, error) {
+		return zipfHits(s.port, f.scale(3_000_000))
+	}}
+	writes := load{test: "set", pipeline: 16, requests: 600_000, random: 100_000_000}
+	return contest{
+		title: "A full cache",
+		contestants: append(f.singleNodes("", 0, slices.Concat(limit, []string{"--dir", ""})...),
+			f.singleServer(f.valkey(), slices.Concat(limit, []string{"--appendonly", "no"})...)),
+		rounds: []round{{hits, f.rate(table, "SET P16 /s", 0.8, writes), f.bounded(table)}},
+	}
+}
+
+// zipfHits reads keys in a fixed Zipf trace, and writes those that miss. It returns the percentage of hits in the last
+// third of the trace.
+func zipfHits(port, requests int) (float64, error) {
+	// The offset of 100 flattens the head, so that the cache is full long before the counting starts.
+	trace := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 100, 10_000_000)
+	var reads []*redis.StringCmd
+	var hits, counted float64
+	// Each pipeline writes what the previous one missed.
+	err := fill(port, requests, func(ctx context.Context, p redis.Pipeliner, from, to int) {
+		for _, read := range reads {
+			if read.Err() != nil {
+				p.Set(ctx, read.Args()[1].(string), value, 0)
+			}
+			if from > requests*2/3 {
+				counted++
+				hits += float64(len(read.Val()) / len(value))
+			}
+		}
+		reads = reads[:0]
+		for range to - from {
+			reads = append(reads, p.Get(ctx, numbered(int(trace.Uint64()))))
+		}
+	})
+	return 100 * hits / counted, err
+}
+
+// beyondMemory reads and writes ten times as much data as the servers may keep in memory.
+func (f *fleet) beyondMemory() contest {
+	keys := f.scale(10 * maxmemoryMB << 20 / (len(numbered(0)) + len(value)))
+	table := fmt.Sprintf("%d keys, `maxmemory %dmb`", keys, maxmemoryMB)
+	rate := func(name, test string, pipeline, requests int) step {
+		return f.rate(table, name, 1, load{test: test, pipeline: pipeline, requests: requests, random: keys})
+	}
+	populate := func(s *system) error { return errors.Join(fill(s.port, keys, writeRandomKeys), s.settle(1)) }
+	c := contest{
+		title:       "Data larger than memory",
+		contestants: f.singleNodes("", 0, "--maxmemory", fmt.Sprint(maxmemoryMB, "mb")),
+		rounds: []round{{
+			rate("GET P1 /s", "get", 1, 100_000).after(populate), rate("GET P16 /s", "get", 16, 300_000),
+			rate("SET P1 /s", "set", 1, 100_000), rate("SET P16 /s", "set", 16, 600_000), f.bounded(table),
+		}},
+	}
+	for _, p := range f.kvrocks {
+		start := func() (*system, error) { return f.startKvrocks(p) }
+		c.contestants = append(c.contestants, contestant{name: p.name, peer: true, start: start})
+	}
+	return c
+}
+
+// startKvrocks gives half of the memory to the block cache, and half to two memtables.
+func (f *fleet) startKvrocks(p program) (*system, error) {
+	dir := filepath.Join(f.dir, "kvrocks")
+	return f.startSingle(p, dir, f.base, "--port", strconv.Itoa(f.base), "--dir", dir, "--log-dir", "stdout",
+		"--workers", strconv.Itoa(runtime.NumCPU()), "--rocksdb.block_cache_size", strconv.Itoa(maxmemoryMB/2),
+		"--rocksdb.write_buffer_size", strconv.Itoa(maxmemoryMB/4), "--rocksdb.max_write_buffer_number", "2")
+}
+
+// restartTime measures the time to the first read after kill -9 under load.
+func (f *fleet) restartTime() contest {
+	keys := f.scale(10_000_000)
+	c := column{
+		table: fmt.Sprint(keys, " keys"), name: "seconds to the first reply", digits: 2, smaller: true, absolute: true,
+		aim: 3,
+	}
+	restart := step{c, func(s *system) (float64, error) {
+		took, err := f.crashAndStart(s, keys)
+		return took.Seconds(), err
+	}}
+	return contest{
+		title: "Restart after a crash", contestants: f.singleNodes("", 0),
+		rounds: []round{{restart.after(func(s *system) error { return fill(s.port, keys, writeKeys) })}},
+	}
+}

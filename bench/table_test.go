@@ -1,0 +1,88 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestPrintTables(t *testing.T) {
+	columns := []column{
+		{table: "rate", name: "SET", aim: 1.3}, {table: "rate", name: "GET", aim: 1},
+		{table: "MB", name: "keys", smaller: true, aim: 1.25},
+		{table: "MB", name: "peak", smaller: true, absolute: true, aim: 110},
+	}
+	scores := []score{
+		{contestant{name: "ours"}, [][]float64{{30, 10, 90}, {8}, {120}, {111}}},
+		{contestant{name: "a", peer: true}, [][]float64{{20, 20, 20}, {5}, {100}, {70}}},
+		{contestant{name: "b", peer: true}, [][]float64{{10, 99, 10}, {10}, {200}, {80}}},
+	}
+	const want = `
+| rate | SET | GET |
+|---|--:|--:|
+| ours | 30 | 8 |
+| a | 20 | 5 |
+| b | 10 | 10 |
+| ours : best peer | **1.50** (≥ 1.3) | 0.80 (≥ 1) |
+
+| MB | keys | peak |
+|---|--:|--:|
+| ours | 120 | 111 (≤ 110) |
+| a | 100 | 70 |
+| b | 200 | 80 |
+| ours : best peer | **1.20** (≤ 1.25) |  |
+`
+	var got strings.Builder
+	printTables(&got, columns, scores)
+	if got.String() != want {
+		t.Errorf("got%s\nwant%s", &got, want)
+	}
+}
+
+func TestRowUsesFastestPeer(t *testing.T) {
+	r := row{peers: []side{{system: &system{name: "slow"}}, {system: &system{name: "fast"}}}}
+	got := r.resultOf([][]figures{{{rate: 10}}, {{rate: 5}}, {{rate: 20}}})
+	if got.against.name != "fast" || got.peer.rate != 20 || got.ratio != 0.5 {
+		t.Errorf("%s at %g, ratio %g", got.against.name, got.peer.rate, got.ratio)
+	}
+}
+
+func TestWithSection(t *testing.T) {
+	for page, want := range map[string]string{
+		"top\n":                          "top\n\n## A\nnew\n",
+		"top\n\n## A\nold\n":             "top\n\n## A\nnew\n",
+		"top\n\n## A\nold\n\n## B\nb\n":  "top\n\n## A\nnew\n\n## B\nb\n",
+		"top\n\n## AB\n\n## Stalls\ns\n": "top\n\n## AB\n\n## A\nnew\n\n## Stalls\ns\n",
+	} {
+		if got := withSection(page, "## A\nnew\n"); got != want {
+			t.Errorf("%q: %q, want %q", page, got, want)
+		}
+	}
+}
+
+func TestFindPrograms(t *testing.T) {
+	dir := t.TempDir()
+	valkey := filepath.Join(dir, "valkey-server")
+	if err := os.WriteFile(valkey, []byte("#!/bin/sh\necho Valkey server v=9.1.2 bits=64\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	for _, name := range []string{"REDIS7", "REDIS8", "VALKEY", "KVROCKS"} {
+		t.Setenv("KINDRED_"+name, "")
+	}
+	if _, err := findPrograms(); err == nil {
+		t.Error("no error without any peer")
+	}
+	t.Setenv("KINDRED_VALKEY", valkey)
+	got, err := findPrograms()
+	if err != nil || !slices.Equal(got.servers, []program{{"Valkey 9.1.2", valkey}}) ||
+		len(got.missing) != 3 || !strings.Contains(got.missingText(), "KINDRED_REDIS8") {
+		t.Errorf("%+v, %v", got, err)
+	}
+	t.Setenv("KINDRED_REDIS8", filepath.Join(dir, "absent"))
+	if _, err := findPrograms(); err == nil {
+		t.Error("no error for a variable that names no program")
+	}
+}

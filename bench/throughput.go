@@ -1,0 +1,88 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The aims for one node, as ratios to the fastest peer.
+const (
+	unpipelinedAim = 0.95
+	scriptAim      = 0.8
+)
+
+var pipelinedAims = map[string]float64{
+	"set": 1.3, "get": 1, "incr": 1.2, "lpush": 1.1, "lpop": 1.1, "sadd": 0.9, "hset": 1, "zadd": 1.1, "zpopmin": 1.1,
+}
+
+// oneNode runs redis-benchmark's tests in its order. GET finds only what SET has written, so most GETs miss.
+func (f *fleet) oneNode() contest {
+	var r round
+	for _, size := range []load{{pipeline: 16, requests: 300_000}, {pipeline: 1, requests: 30_000}} {
+		table := fmt.Sprintf("requests /s, P%d", size.pipeline)
+		for _, test := range strings.Fields("set get incr lpush lpop sadd hset zadd zpopmin") {
+			l, aim := size, pipelinedAims[test]
+			l.test = test
+			if l.pipeline == 1 {
+				aim = unpipelinedAim
+			}
+			if test == "zpopmin" {
+				l.requests = l.requests * 4 / 5 // ZADD repeats some members, and the set must not run empty
+			}
+			r = append(r, f.rate(table, strings.ToUpper(test), aim, l))
+		}
+	}
+	const table = "transactions and scripts /s"
+	for _, size := range []load{{pipeline: 16, requests: 40_000}, {pipeline: 1, requests: 10_000}} {
+		multi, script := size, size
+		multi.exchange = transaction
+		script.command, script.requests = evalSHA(swap, "swap:__rand_int__"), 2*size.requests
+		r = append(r, f.rate(table, fmt.Sprint("MULTI P", size.pipeline), scriptAim, multi),
+			f.rate(table, fmt.Sprint("EVALSHA P", size.pipeline), scriptAim, script).after(loadScripts))
+	}
+	c := contest{title: "One node", contestants: f.singleNodes("", 0), rounds: []round{r}}
+	for _, p := range f.servers {
+		c.contestants = append(c.contestants, f.singleServer(p))
+	}
+	return c
+}
+
+// clusterRate is rate for SET or GET on 100,000 keys.
+func (f *fleet) clusterRate(test string, pipeline, requests int, aim float64) step {
+	return f.rate("requests /s", fmt.Sprintf("%s P%d", strings.ToUpper(test), pipeline), aim,
+		load{test: test, pipeline: pipeline, requests: requests, random: 100_000})
+}
+
+// threeNodes has runs of several seconds, because with --cluster redis-benchmark ends on a 250 ms tick.
+func (f *fleet) threeNodes() contest {
+	peer := contestant{name: f.servers[0].name + ", three masters", peer: true}
+	peer.start = func() (*system, error) { return f.startRedisNodes(f.base+10, 0) }
+	return contest{
+		title:       "Three nodes with cluster clients",
+		contestants: append(f.kindreds("", 0, f.startClusterPorts), peer),
+		rounds: []round{{
+			f.clusterRate("set", 1, 150_000, 0.6), f.clusterRate("get", 1, 200_000, 0.75),
+			f.clusterRate("set", 16, 800_000, 0.45), f.clusterRate("get", 16, 1_600_000, 0.7),
+		}},
+	}
+}
+
+// externalServers compares `port` of three nodes with the servers from -peer. The aims are those for Dynomite.
+func (f *fleet) externalServers() contest {
+	c := contest{
+		title:       "Three nodes against Dynomite",
+		contestants: f.kindreds("", 0, func(path string) (*system, error) { return f.startNodes(path, f.base+110, 3) }),
+		rounds: []round{{
+			f.clusterRate("set", 1, 40_000, 1.3), f.clusterRate("get", 1, 40_000, 0),
+			f.clusterRate("set", 16, 80_000, 4), f.clusterRate("get", 16, 80_000, 0),
+		}},
+	}
+	for _, p := range f.peers {
+		start := func() (*system, error) { return p, nil }
+		c.contestants = append(c.contestants, contestant{name: p.name, peer: true, start: start})
+	}
+	if len(f.peers) == 0 {
+		c.skipped = "start Dynomite and pass `-peer Dynomite=HOST:PORT`"
+	}
+	return c
+}
