@@ -3,6 +3,7 @@ package clustertest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,7 +36,7 @@ func TestNoKeyIsCountedAfterFlush(t *testing.T) {
 		if reply := c.do(writer, mset)[0]; reply != "OK" {
 			t.Fatalf("MSET: %s", reply)
 		}
-		time.Sleep(delay / 4)
+		time.Sleep(delay / 4) // less than the delay: messages of the MSET are still in flight
 		if reply := c.do(flusher, []string{"FLUSHALL"})[0]; reply != "OK" {
 			t.Fatalf("FLUSHALL: %s", reply)
 		}
@@ -43,6 +44,29 @@ func TestNoKeyIsCountedAfterFlush(t *testing.T) {
 			if size := c.do(flusher, []string{"DBSIZE"})[0]; size != "(integer) 0" {
 				t.Fatalf("%s after FLUSHALL, DBSIZE is %s", time.Since(flushed), size)
 			}
+		}
+	})
+}
+
+// A flush of too many keys for one transaction still takes effect in its place.
+func TestLargeFlushInTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		mset := []string{"mset", "a", "1"}
+		for i := range 10_001 {
+			mset = append(mset, fmt.Sprint("{t}", i), "v")
+		}
+		c.do(0, mset)
+		got := fmt.Sprint(c.pipeline(1, spread("multi;incr a;set b 1;flushdb;dbsize;incr a;keys *;exec", "", 0)))
+		got = strings.Join(strings.Fields(got), " ") // nested arrays are indented
+		if want := "(integer) 2 OK OK (integer) 0 (integer) 1 a]"; !strings.HasSuffix(got, want) {
+			t.Errorf("%s, want it to end with %s", got, want)
+		}
+		if got := c.do(2, []string{"keys", "*"}); !slices.Equal(got, []string{"a"}) {
+			t.Errorf("%d keys are left", len(got))
 		}
 	})
 }

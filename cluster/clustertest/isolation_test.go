@@ -69,6 +69,7 @@ var isolations = []isolation{
 	{"PUBLISH in a transaction", "multi;[set K V;publish c m;]exec", "multi;mget [K];exec", allEqual},
 	{"FLUSHDB in a transaction", "multi;[set K V;]flushdb;exec", "exists [K]", none},
 	{"FLUSHALL amid a transaction", "multi;[set K V;]flushall;set other V;exec", "exists [K]", none},
+	{"FLUSHALL after SWAPDB", "multi;[set K V;]swapdb 1 2;flushall;set other V;exec", "exists [K]", none},
 	{"other commands in a transaction", "multi;[set K V;unwatch;client id;script load return;]exec",
 		"multi;mget [K];exec", allEqual},
 }
@@ -163,7 +164,7 @@ func TestRoundsOfMGET(t *testing.T) {
 				if got := c.rounds(1, "mget", "a", "b"); got != want {
 					t.Errorf("after %s: %d rounds, want %d", change, got, want)
 				}
-				time.Sleep(3 * time.Second) // fake time
+				time.Sleep(3 * time.Second) // the keys count as not recently written
 			}
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ func exchangeMany(c *clients, nodes []int, pairs int) []error {
 	var all sync.WaitGroup
 	for i := range pairs {
 		all.Go(func() {
-			time.Sleep(time.Duration(rand.IntN(4*pairs)) * time.Millisecond)
+			time.Sleep(time.Duration(rand.IntN(4*pairs)) * time.Millisecond) // stagger the swaps
 			errs[i] = c.Nodes[nodes[i%len(nodes)]].SwapDatabases(context.Background(), uint8(2*i), uint8(2*i+1))
 		})
 	}
@@ -88,12 +89,50 @@ func TestSwapsWithTwoClaimants(t *testing.T) {
 		first, second := byID[0], byID[1]
 		c.Net.Cut(c.Nodes[first].Host, c.Nodes[second].Host, memnet.Silent)
 		c.Net.Cut(c.Nodes[second].Host, c.Nodes[first].Host, memnet.Silent)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // both notice the cut
 		errs := exchangeMany(c, []int{first, second}, 100)
 		c.Net.HealAll()
 		c.AwaitConnected()
 		if done := checkExchanged(t, c, errs); done < 10 {
 			t.Errorf("%d exchanges were made: %v", done, errs)
+		}
+	})
+}
+
+// A transaction or script whose swap the cluster cannot make writes nothing, although the node accepts writes.
+func TestImpossibleSwapRefusesTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 5
+		c := newClients(t, config)
+		defer c.Close()
+		multi := spread("multi;set {t}a 1;swapdb 0 1;select 1;flushdb;set {t}b 1;select 0;exec", "", 0)
+		script := [][]string{{"eval", "redis.call('swapdb', 0, 1) redis.call('set', '{t}b', 1)", "0"}}
+		look := spread("select 1;exists {t}a {t}b;select 0;exists {t}a {t}b", "", 0)
+		nodes := c.preferred("t")
+		for _, i := range nodes[2:] {
+			c.Crash(i)
+		}
+		time.Sleep(time.Minute) // the survivors declare the others dead
+		if got := c.do(nodes[0], []string{"eval", "return redis.call('set', '{t}other', 1)", "0"}); got[0] != "OK" {
+			t.Fatal(got)
+		}
+		for _, commands := range [][][]string{multi, script} {
+			if got := fmt.Sprint(c.pipeline(nodes[0], commands)); !strings.Contains(got, "CLUSTERDOWN") {
+				t.Errorf("%q: %s", commands, got)
+			}
+		}
+		if got := fmt.Sprint(c.pipeline(nodes[0], look)); got != "[OK (integer) 0 OK (integer) 0]" {
+			t.Errorf("after the refusals: %s", got)
+		}
+		for _, i := range nodes[2:] {
+			c.Start(i)
+		}
+		c.AwaitConnected()
+		time.Sleep(time.Minute) // the restarted nodes take their slots back
+		c.pipeline(nodes[0], multi)
+		if got := fmt.Sprint(c.pipeline(nodes[1], look)); got != "[OK (integer) 1 OK (integer) 0]" {
+			t.Errorf("with all nodes up: %s", got)
 		}
 	})
 }

@@ -5,8 +5,10 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // Flushes and swaps in a transaction have the replies and the effects of Redis, in a database of any size.
@@ -25,17 +27,21 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 		{3, "flushdb; set b 1; swapdb 0 1; get a; incr a"},
 		{3, "set b 1; flushdb; client setname x; set c 1"},
 		{3, `flushdb; eval 'return redis.call("incr", "a")' 0; flushdb; incr a`},
+		{3, "swapdb 0 1; flushall; incr a; select 1; incr b"},
+		{3, "set b 1; swapdb 0 1; select 1; flushdb"},
+		{3, "swapdb 0 1; flushdb; incr a; swapdb 0 1; dbsize; flushdb; incr b; keys *"},
+		{3, `eval 'redis.call("swapdb", 0, 1)' 0; get a; flushdb; incr a; dbsize`},
 		{10_001, "flushdb; set a 2"},
+		{10_001, "incr a; set b 1; flushdb; dbsize"},
+		{10_001, "swapdb 0 1; incr a; select 1; dbsize; flushdb; dbsize; incr a; keys *"},
+		{10_001, `flushdb; eval 'for i = 1, 2e6 do end return redis.call("incr", "a") + #redis.call("keys", "*")' 0; ` +
+			"flushdb; incr d"}, // a slow script
 		{10_001, "incr a; select 1; incr a; flushall; incr a; select 0; incr b; flushdb; incr c"},
 	} {
 		for _, sole := range []bool{true, false} {
 			n := newKeyspace(t)
 			n.cluster.store.SetStandalone(sole)
-			fill := []string{"mset a 1"}
-			for i := range c.keys {
-				fill = append(fill, fmt.Sprint("k", i, " v"))
-			}
-			lines := []string{"flushall", "select 1", "set a 5", "select 0", strings.Join(fill, " "), "watch a"}
+			lines := []string{"flushall", "select 1", "set a 5", "select 0", msetOf(c.keys), "watch a"}
 			lines = append(lines, strings.Split("multi; "+c.lines+"; exec", "; ")...)
 			lines = append(lines, "select 0", "dbsize", "mget a b c d", "select 1", "dbsize", "mget a b c d")
 			batch := batchOf(lines...)
@@ -46,13 +52,60 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 	}
 }
 
+// A transaction that has to be split is refused before its first part if a later part would fail.
+func TestSplitTransactionIsRefusedWhole(t *testing.T) {
+	for _, flush := range []string{"flushdb", "swapdb 0 1; select 1; flushdb"} {
+		n := newKeyspace(t, func(o *command.Options) { o.LongestReply = 1000 })
+		s := n.session()
+		n.run(s, msetOf(10_001))
+		long := "set c " + strings.Repeat("x", 600) + "; get c; get c"
+		n.run(s, strings.Split("multi; set b 1; "+flush+"; "+long, "; ")...)
+		if reply := n.run(s, "exec"); !strings.Contains(reply, "nothing was changed") {
+			t.Errorf("%s: EXEC replies %.100q", flush, reply)
+		}
+		if got := fmt.Sprint(n.replies(t, s, batchOf("dbsize", "exists b c"))); got != "[10002 0]" {
+			t.Errorf("%s: DBSIZE and EXISTS reply %s", flush, got)
+		}
+	}
+}
+
+// As in Redis, a blocked client gets no element that the transaction pushes and then flushes.
+func TestFlushedPushServesNobody(t *testing.T) {
+	for _, c := range []struct {
+		keys  int
+		lines string
+	}{{10_001, "flushdb"}, {10_001, "flushall; set b 1"}, {3, "swapdb 1 2; flushdb"}, {3, "swapdb 1 2; flushall"}} {
+		waiters(t, func(t *testing.T, n *node, dial func() *client) {
+			s, waiter := n.session(), dial()
+			n.run(s, msetOf(c.keys))
+			waiter.wait("blpop q 60")
+			n.run(s, strings.Split("multi; rpush q flushed; "+c.lines+"; exec", "; ")...)
+			synctest.Wait()
+			n.run(s, "rpush q kept")
+			waiter.expect("[q kept]")
+		})
+	}
+}
+
+// msetOf returns a command that sets a and n other keys.
+func msetOf(n int) string {
+	words := []string{"mset a 1"}
+	for i := range n {
+		words = append(words, fmt.Sprint("k", i, " v"))
+	}
+	return strings.Join(words, " ")
+}
+
 // A transaction with a flush or a swap has all its effects or none, whichever phase the cluster refuses.
 func TestFlushDoesNotSplitTransaction(t *testing.T) {
-	for between, all := range map[string]string{"flushdb": "[0 0 1]", "flushall": "[0 0 1]", "swapdb 1 2": "[1 1 1]"} {
+	for between, all := range map[string]string{
+		"flushdb": "[0 0 1]", "flushall": "[0 0 1]", "swapdb 1 2": "[1 1 1]",
+		"swapdb 1 2; flushdb": "[0 0 1]", "swapdb 0 1; flushall": "[0 0 1]",
+	} {
 		for downAt := 1; downAt <= 3; downAt++ {
 			n := newKeyspace(t)
 			s := n.session()
-			n.run(s, "set old 1", "multi", "set a 1", between, "set b 1")
+			n.run(s, strings.Split("set old 1; multi; set a 1; "+between+"; set b 1", "; ")...)
 			n.cluster.downAt = downAt
 			reply, want := n.run(s, "exec"), all
 			if strings.HasPrefix(reply, "-") {

@@ -1,8 +1,8 @@
 package transaction
 
 import (
-	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -15,7 +15,8 @@ import (
 // FLUSHDB, FLUSHALL and SWAPDB act on all nodes, so a store transaction cannot run them. Scripts and MULTI still
 // observe their effects in command order:
 //
-//   - SWAPDB changes the mapping for the remainder of the transaction. The cluster's mapping changes after the commit.
+//   - SWAPDB changes the mapping for the remainder of the transaction. The cluster's mapping changes after the commit,
+//     so the transaction first verifies that the cluster can swap at all.
 //   - A flush is first left pending. If no keyed command follows, the cluster runs it after the commit, on a database
 //     of any size. Otherwise the transaction lists and deletes the keys itself, before that command.
 
@@ -46,20 +47,37 @@ func (f flushes) with(db int) flushes {
 type deferred struct {
 	flushes flushes
 	swaps   [][2]uint8
+	// swapsFirst means that a flush followed a swap. The order does not affect the result, but other clients see it.
+	swapsFirst bool
 }
 
 func (d deferred) empty() bool { return len(d.flushes)+len(d.swaps) == 0 }
 
 // finishDeferred runs deferred work up to the first error. It blocks on other nodes.
 func finishDeferred(r *command.Request, d deferred) error {
+	first, second := d.runFlushes, d.runSwaps
+	if d.swapsFirst {
+		first, second = second, first
+	}
+	if err := first(r); err != nil {
+		return inDoubt(err)
+	}
+	return inDoubt(second(r))
+}
+
+func (d deferred) runFlushes(r *command.Request) error {
 	for _, db := range d.flushes {
 		if err := r.Handler.Cluster.Flush(r.Ctx, db); err != nil {
-			return inDoubt(err)
+			return err
 		}
 	}
+	return nil
+}
+
+func (d deferred) runSwaps(r *command.Request) error {
 	for _, swap := range d.swaps {
 		if err := r.Handler.Cluster.SwapDatabases(r.Ctx, swap[0], swap[1]); err != nil {
-			return inDoubt(err)
+			return err
 		}
 	}
 	return nil
@@ -76,10 +94,14 @@ func inDoubt(err error) error {
 // Flush records a pending flush of a stored database, or of all if db is negative.
 func (s *Txn) Flush(db int) {
 	s.deferredOps.flushes = s.deferredOps.flushes.with(max(db, allDatabases))
+	s.deferredOps.swapsFirst = len(s.deferredOps.swaps) > 0
 }
 
 // SwapDatabases exchanges two databases.
 func (s *Txn) SwapDatabases(a, b uint8) {
+	if len(s.deferredOps.swaps) == 0 && !s.h.Cluster.Standalone() {
+		s.probeSwap()
+	}
 	s.swapped = s.databases().Swap(a, b)
 	s.deferredOps.swaps = append(s.deferredOps.swaps, [2]uint8{a, b})
 	if s.record != nil {
@@ -87,6 +109,20 @@ func (s *Txn) SwapDatabases(a, b uint8) {
 		s.record.addEffect(func(s *Txn) {
 			s.swapped, s.deferredOps.swaps = swapped, append(s.deferredOps.swaps, [2]uint8{a, b})
 		})
+	}
+}
+
+// probeSwap aborts the transaction if the cluster cannot swap a database with itself. The real swap would then fail
+// after the commit, and leave the writes that follow it in the wrong database.
+func (s *Txn) probeSwap() {
+	probe, _ := s.cachedQuery("swap", func(s *Txn) queryResult {
+		return queryResult{err: s.h.Cluster.SwapDatabases(s.ctx, 0, 0)}
+	})
+	switch {
+	case errors.Is(probe.err, cluster.ErrClusterDown):
+		s.Abort(probe.err)
+	case probe.err != nil:
+		s.Abort(cluster.ErrClusterDown) // whatever became of the probe, nothing was changed
 	}
 }
 
@@ -98,31 +134,48 @@ func (s *Txn) databases() *metadata.Databases {
 	return s.h.Cluster.Databases()
 }
 
-// applyFlushes deletes the keys of the pending flushes within the transaction. It reports false if the run must end.
+// applyFlushes deletes the keys of a script's pending flushes. It reports false if the run must end.
 func (s *Txn) applyFlushes() bool {
-	pending := s.deferredOps.flushes
 	if s.followsScript {
 		s.Access.Refuse(errUnbatch) // the list would miss the keys of the client's previous script
 		return false
 	}
-	list, ok := s.cachedQuery("flush", func(s *Txn) queryResult { return s.listKeys(pending) })
-	if !ok {
-		return false
+	if err := s.flushWithin(maxFlushed); err != nil {
+		s.Abort(err)
 	}
-	if list.err != nil {
+	return len(s.deferredOps.flushes) == 0
+}
+
+// flushWithin deletes the keys of the pending flushes within the transaction. If there are more than limit, it returns
+// errFlushTooLarge and does nothing. On any other failure it stops the run.
+func (s *Txn) flushWithin(limit int64) error {
+	// A database that this run has flushed before holds only the transaction's own keys.
+	pending, done := s.deferredOps.flushes, s.flushed
+	if len(pending) == 0 {
+		return nil
+	}
+	list, ok := s.cachedQuery(fmt.Sprint("flush", pending, done, limit), func(s *Txn) queryResult {
+		return s.listKeys(pending, done, limit)
+	})
+	switch {
+	case !ok:
+	case errors.Is(list.err, errFlushTooLarge):
+		return list.err
+	case list.err != nil:
 		s.Abort(list.err)
-		return false
+	default:
+		s.completeFlushes(list.keys)
 	}
-	remove := func(s *Txn) { s.removeAll(pending, list.keys) }
-	remove(s)
-	if s.record != nil {
-		s.record.addEffect(remove)
-	}
-	s.deferredOps.flushes = nil
-	for _, db := range pending {
+	return nil
+}
+
+// completeFlushes deletes the keys of the pending flushes, given those that the transaction does not know yet.
+func (s *Txn) completeFlushes(listed []object.Key) {
+	s.removeAll(s.deferredOps.flushes, listed)
+	for _, db := range s.deferredOps.flushes {
 		s.flushed = s.flushed.with(db)
 	}
-	return true
+	s.deferredOps.flushes = nil
 }
 
 // removeAll deletes the listed keys and the transaction's other keys in the flushed databases. It emits no events.
@@ -133,17 +186,20 @@ func (s *Txn) removeAll(of flushes, listed []object.Key) {
 	keys := slices.DeleteFunc(slices.Concat(s.known, s.missed), func(key object.Key) bool { return !of.cover(key.DB) })
 	s.Access.NextCommand()
 	s.Access.Remove(keys)
+	if s.record != nil {
+		s.record.addEffect(func(s *Txn) { s.removeAll(of, listed) })
+	}
 }
 
-// listKeys scans the cluster for the keys of the given databases.
-func (s *Txn) listKeys(of flushes) (list queryResult) {
+// listKeys scans the cluster for at most limit keys of the given databases, skipping those in except.
+func (s *Txn) listKeys(of, except flushes, limit int64) (list queryResult) {
 	mapping := s.h.Cluster.Databases()
 	for shown := range s.h.Settings().Databases {
 		db := mapping.Stored(uint8(shown))
-		if !of.cover(db) {
+		if !of.cover(db) || except.cover(db) {
 			continue
 		}
-		list.keys, list.err = s.appendKeysOf(list.keys, db)
+		list.keys, list.err = s.appendKeysOf(list.keys, db, limit)
 		if list.err != nil {
 			return queryResult{err: list.err}
 		}
@@ -154,12 +210,12 @@ func (s *Txn) listKeys(of flushes) (list queryResult) {
 // listPageSize is the number of keys requested per scan.
 const listPageSize = 1000
 
-func (s *Txn) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
+func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.Key, error) {
 	count, err := s.h.Cluster.Count(s.ctx, db, keyspace.Whole, 0, s.quorum)
 	switch {
 	case err != nil:
 		return nil, err
-	case int64(len(keys))+count.Keys > cmp.Or(s.flushLimit, maxFlushed):
+	case int64(len(keys))+count.Keys > limit:
 		return nil, errFlushTooLarge
 	case count.Keys == 0 && s.h.Cluster.Standalone(): // in a cluster the replica that counts may lag
 		return keys, nil

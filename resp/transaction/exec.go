@@ -300,6 +300,10 @@ func (e *execution) newTxn() execTxn {
 
 // doQueued runs a queued command. It reports false if the run will be discarded.
 func (s *Txn) doQueued(w *resp.Writer, q queued) bool {
+	flushed := s.flushBefore(q)
+	if !flushed {
+		return false
+	}
 	if q.reply != nil {
 		w.Raw(q.reply)
 	} else if ran := s.call(w, q.spec, q.args); !ran {

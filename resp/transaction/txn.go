@@ -49,11 +49,11 @@ type Txn struct {
 	admission command.Admission
 	footprint footprint
 	// maxReply bounds the reply to a command of a script; 0 outside scripts.
-	maxReply   int
-	leases     leases
-	swapped    *metadata.Databases // the mapping after the deferred swaps
-	flushed    flushes             // databases whose keys this run has deleted
-	flushLimit int64               // replaces maxFlushed unless it is 0
+	maxReply int
+	leases   leases
+	swapped  *metadata.Databases // the mapping after the deferred swaps
+	flushed  flushes             // databases whose keys this run has deleted
+	queued   queuedFlushes
 }
 
 // Do runs a command and appends its reply.
