@@ -11,11 +11,11 @@ import (
 // New returns a serialized empty sketch.
 func New() []byte { return new(sketch).text() }
 
-// Add returns a copy of the serialized sketch with elements added. If no register changes, changed is false and out is
-// an equivalent sketch.
-func Add(text []byte, elements [][]byte) (out []byte, changed bool, err error) {
+// Add returns a copy of the serialized sketch with elements added. changed counts the elements that raised a register;
+// if it is 0, out is an equivalent sketch.
+func Add(text []byte, elements [][]byte) (out []byte, changed int, err error) {
 	if err := check(text); err != nil {
-		return nil, false, err
+		return nil, 0, err
 	}
 	if text[encodingAt] == dense {
 		out, changed = addDense(text, elements)
@@ -23,26 +23,26 @@ func Add(text []byte, elements [][]byte) (out []byte, changed bool, err error) {
 	}
 	var s sketch
 	if err := s.merge(text); err != nil {
-		return nil, false, err
+		return nil, 0, err
 	}
 	for _, e := range elements {
 		if s.raise(locate(e)) {
-			changed = true
+			changed++
 		}
 	}
 	return s.text(), changed, nil
 }
 
-func addDense(text []byte, elements [][]byte) (out []byte, changed bool) {
+func addDense(text []byte, elements [][]byte) (out []byte, changed int) {
 	out = slices.Clone(text)
 	packed := out[headerSize:]
 	for _, e := range elements {
 		if i, rank := locate(e); getPacked(packed, i) < rank {
 			setPacked(packed, i, rank)
-			changed = true
+			changed++
 		}
 	}
-	if changed {
+	if changed > 0 {
 		out[outdatedAt] |= outdated
 	}
 	return out, changed

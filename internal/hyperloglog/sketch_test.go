@@ -26,7 +26,7 @@ func someText(t *rapid.T, label string) ([]byte, map[string]bool) {
 		elements = append(elements, []byte(e))
 	}
 	text, changed, err := Add(text, elements)
-	if err != nil || changed != (n > 0) {
+	if err != nil || (changed > 0) != (n > 0) {
 		t.Fatalf("adding %d elements to a new sketch: changed %v, %v", n, changed, err)
 	}
 	return text, members
@@ -62,7 +62,7 @@ func TestJoin(t *testing.T) {
 			}
 			return all
 		}
-		if _, changed, _ := Add(ab, of(inA, inB)); changed {
+		if _, changed, _ := Add(ab, of(inA, inB)); changed > 0 {
 			t.Fatal("an element of one side is not in the join")
 		}
 		both, _, _ := Add(New(), of(inA, inB))

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/geo"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // Positions are members of sorted sets, with geohashes as scores. If a search with STORE has both keys in one slot, it
@@ -205,8 +206,15 @@ func (q *geoQuery) scored(list []geoMatch) []scoredMember {
 // GEOSEARCHSTORE destination source …, both keys in one slot.
 func geoSearchStore(c *command.Call) {
 	if q, list, ok := searchPositions(c, 2, c.Args[0], c.Args[2:]); ok {
-		storeScored(c, c.Key(1), q.scored(list))
+		storeFound(c, q.scored(list))
 	}
+}
+
+// storeFound stores the result of a search in the call's first key. Unlike in ZUNIONSTORE, each member counts as a
+// change.
+func storeFound(c *command.Call, list []scoredMember) {
+	storeScored(c, c.Key(1), list)
+	countChanges(c, c.Key(1), len(list))
 }
 
 // geoStore searches a key in another slot than the one it stores the result in. args begin with the key that is
@@ -216,10 +224,15 @@ func geoStore(r *command.Request, to []byte, args [][]byte) {
 	if !r.ExecuteAll([]*cluster.Command{read}) {
 		return
 	}
-	if list, ok := readScores(read.Reply); ok {
-		sendScored(r, to, list)
-	} else {
+	list, ok := readScores(read.Reply)
+	if !ok {
 		r.Fail(command.ErrBadPart)
+		return
+	}
+	sendScored(r, to, list)
+	if txn := transaction.Of(r); txn != nil {
+		key := object.Key{DB: r.StoredDB(), Name: string(to)}
+		txn.Call(r, nil, func(c *command.Call) { countChanges(c, key, len(list)) })
 	}
 }
 
@@ -269,7 +282,7 @@ func searchNamed(c *command.Call, i int) (list []scoredMember, ok bool) {
 // kindred.geostore destination source name …
 func storeSearch(c *command.Call) {
 	if list, ok := searchNamed(c, 2); ok {
-		storeScored(c, c.Key(1), list)
+		storeFound(c, list)
 	}
 }
 

@@ -85,14 +85,18 @@ func pfAdd(c *command.Call) {
 		c.Fail(sketchError(err))
 		return
 	}
+	if o == nil {
+		changed++ // creating the key
+	}
 	before := touches(c, key)
-	if changed || o == nil || len(c.Args) > 2 {
+	if changed > 0 || len(c.Args) > 2 {
 		kind.Set(c.Access.Edit(key), text, true)
 	}
-	if !changed && o != nil {
+	if changed == 0 {
 		markRedundant(c, key, before)
 	}
-	replyFlag(c, changed || o == nil)
+	countChanges(c, key, changed)
+	replyFlag(c, changed > 0)
 }
 
 // sketches returns the sketches of the existing keys from argument i on. On failure it writes the error reply.
@@ -196,12 +200,27 @@ func pfDebug(c *command.Call) {
 	case c.Is(1, "todense"):
 		if !isDense {
 			text, _ = hyperloglog.Dense(text) // Ranks has read it without an error
-			kind.Set(c.Access.Edit(key), text, true)
+			reencode(c, key, o, text)
 		}
 		replyFlag(c, !isDense)
 	default:
 		c.Fail("ERR Unknown PFDEBUG subcommand '" + command.Quoted(c.Args[1]) + "'")
 	}
+}
+
+// reencode replaces a sketch by another encoding of the same registers. As in Redis, WATCH and caches ignore that.
+func reencode(c *command.Call, key object.Key, o *object.Object, text []byte) {
+	if o.Text() != nil { // a string that is stored in blocks can only be replaced as a whole
+		kind.Set(c.Access.Edit(key), text, true)
+		return
+	}
+	// kind.Set would clear the key, which WATCH always notices.
+	before, deadline, e := touches(c, key), o.Deadline(), c.Access.Edit(key)
+	e.Put(object.ValueCell, text)
+	if deadline != object.NoDeadline {
+		e.SetDeadline(deadline)
+	}
+	e.MarkUnwatched(before)
 }
 
 // PFSELFTEST

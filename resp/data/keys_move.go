@@ -180,7 +180,9 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 	kind.Copy(c.Access.Edit(to), o, func() { c.Access.AdvanceDot(to) })
 	c.Access.Copied(from, to, o)
 	if moves {
-		kind.Clear(c.Access.Edit(from))
+		source := c.Access.Edit(from)
+		kind.Clear(source)
+		source.Count(0) // a move counts as one change, that of its target
 	}
 	return copied
 }

@@ -108,7 +108,16 @@ func (e *effects) compare(args [][]byte) {
 	if len(args) < 2 || name == "select" || name == "swapdb" {
 		return
 	}
-	watched := args[1+e.generator.rng.IntN(min(2, len(args)-1))]
+	e.compareWatching(args[1+e.generator.rng.IntN(min(2, len(args)-1))], args)
+}
+
+func (e *effects) compareWatching(watched []byte, args [][]byte) {
+	name := strings.ToLower(string(args[0]))
+	if name == "pfcount" {
+		// Redis writes its estimate into the value if that has none yet. Kindred has no such cache, and only reads.
+		e.redis.doAll([][][]byte{args})
+		e.node.replies(e.t, e.session, [][][]byte{args})
+	}
 	batch := append([][][]byte{{[]byte("watch"), watched}, args}, batchOf("multi", "exec", "publish turn x")...)
 	info, before := batchOf("info persistence"), e.node.cluster.store.Stats().Changes
 	e.takeInvalidated()
@@ -125,11 +134,9 @@ func (e *effects) compare(args [][]byte) {
 	if !slices.Equal(ourEvents, theirEvents) {
 		e.t.Errorf("seed %d: EVENTS %s %.100q: %q, want %q", testkit.Seed, name, args, ourEvents, theirEvents)
 	}
-	if got := e.node.cluster.store.Stats().Changes - before; got != theirChanges && !unlikeCount[name] {
+	got := e.node.cluster.store.Stats().Changes - before
+	if got != theirChanges && (got != 2*theirChanges || !e.countsBothKeys(name)) {
 		e.t.Errorf("seed %d: CHANGES %s %.100q: %d, want %d", testkit.Seed, name, args, got, theirChanges)
-	}
-	if unlikeWatch[name] {
-		return
 	}
 	// Redis invalidates a key exactly when it aborts those who watch it.
 	_, ran := theirs[3].([]any)
@@ -142,15 +149,9 @@ func (e *effects) compare(args [][]byte) {
 	}
 }
 
-// unlikeWatch are the commands that depend on how Redis stores a HyperLogLog: it aborts WATCH when PFCOUNT caches its
-// result, and goes on when PFDEBUG changes the encoding.
-var unlikeWatch = map[string]bool{"pfcount": true, "pfdebug": true}
-
-// unlikeCount are the commands for which Redis counts the registers of a HyperLogLog, one change for two keys, or
-// each member of a stored search.
-var unlikeCount = map[string]bool{
-	"pfadd": true, "pfcount": true, "rename": true, "renamenx": true, "move": true,
-	"georadius": true, "georadiusbymember": true, "geosearchstore": true,
+// countsBothKeys reports whether a command may move a key without editing it. The store then counts both names.
+func (e *effects) countsBothKeys(name string) bool {
+	return e.node.cluster.Standalone() && (name == "rename" || name == "renamenx" || name == "move")
 }
 
 // reset empties both servers after a command that may have left them with different data. Replies are compared by
@@ -158,4 +159,27 @@ var unlikeCount = map[string]bool{
 func (e *effects) reset() {
 	e.redis.doAll(batchOf("flushall"))
 	e.node.run(e.session, "flushall")
+}
+
+// Random commands rarely reach these cases.
+func TestRareEffectsAgreeWithRedis8(t *testing.T) {
+	e := newEffects(t, &commandFamilies()[0])
+	for _, standalone := range []bool{true, false} {
+		e.reset()
+		e.node.cluster.store.SetStandalone(standalone)
+		for _, line := range []string{
+			"pfadd p", "pfadd p a b c a", "pfadd p a", "pfadd q a b", "pfcount p", "expire q 1000",
+			"pfdebug todense p", "pfdebug todense q", "pfadd p d e a", "persist q", "rename p {p}1", "move {p}1 1",
+			"geoadd g 1 1 a 1.1 1 b 1.2 1 c", "geosearchstore {g}1 g fromlonlat 1 1 byradius 99 km",
+			"geosearchstore other g fromlonlat 1 1 byradius 99 km", "georadius g 1 1 99 km store {g}1",
+			"georadiusbymember g a 99 km storedist other", "georadius g 50 50 1 km store other",
+		} {
+			args := batchOf(line)[0]
+			key := args[1]
+			if string(args[0]) == "pfdebug" {
+				key = args[2]
+			}
+			e.compareWatching(key, args)
+		}
+	}
 }
