@@ -55,6 +55,9 @@ func (c *client) info(sections ...any) (map[string]string, error) {
 	return out, nil
 }
 
+// errClosedByNode is how explain reports io.EOF.
+var errClosedByNode = errors.New("the node closed the connection: if its port uses TLS, use --tls")
+
 // nodeError is an error of one node.
 type nodeError struct {
 	address string
@@ -83,7 +86,7 @@ func explain(address string, err error) error {
 		// redigo's protocol errors have no type
 		err = errors.New("the server does not speak RESP: is this the client port?")
 	case errors.Is(err, io.EOF):
-		err = errors.New("the node closed the connection: if its port uses TLS, use --tls")
+		err = errClosedByNode
 	case errors.As(err, &timeout) && timeout.Timeout():
 		err = errors.New("no answer in time, see -t")
 	case errors.As(err, &op):

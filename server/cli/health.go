@@ -70,7 +70,8 @@ func (c *HealthCommand) Run(out io.Writer) error {
 // maxResets bounds the retries after broken connections: a port that speaks another protocol breaks every one.
 const maxResets = 20
 
-// mayHeal reports whether retrying may succeed. A starting node refuses connections, and a dying one resets them.
+// mayHeal reports whether retrying may succeed. A starting node refuses connections, and a dying one resets or closes
+// them.
 func mayHeal(result *healthResult, err error, resets int) bool {
 	if err != nil {
 		return errors.Is(err, syscall.ECONNREFUSED) || (wasReset(err) && resets < maxResets)
@@ -79,7 +80,8 @@ func mayHeal(result *healthResult, err error, resets int) bool {
 }
 
 func wasReset(err error) bool {
-	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.EOF)
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+		errors.Is(err, io.EOF) || errors.Is(err, errClosedByNode)
 }
 
 // query checks the node named by the flags, or else the local one. It searches for that on every call, since it may

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 func TestHealthWaitsThroughResets(t *testing.T) {
@@ -32,5 +34,33 @@ func TestHealthWaitsThroughResets(t *testing.T) {
 		if (err == nil) != test.healthy {
 			t.Errorf("after %d resets: %v", test.resets, err)
 		}
+	}
+}
+
+func TestHealthWaitsThroughClosedClientPort(t *testing.T) {
+	const info = "node_state:member\r\nslots_without_quorum:0\r\n"
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = listener.Close() }()
+	go func() {
+		for accepted := 0; ; accepted++ {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			if accepted >= 2 {
+				_, _ = fmt.Fprintf(conn, "$%d\r\n%s\r\n", len(info), info)
+			}
+			_ = conn.(*net.TCPConn).CloseWrite()
+			_, _ = io.Copy(io.Discard, conn) // closing with unread input would send a reset
+			_ = conn.Close()
+		}
+	}()
+	health := HealthCommand{Server: listener.Addr().String(), Watch: true}
+	health.Timeout = time.Minute
+	if err := health.Run(io.Discard); err != nil {
+		t.Error(err)
 	}
 }
