@@ -76,7 +76,7 @@ func TestBatchLogDoesNotResurrectKeys(t *testing.T) {
 		c.do(1, []string{"del", one, two})
 		c.Await("all have forgotten that there were keys", func() bool { return c.tombstones() == 0 })
 		c.Crash(lost)
-		time.Sleep(10 * time.Second) // fake time
+		time.Sleep(10 * time.Second) // the survivors recover the transaction from the batch log
 		for i := 1; i < config.Nodes; i++ {
 			got := c.pipeline(i, [][]string{{"get", one}, {"get", two}})
 			if !slices.Equal(got, []string{"(nil)", "(nil)"}) {
@@ -152,16 +152,16 @@ func TestTransactionsKeepTheSumAmongFaults(t *testing.T) {
 						if len(got) > 3 && !strings.HasPrefix(got[3], "(error)") {
 							done.Add(1)
 						}
-						time.Sleep(time.Duration(r.IntN(20)) * time.Millisecond) // fake time
+						time.Sleep(time.Duration(r.IntN(20)) * time.Millisecond) // think time
 					}
 				})
 			}
 			for range deaths {
-				time.Sleep(time.Duration(20+rng.IntN(60)) * time.Millisecond) // fake time
+				time.Sleep(time.Duration(20+rng.IntN(60)) * time.Millisecond) // clients run between crashes
 				node := rng.IntN(config.Nodes)
 				up[node].Lock()
 				c.Crash(node)
-				time.Sleep(time.Duration(50+rng.IntN(400)) * time.Millisecond) // fake time
+				time.Sleep(time.Duration(50+rng.IntN(400)) * time.Millisecond) // downtime
 				c.Start(node)
 				up[node].Unlock()
 			}

@@ -64,7 +64,7 @@ func TestBlindWriteReplacesWhatItsCoordinatorMissed(t *testing.T) {
 					if got := do(lagging, s.blind); got != "OK" {
 						t.Fatalf("%s: %s", s.blind, got)
 					}
-					time.Sleep(10 * time.Second) // fake time: repair makes all replicas equal
+					time.Sleep(10 * time.Second) // repair makes all replicas equal
 					if got := do(other, s.read); got != s.want {
 						t.Errorf("%s: %s, want %s", s.read, got, s.want)
 					}

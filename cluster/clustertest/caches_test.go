@@ -129,17 +129,17 @@ func TestCachesAmongFaults(t *testing.T) {
 					} else {
 						c.get(at, key)
 					}
-					time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond)
+					time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond) // think time
 				}
 				heal()
 				c.AwaitConnected()
-				time.Sleep(time.Duration(rng.IntN(3)) * 20 * time.Second)
+				time.Sleep(time.Duration(rng.IntN(3)) * 20 * time.Second) // sometimes long enough for repair
 				synctest.Wait()
 				for _, n := range c.Nodes {
 					kept += len(c.caches[n].read)
 				}
 			}
-			time.Sleep(3 * time.Minute)
+			time.Sleep(3 * time.Minute) // repair and invalidations finish
 			for i, n := range c.Nodes {
 				k := c.caches[n]
 				for key, had := range k.read {
@@ -172,13 +172,13 @@ func TestNothingIsCachedWithoutInvalidation(t *testing.T) {
 			t.Error("nothing is kept while all is well")
 		}
 		c.Net.CutBoth(c.Nodes[0].Host, c.Nodes[1].Host, memnet.Reset)
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // both notice the cut
 		if keeps() {
 			t.Error("a key is kept although a node that may write it is not heard of")
 		}
 		c.Net.HealAll()
 		c.AwaitConnected()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // invalidations flow again
 		if !keeps() {
 			t.Error("nothing is kept when all is well again")
 		}

@@ -18,7 +18,7 @@ func collection(t *testing.T, config Config) (c *clients, primaries []int) {
 	c = newClients(t, config)
 	primaries = c.preferred("l")
 	c.fillList(primaries[0], "l", 1000)
-	time.Sleep(time.Second) // fake time: let replication finish
+	time.Sleep(time.Second) // let replication finish
 	return c, primaries
 }
 
@@ -50,7 +50,7 @@ func (c *clients) part(node int, others ...int) {
 	for _, i := range others {
 		c.Net.CutBoth(c.Nodes[i].Host, c.Nodes[node].Host, memnet.Reset)
 	}
-	time.Sleep(time.Second) // fake time: all notice that it is down
+	time.Sleep(time.Second) // all notice that it is down
 }
 
 // A replica that was down during writes to a large collection receives the deltas it missed, while writes continue. The

@@ -99,13 +99,13 @@ func (c *listening) loseNothing(t *testing.T) {
 	t.Helper()
 	for i, l := range c.listeners {
 		c.Nodes[i].Channels().Unsubscribe(&l.Subscriber, subscription.Channel, "news")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the other nodes learn of it
 		c.subscribe(i)
 		before := l.got
 		for range 20 {
 			c.post(0, func(int64) {})
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the messages arrive
 		l.mu.Lock()
 		if got := l.got - before; got != 20 {
 			t.Errorf("the subscriber of node %d has heard %d of 20 messages while all was well", i, got)
@@ -142,7 +142,7 @@ func TestMessagesAmongFaults(t *testing.T) {
 				}
 				for range 50 {
 					c.publish(0)
-					time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond)
+					time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond) // think time
 				}
 				heal()
 				c.AwaitConnected()

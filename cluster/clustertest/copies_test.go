@@ -91,7 +91,7 @@ func TestLargeCollectionsBootstrap(t *testing.T) {
 					c.Start(3)
 					c.AwaitConnected()
 					c.Crash(primaries[2])
-					time.Sleep(5 * time.Second) // fake time: the others notice that it is down
+					time.Sleep(5 * time.Second) // the others notice that it is down
 					change := rebalance.Change{
 						Kind: rebalance.Replace, Node: string(c.Nodes[primaries[2]].ID), By: string(c.Nodes[3].ID),
 					}
@@ -99,7 +99,7 @@ func TestLargeCollectionsBootstrap(t *testing.T) {
 					c.Nodes[primaries[2]].started.Store(false)
 				}
 				c.push(t, 20, primaries[0])
-				time.Sleep(30 * time.Second) // fake time
+				time.Sleep(30 * time.Second) // the returned or new node catches up
 				c.push(t, 1, primaries[0])
 				c.awaitSame("l", 1000+8*21)
 				if c.copied() == 0 {
@@ -149,7 +149,7 @@ func TestLargeCollectionsAreHandedOver(t *testing.T) {
 		for k := range keys {
 			c.fillList(0, fmt.Sprint("l", k), 300)
 		}
-		time.Sleep(time.Second) // fake time: let replication finish
+		time.Sleep(time.Second) // let replication finish
 		s := &script{c: c}
 		s.change(1, rebalance.Change{Kind: rebalance.Leave, Node: string(c.Nodes[0].ID)})
 		s.left(0)
@@ -228,7 +228,7 @@ func TestLargeCollectionsSurviveInterruptedBootstrap(t *testing.T) {
 					for i, n := range c.Nodes {
 						if len(list) > 0 && string(n.ID) == list[0].From {
 							c.Crash(i)
-							time.Sleep(20 * time.Second) // fake time
+							time.Sleep(20 * time.Second) // downtime
 							c.Start(i)
 							break
 						}

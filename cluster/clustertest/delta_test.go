@@ -33,7 +33,7 @@ func TestChangesOfLargeCollectionsAreSmall(t *testing.T) {
 			}
 			c.pipeline(first, [][]string{hset, rpush, zadd})
 		}
-		time.Sleep(time.Second) // fake time: let replication finish
+		time.Sleep(time.Second) // let replication finish
 		for _, step := range []struct{ command, reply string }{
 			{"HSET {k}h field77 new", "(integer) 0"},
 			{"HSET {k}h another new", "(integer) 1"},

@@ -64,7 +64,7 @@ func (c *clients) countOverFlakyLinks(t *testing.T, round int) {
 func (c *clients) settledSum(t *testing.T, key string) int64 {
 	var reply string
 	for range 10 {
-		time.Sleep(2 * c.config.Settings.Timeout) // fake time
+		time.Sleep(2 * c.config.Settings.Timeout) // commands in flight end
 		reply = c.do(0, []string{"QUORUM", "R", "3", "--", "GET", key})[0]
 		if sum, err := strconv.ParseInt(reply, 10, 64); err == nil || reply == "(nil)" {
 			return sum
@@ -79,7 +79,7 @@ func (c *clients) shake(rng *rand.Rand) {
 	host := func() string { return c.Nodes[rng.IntN(len(c.Nodes))].Host }
 	for range 12 {
 		c.Net.SetDelay(host(), host(), time.Duration(rng.IntN(30))*time.Millisecond)
-		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // fake time
+		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // traffic flows with that delay
 		if from, to := host(), host(); from != to {
 			c.Net.Cut(from, to, memnet.Reset)
 			c.Net.Heal(from, to)
@@ -95,7 +95,7 @@ type counting struct {
 // count adds every second bit, starting at first, and reads in between. The skipped bits reveal double increments.
 func (s *counting) count(t *testing.T, session *client, key string, first, n int, rng *rand.Rand) {
 	for i := range n {
-		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // fake time
+		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // think time
 		bit := int64(1) << (first + 2*i)
 		s.sent |= bit
 		r := strconv.Itoa(1 + rng.IntN(2))

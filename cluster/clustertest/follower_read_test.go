@@ -35,7 +35,7 @@ func withCoordinators(t *testing.T, nodes int, test func(t *testing.T, c *client
 		config.Nodes, config.Settings.HedgeDelay, config.MaxDrift = nodes, followerHedgeDelay, 45*time.Second
 		c := newClients(t, config)
 		defer c.Close()
-		time.Sleep(5 * time.Second) // fake time
+		time.Sleep(5 * time.Second) // the nodes are past their startup
 		test(t, c)
 	})
 }
@@ -109,7 +109,7 @@ func TestFollowerReadsCountAtTheCoordinator(t *testing.T) {
 		table := usage.New(usage.Recency, 100, time.Now().UnixMilli())
 		handler.(*pipeline.Handler).Usage.Use(table)
 		c.do(primaries[0], []string{"SET", "k", "v"})
-		time.Sleep(time.Minute) // fake time
+		time.Sleep(time.Minute) // the key becomes idle
 		c.do(primaries[1], []string{"GET", "k"})
 		idle, _ := table.Idle(object.Key{Name: "k"}, time.Now().UnixMilli())
 		if forwarded := c.Nodes[primaries[1]].Stats().Forwarded; idle > time.Second || forwarded > 0 {
@@ -136,7 +136,7 @@ func TestFollowerReadsSeeWholeTransactions(t *testing.T) {
 				first, second := c.primariesOf(keys[order[0]])[rng.IntN(3)],
 					c.primariesOf(keys[order[1]])[1+rng.IntN(2)]
 				all.Go(func() {
-					time.Sleep(pause) // fake time
+					time.Sleep(pause) // spread the reads over the write
 					one, _ := strconv.Atoi(c.do(first, []string{"GET", keys[order[0]]})[0])
 					if other, _ := strconv.Atoi(c.do(second, []string{"GET", keys[order[1]]})[0]); other < one {
 						t.Errorf("round %d: node %d shows the MSET, and then node %d does not", round, first, second)
@@ -152,7 +152,7 @@ func TestFollowerReadsSeeWholeTransactions(t *testing.T) {
 
 // trustAgain reads until all nodes attempt follower reads again.
 func (c *clients) trustAgain(key string) {
-	time.Sleep(50 * time.Millisecond) // fake time
+	time.Sleep(50 * time.Millisecond) // earlier writes reach all replicas
 	for node := range c.Nodes {
 		for i := range 60 {
 			c.do(node, []string{"GET", fmt.Sprint(key, "/", i)})

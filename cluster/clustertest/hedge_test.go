@@ -39,7 +39,7 @@ func TestLargeCommandsAreNotHedgedAtOnce(t *testing.T) {
 					if err := set(from, key, strings.Repeat("x", size)); err != nil {
 						t.Fatal(err)
 					}
-					time.Sleep(time.Second) // fake time: the next command finds the cluster idle
+					time.Sleep(time.Second) // the next command finds the cluster idle
 				}
 				if got := from.Stats().Failovers > 0; got != hedged {
 					t.Errorf("hedged: %t", got)
@@ -136,7 +136,7 @@ func TestAPausedNodeDoesNotSlowTheClientsOfOthers(t *testing.T) {
 							slow = append(slow, took)
 						}
 					}
-					time.Sleep(5 * time.Millisecond)
+					time.Sleep(5 * time.Millisecond) // think time
 				}
 				// A heartbeat in flight or a single response makes the node look responsive, so the pause may be
 				// detected several times.

@@ -133,9 +133,9 @@ func TestLeftNodesCallNobody(t *testing.T) {
 			_, known := c.Nodes[1].Ring().Index(c.Nodes[0].ID)
 			return !known
 		})
-		time.Sleep(5 * time.Second) // fake time: it learns that it has left
+		time.Sleep(5 * time.Second) // it learns that it has left
 		slog.New(config.Log).Info("it has left")
-		time.Sleep(time.Minute) // fake time
+		time.Sleep(time.Minute) // time to reconnect, which it must not
 		c.Close()
 		if _, after, _ := strings.Cut(log.String(), "it has left"); strings.Contains(after, "peer connected") {
 			t.Errorf("%d connections were made", strings.Count(after, "peer connected"))

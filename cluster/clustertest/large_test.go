@@ -36,7 +36,7 @@ func TestLargeWritesDoNotTimeOut(t *testing.T) {
 				const size = 24 << 20
 				list := c.preferred("large")
 				c.slowLinks(50 * time.Millisecond)
-				time.Sleep(5 * time.Second) // fake time: nodes learn the latencies
+				time.Sleep(5 * time.Second) // nodes learn the latencies
 				for i := range 50 {
 					c.do(list[0], []string{"SET", fmt.Sprint("small", i), "v"})
 				}
@@ -58,7 +58,7 @@ func TestLargeWritesDoNotTimeOut(t *testing.T) {
 				if reply := <-done; reply != "OK" || took < 2*config.Settings.Timeout {
 					t.Errorf("SET of %d bytes: %s after %v", size, reply, took)
 				}
-				time.Sleep(30 * time.Second) // fake time: it reaches the other replica too
+				time.Sleep(30 * time.Second) // it reaches the other replica too
 				copies := uint64(2)
 				if from > 0 {
 					copies++ // to the coordinator
@@ -93,14 +93,14 @@ func TestLargeChangesStayInOrder(t *testing.T) {
 		for i := range 4 {
 			c.do(first, []string{"HSET", "h", fmt.Sprint("field", i), value})
 		}
-		time.Sleep(time.Second) // fake time: let replication finish
+		time.Sleep(time.Second) // let replication finish
 		c.slowLinks(50 * time.Millisecond)
 		before := c.Net.Sent()
 		done := make(chan []string, 3)
 		for i, args := range [][]string{
 			{"HSET", "h", "large", value}, {"HSET", "h", "small", "w"}, {"HGET", "h", "small"},
 		} {
-			time.Sleep(time.Duration(i) * 50 * time.Millisecond) // fake time: the previous one is in flight
+			time.Sleep(time.Duration(i) * 50 * time.Millisecond) // the previous one is in flight
 			go func() { done <- c.do(first, args) }()
 		}
 		got := []string{(<-done)[0], (<-done)[0], (<-done)[0]}
@@ -108,7 +108,7 @@ func TestLargeChangesStayInOrder(t *testing.T) {
 		if !slices.Equal(got, []string{"(integer) 1", "(integer) 1", "w"}) {
 			t.Errorf("%.100q", got)
 		}
-		time.Sleep(10 * time.Second) // fake time
+		time.Sleep(10 * time.Second) // replication finishes, with any resends
 		if sent := c.Net.Sent() - before; sent > 2*size+size/2 {
 			t.Errorf("%d bytes were sent for two copies of %d", sent, size)
 		}
@@ -123,7 +123,7 @@ func TestLargeValuesAreHinted(t *testing.T) {
 		list := c.preferred("k")
 		value := strings.Repeat("v", 5<<20)
 		c.Crash(list[1])
-		time.Sleep(5 * time.Second) // fake time: the others notice
+		time.Sleep(5 * time.Second) // the others notice
 		if got := c.do(list[3], []string{"SET", "k", value}); got[0] != "OK" {
 			t.Fatal(got)
 		}

@@ -63,14 +63,14 @@ func locks(t *testing.T, apart time.Duration, take func(key, value string) []str
 						key, value := fmt.Sprint("lock", lock), fmt.Sprint(node, "-", round)
 						got := c.do(node, take(key, value))
 						for got[0] == "(nil)" && !over.Load() {
-							time.Sleep(time.Millisecond)
+							time.Sleep(time.Millisecond) // back off
 							got = c.do(node, take(key, value))
 						}
 						if got[0] != "OK" {
 							continue
 						}
 						taken.Add(1)
-						time.Sleep(time.Millisecond)
+						time.Sleep(time.Millisecond) // hold the lock
 						if got := c.do(node,
 							[]string{"eval", release, "1", key, value}); !slices.Equal(got, []string{"(integer) 1"}) {
 							lost.Add(1)
@@ -80,13 +80,13 @@ func locks(t *testing.T, apart time.Duration, take func(key, value string) []str
 			}
 		}
 		for range deaths(apart) {
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(200 * time.Millisecond) // clients run between crashes
 			c.Crash(2)
-			time.Sleep(700 * time.Millisecond)
+			time.Sleep(700 * time.Millisecond) // downtime
 			// One node reconnects to it later than the other.
 			c.Net.Cut(c.Nodes[1].Host, c.Nodes[2].Host, memnet.Reset)
 			c.Start(2)
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // how much later
 			c.Net.HealAll()
 		}
 		over.Store(true)

@@ -59,7 +59,7 @@ func TestSlowCoordinatorsDoNotUndoLaterWrites(t *testing.T) {
 			want(round, []string{"(integer) 1"}, "HDEL", hash, "old")
 			c.do(at, []string{"HSET", hash, "new", "x"})
 			want(round, []string{"new"}, "HKEYS", hash)
-			time.Sleep(time.Second) // fake time: messages in flight arrive
+			time.Sleep(time.Second) // messages in flight arrive
 			want(round, []string{"new"}, "HKEYS", hash)
 			if round%2 == 0 {
 				want(round, []string{"(nil)"}, "GET", key)

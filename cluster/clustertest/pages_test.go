@@ -96,7 +96,7 @@ func TestLargeStringsAreWhole(t *testing.T) {
 		for node := range c.Nodes {
 			c.Crash(node)
 			c.Start(node)
-			time.Sleep(5 * time.Second) // fake time: the others notice
+			time.Sleep(5 * time.Second) // the others notice
 		}
 		whole("when no node has it in memory")
 	})

@@ -21,7 +21,7 @@ func TestJoiningAnIdleClusterTakesNoTime(t *testing.T) {
 		if err := set(c.Nodes[0], "k", "v"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(5 * time.Second) // fake time: the node is past its startup
+		time.Sleep(5 * time.Second) // the node is past its startup
 		for i := 1; i < 6; i++ {
 			start := time.Now()
 			c.Add()
@@ -43,7 +43,7 @@ func TestJoiningThoughGossipGetsToOneMember(t *testing.T) {
 			config.Runner = func(*Node) cluster.Runner { return registers{} }
 			c := New(t, config)
 			defer c.Close()
-			time.Sleep(5 * time.Second) // fake time: the nodes are past their startup
+			time.Sleep(5 * time.Second) // the nodes are past their startup
 			for i := range 3 {
 				c.BlockGossip(i, i != hears)
 			}
@@ -75,7 +75,7 @@ func TestNodesThatBeginTogetherTakeNoTime(t *testing.T) {
 			start := time.Now()
 			for i := range nodes {
 				c.Start(i)
-				time.Sleep(20 * time.Millisecond) // fake time
+				time.Sleep(20 * time.Millisecond) // stagger the starts
 			}
 			c.Await("ready", func() bool {
 				return !slices.ContainsFunc(c.Nodes, func(n *Node) bool {

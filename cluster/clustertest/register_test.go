@@ -62,7 +62,7 @@ func TestSharedSettings(t *testing.T) {
 		c.Start(0)
 		c.Start(1)
 		c.AwaitConnected()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the restarted node catches up
 		for i, n := range c.Nodes {
 			if !has(n, "user/bob", []byte("3")) || !has(n, "user/alice", nil) {
 				t.Errorf("node %d has not learned what it missed", i)

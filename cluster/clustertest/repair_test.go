@@ -122,7 +122,7 @@ func TestFaultsTouchSlots(t *testing.T) {
 		config.Nodes, config.RepairRate, config.Settings.Timeout = 3, 8<<20, 500*time.Millisecond
 		c := newClients(t, config)
 		defer c.Close()
-		time.Sleep(3 * touchedSlotsWait)
+		time.Sleep(3 * touchedSlotsWait) // the nodes are past their startup
 		for i := range c.Nodes {
 			c.do(i, []string{"REPAIR", "PAUSE"})
 		}
@@ -134,19 +134,19 @@ func TestFaultsTouchSlots(t *testing.T) {
 		// Far too short to drop the connection, but the round trip exceeds the timeout of a change.
 		c.Net.SetDelay(c.Nodes[first].Host, c.Nodes[third].Host, 300*time.Millisecond)
 		c.Net.SetDelay(c.Nodes[third].Host, c.Nodes[first].Host, 300*time.Millisecond)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // nodes learn the latencies
 		c.do(first, []string{"SET", "k", "v"})
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // the change counts as unconfirmed
 		if n := c.touched(first, third); n != 1 {
 			t.Errorf("%d slots are touched by an unconfirmed change", n)
 		}
 		c.Net.SetDelay(c.Nodes[first].Host, c.Nodes[third].Host, 0)
 		c.Net.SetDelay(c.Nodes[third].Host, c.Nodes[first].Host, 0)
 		c.Crash(third)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // the others notice that it is down
 		c.Start(third)
 		c.AwaitConnected()
-		time.Sleep(touchedSlotsWait)
+		time.Sleep(touchedSlotsWait) // its slots are marked as touched
 		if n := c.touched(first, third); n != object.Slots {
 			t.Errorf("%d slots are touched by a peer's return", n)
 		}

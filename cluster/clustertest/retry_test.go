@@ -31,7 +31,7 @@ func TestUnresponsiveStoresMayHoldTheEffect(t *testing.T) {
 		}
 		reply := c.do(client, []string{"QUORUM", "R", "1", "--", "INCR", "k"}) // which does not read first
 		c.Net.HealAll()
-		time.Sleep(30 * time.Second)
+		time.Sleep(30 * time.Second) // late messages and repair settle
 		for i := range c.Nodes {
 			if got := c.do(i, []string{"GET", "k"}); !slices.Equal(got, []string{"1"}) {
 				t.Errorf("INCR was answered %q, and GET at node %d %q", reply, i, got)
@@ -52,11 +52,11 @@ func TestReadRepairSkipsInDoubtWrites(t *testing.T) {
 		primaries := c.Nodes[0].Ring().Primaries(object.SlotOf("k"))
 		first, second, client := c.index(primaries[0]), c.index(primaries[1]), c.index(primaries[2])
 		c.do(first, []string{"SET", "k", "1"})
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // let replication finish
 		c.forget(second, "k")
 		c.StallAt(first, Running, 0, 300*time.Millisecond)
 		reply := c.do(client, []string{"INCR", "k"})
-		time.Sleep(30 * time.Second)
+		time.Sleep(30 * time.Second) // the stall ends and the replicas converge
 		for i := range c.Nodes {
 			got := c.do(i, []string{"GET", "k"})
 			if !slices.Equal(reply, []string{"(integer) 2"}) || !slices.Equal(got, []string{"2"}) {
@@ -88,9 +88,9 @@ func TestLaterAttemptsAreAbandoned(t *testing.T) {
 		if reply := c.do(client, []string{"RPUSH", "k", "v"}); !slices.Equal(reply, []string{"(integer) 1"}) {
 			t.Errorf("RPUSH: %q", reply)
 		}
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // the links stay cut for a while
 		c.Net.HealAll()
-		time.Sleep(30 * time.Second)
+		time.Sleep(30 * time.Second) // late messages and repair settle
 		if reply := c.do(client, []string{"LRANGE", "k", "0", "-1"}); !slices.Equal(reply, []string{"v"}) {
 			t.Errorf("LRANGE: %q", reply)
 		}
@@ -118,7 +118,7 @@ func TestNextCoordinatorWaitsForSlowReplica(t *testing.T) {
 				primaries := c.Nodes[0].Ring().Primaries(object.SlotOf("k"))
 				first, second, third := c.index(primaries[0]), c.index(primaries[1]), c.index(primaries[2])
 				c.do(first, []string{"RPUSH", "k", "a", "b"})
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // let replication finish
 				c.Net.SetDelay(c.Nodes[second].Host, c.Nodes[first].Host, link)
 				c.Net.SetDelay(c.Nodes[first].Host, c.Nodes[third].Host, time.Second)
 				c.Net.SetDelay(c.Nodes[third].Host, c.Nodes[second].Host, 3*config.Settings.HedgeDelay)

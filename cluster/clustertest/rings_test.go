@@ -34,7 +34,7 @@ func TestOldRingIsNoQuorum(t *testing.T) {
 		const stale, friend, other = 0, 1, 2
 		c.BlockGossip(stale, true)
 		c.cutAllBut(stale, stale)
-		time.Sleep(4 * time.Second)
+		time.Sleep(4 * time.Second) // the others notice that it is cut off
 		for range 2 {
 			c.Add()
 			joined := c.Nodes[len(c.Nodes)-1]

@@ -41,13 +41,13 @@ func TestRollingRestartsInQuickSuccession(t *testing.T) {
 					}
 				})
 			}
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(200 * time.Millisecond) // clients run before the crash
 			c.Crash(victim)
-			time.Sleep(300 * time.Millisecond)
+			time.Sleep(300 * time.Millisecond) // downtime
 			c.Start(victim)
 			c.AwaitConnected()
 			c.Await("the node is healthy", func() bool { return c.Nodes[victim].Ready() == nil })
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(200 * time.Millisecond) // clients run after the restart
 			over.Store(true)
 			clients.Wait()
 		}

@@ -58,8 +58,8 @@ func TestBootstrapRateAndProgress(t *testing.T) {
 					looks = append(looks, look{time.Since(begun), list[0]})
 				}
 			}
-			time.Sleep(10 * time.Millisecond)
-			if len(looks) > 10_000 { // fake time
+			time.Sleep(10 * time.Millisecond) // poll interval
+			if len(looks) > 10_000 {          // fake time
 				t.Fatal("the node has not bootstrapped")
 			}
 		}

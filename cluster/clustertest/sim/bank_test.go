@@ -28,7 +28,7 @@ const minThinkTime = 20 * time.Millisecond
 // work sends transactions until the safety phase ends.
 func (m *bankClient) work() {
 	for time.Since(m.w.began) < m.w.plan.safety {
-		time.Sleep(upTo(m.rng, 2*max(m.w.plan.think, minThinkTime)))
+		time.Sleep(upTo(m.rng, 2*max(m.w.plan.think, minThinkTime))) // think time
 		next := m.move
 		if m.rng.IntN(2) == 0 {
 			next = m.audit

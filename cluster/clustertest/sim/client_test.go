@@ -58,7 +58,7 @@ type client struct {
 // work sends commands until the safety phase ends.
 func (c *client) work() {
 	for time.Since(c.w.began) < c.w.plan.safety {
-		time.Sleep(upTo(c.rng, 2*c.w.plan.think))
+		time.Sleep(upTo(c.rng, 2*c.w.plan.think)) // think time
 		o := c.draw()
 		c.do(o)
 		if o.outcome != acknowledged || c.rng.IntN(20) == 0 {

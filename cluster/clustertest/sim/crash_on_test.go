@@ -83,7 +83,7 @@ func (w *harness) crashHere(m *member, percent int, p mutant.Point) {
 	fmt.Printf("  %9s node %d crashes at %s\n", w.now(), m.index, p)
 	w.injecting.Go(func() {
 		_ = r.node.Close()
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // downtime
 		w.start(m)
 		<-m.held
 	})

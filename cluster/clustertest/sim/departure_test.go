@@ -95,7 +95,7 @@ func (w *harness) begin(d *departure) {
 		time.Sleep(d.lasts)
 	}
 	for w.now() < w.plan.safety && !w.commit(d) {
-		time.Sleep(200 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond) // retry interval
 	}
 }
 

@@ -268,7 +268,7 @@ func (w *harness) stop(m *member) bool {
 		if r.inFlight.Load() == 0 {
 			break
 		}
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond) // poll interval
 	}
 	close(r.died)
 	w.c.Stop(m.index)
@@ -298,7 +298,7 @@ func (w *harness) failed(n *clustertest.Node, err error) {
 			return
 		}
 		go func() { _ = r.store.Close() }() // it may be stuck in a compaction that never succeeds
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond)  // downtime
 		w.start(m)
 	})
 }

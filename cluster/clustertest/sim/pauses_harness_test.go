@@ -112,7 +112,7 @@ func (w *pauseHarness) round(number int, r *round) {
 	for i := range w.c.Nodes {
 		w.c.Unstall(i)
 		for w.c.Stalled(i) {
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond) // poll interval
 		}
 	}
 }
@@ -145,9 +145,9 @@ func (w *pauseHarness) play(rng *rand.Rand, s *played) {
 		inDoubt = inDoubt || result.Outcome == model.InDoubt
 		switch rng.IntN(20) {
 		case 0:
-			time.Sleep(upTo(rng, 200*time.Millisecond))
+			time.Sleep(upTo(rng, 200*time.Millisecond)) // long think time
 		case 1, 2, 3:
-			time.Sleep(upTo(rng, 20*time.Millisecond))
+			time.Sleep(upTo(rng, 20*time.Millisecond)) // short think time
 		}
 	}
 }
