@@ -58,6 +58,7 @@ func (e *effect) counters(replica *streamCounters) bool {
 		return true
 	}
 	if want.last.Before(replica.last) || want.added < replica.added ||
+		want.last.Before(want.maxDeleted) || want.last.Before(replica.maxDeleted) ||
 		(want.maxDeleted == (kind.StreamID{}) && want.maxDeleted != replica.maxDeleted) {
 		return false
 	}

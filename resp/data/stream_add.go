@@ -313,7 +313,7 @@ func setIDOptions(c *command.Call, last kind.StreamID) (added *uint64, maxDelete
 			if !ok {
 				return nil, nil, false
 			}
-			if last.Before(id) {
+			if last.Before(id) && !c.Access.Replays() { // Redis 7.0 rewrites such a stream with it
 				c.Fail("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
 				return nil, nil, false
 			}

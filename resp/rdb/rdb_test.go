@@ -3,6 +3,7 @@ package rdb
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -115,7 +116,7 @@ func TestHostilePayloads(t *testing.T) {
 		"\x0a\x0b\x0b\x00\x00\x00\x0a\x00\x00\x00\x01\x00\xff",
 		"\x11\x0a\x0a\x00\x00\x00\x02\x00\x81a\x02\xff", "\x03\x01\x01a\xfd", "\x03\x01\x01a\x02x1",
 	} {
-		if v, err := Decode(withFooter(body, 10), 1<<20); err != ErrFormat {
+		if v, err := Decode(withFooter(body, 10), 1<<20); !errors.Is(err, ErrFormat) {
 			t.Errorf("%q: %+v, %v", body, v, err)
 		}
 	}
@@ -194,12 +195,30 @@ func TestFormsOfStreams(t *testing.T) {
 	}
 }
 
+func TestDecodeNamesTheFlawOfAStream(t *testing.T) {
+	entry := func(ms uint64) Entry { return Entry{ID{ms, 0}, [][]byte{[]byte("f"), []byte("v")}} }
+	for want, s := range map[string]Stream{
+		"":                             {Last: ID{2, 0}, MaxDeleted: ID{5, 0}},
+		"out of order":                 {Entries: []Entry{entry(2), entry(1)}, Last: ID{2, 0}, Added: 2},
+		"more entries than were added": {Entries: []Entry{entry(1)}, Last: ID{1, 0}},
+		"the ID 0-0":                   {Entries: []Entry{entry(0)}, Added: 1},
+		"above its last ID":            {Entries: []Entry{entry(1)}, Added: 1},
+		"two groups":                   {Groups: make([]Group, 2)},
+		`"g": the number of entries`:   {Groups: []Group{{Name: []byte("g"), Read: -2}}},
+		"two consumers":                {Groups: []Group{{Consumers: make([]Consumer, 2)}}},
+	} {
+		_, err := Decode(Encode(&Value{Kind: StreamKind, Stream: &s}), 1<<20)
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 func TestHostileStreams(t *testing.T) {
 	good := streamParts(2)
 	for _, c := range []struct{ old, new string }{
 		{"\x03\x02\x00\x01\x01", "\x04\x02\x00\x01\x01"},         // the number of entries
 		{"\x03\x02\x00\x01\x01", "\x03\x01\x09\x01\x01"},         // the last ID is below an entry
-		{"\x01\x02\x04", "\x02\x01\x04"},                         // the removed one is above the last
 		{"\x01\x02\x04", "\x01\x02\x02"},                         // fewer added than there are
 		{"\x01\x05group", "\x02\x05group"},                       // a group that is not there
 		{"\x01\x03bob", "\x00"},                                  // pending for nobody
@@ -211,7 +230,7 @@ func TestHostileStreams(t *testing.T) {
 		{"\x13\x01", "\x13\x02"},                                 // a node that is not there
 	} {
 		bad := strings.Replace(good, c.old, c.new, 1)
-		if v, err := Decode(withFooter(bad, 11), 1<<20); err != ErrFormat {
+		if v, err := Decode(withFooter(bad, 11), 1<<20); !errors.Is(err, ErrFormat) {
 			t.Errorf("%q for %q: %+v, %v", c.new, c.old, v, err)
 		}
 	}
@@ -264,7 +283,7 @@ func TestExpiringFields(t *testing.T) {
 		"\x19" + at + "\x0b\x0b\x00\x00\x00\x02\x00\x81a\x02\x81b\x02\xff", "\x19" + at, "\x18\x00",
 		"\x19" + at + "\x10\x10\x00\x00\x00\x03\x00\x81a\x02\x81b\x02\x81c\x02\xff",
 	} {
-		if v, err := Decode(withFooter(body, 12), 1<<20); err != ErrFormat {
+		if v, err := Decode(withFooter(body, 12), 1<<20); !errors.Is(err, ErrFormat) {
 			t.Errorf("%q: %+v, %v", body, v, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"slices"
 )
 
@@ -89,23 +90,42 @@ type Consumer struct {
 	Seen, Active int64
 }
 
-// valid reports whether the parts of a stream are consistent, so that it may be stored.
-func (s *Stream) valid() bool {
-	if !ascending(s.Entries, func(e *Entry) ID { return e.ID }) || s.Added < uint64(len(s.Entries)) ||
-		s.Last.compare(s.MaxDeleted) < 0 {
-		return false
+// flaw describes the first inconsistency that keeps a stream from being stored, or is empty. MaxDeleted may be above
+// Last: XSETID of Redis 7.0 allows that, and every Redis loads it.
+func (s *Stream) flaw() string {
+	switch n := len(s.Entries); {
+	case !ascending(s.Entries, func(e *Entry) ID { return e.ID }):
+		return "the stream's entries are out of order"
+	case s.Added < uint64(n):
+		return "the stream has more entries than were added"
+	case n > 0 && s.Entries[0].ID == ID{}:
+		return "the stream has an entry with the ID 0-0"
+	case n > 0 && s.Last.compare(s.Entries[n-1].ID) < 0:
+		return "the stream has an entry above its last ID"
+	case !distinct(len(s.Groups), func(i int) []byte { return s.Groups[i].Name }):
+		return "two groups have the same name"
 	}
-	if n := len(s.Entries); n > 0 && (s.Entries[0].ID == ID{} || s.Last.compare(s.Entries[n-1].ID) < 0) {
-		return false
+	for i := range s.Groups {
+		if flaw := s.Groups[i].flaw(); flaw != "" {
+			return fmt.Sprintf("group %.100q: %s", s.Groups[i].Name, flaw)
+		}
 	}
-	return distinct(len(s.Groups), func(i int) []byte { return s.Groups[i].Name }) &&
-		!slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.valid() })
+	return ""
 }
 
-func (g *Group) valid() bool {
-	return g.Read >= ReadUnknown && ascending(g.Pending, func(p *Pending) ID { return p.ID }) &&
-		distinct(len(g.Consumers), func(i int) []byte { return g.Consumers[i].Name }) &&
-		!slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer >= len(g.Consumers) })
+func (g *Group) flaw() string {
+	switch {
+	case g.Read < ReadUnknown:
+		return "the number of entries read is negative"
+	case !ascending(g.Pending, func(p *Pending) ID { return p.ID }):
+		return "the pending entries are out of order"
+	case !distinct(len(g.Consumers), func(i int) []byte { return g.Consumers[i].Name }):
+		return "two consumers have the same name"
+	case slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer >= len(g.Consumers) }):
+		return "a pending entry has no consumer"
+	default:
+		return ""
+	}
 }
 
 // ascending reports whether all IDs are different and in order.

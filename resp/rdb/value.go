@@ -3,6 +3,7 @@ package rdb
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc64"
 	"math"
 )
@@ -134,7 +135,7 @@ func Encode(v *Value) []byte {
 }
 
 // Decode decodes a payload. budget bounds the decompressed bytes and the field names that stream entries share. The
-// value shares memory with the payload. It fails with ErrChecksum, ErrFormat or a *TypeError.
+// value shares memory with the payload. It fails with ErrChecksum, a *TypeError or another error that wraps ErrFormat.
 func Decode(payload []byte, budget int64) (*Value, error) {
 	body, err := stripFooter(payload)
 	if err != nil {
@@ -147,8 +148,11 @@ func Decode(payload []byte, budget int64) (*Value, error) {
 	}
 	d := decoder{b: body, budget: budget, valkey: valkey}
 	v := d.value()
-	if d.failed || len(d.b) > 0 || !v.valid() {
+	if d.failed || len(d.b) > 0 {
 		return nil, ErrFormat
+	}
+	if flaw := v.flaw(); flaw != "" {
+		return nil, fmt.Errorf("%w: %s", ErrFormat, flaw)
 	}
 	return v, nil
 }
@@ -167,24 +171,24 @@ func stripFooter(payload []byte) ([]byte, error) {
 	return body[:len(body)-2], nil
 }
 
-// valid reports whether a value may be stored: unique elements are distinct, and only a stream may be empty.
-func (v *Value) valid() bool {
-	stride := 1
-	switch v.Kind {
-	case String:
-		return len(v.Elements) == 1
-	case List:
-		return len(v.Elements) > 0
-	case ZSet:
-		return len(v.Members) > 0 && distinct(len(v.Members), func(i int) []byte { return v.Members[i].Name }) &&
-			v.haveScores()
-	case StreamKind:
-		return v.Stream.valid()
-	case Hash:
-		stride = 2
+// flaw describes why a value may not be stored, or is empty.
+func (v *Value) flaw() string {
+	switch {
+	case v.Kind == StreamKind:
+		return v.Stream.flaw()
+	case len(v.Elements)+len(v.Members) == 0:
+		return "the value is empty"
+	case v.Kind == Hash && len(v.Elements)%2 != 0:
+		return "a field has no value"
+	case !v.haveScores():
+		return "a score is not a number"
+	case v.Kind == ZSet && !distinct(len(v.Members), func(i int) []byte { return v.Members[i].Name }),
+		v.Kind == Set && !distinct(len(v.Elements), func(i int) []byte { return v.Elements[i] }),
+		v.Kind == Hash && !distinct(len(v.Elements)/2, func(i int) []byte { return v.Elements[2*i] }):
+		return "a member or field occurs twice"
+	default:
+		return ""
 	}
-	return len(v.Elements) > 0 && len(v.Elements)%stride == 0 &&
-		distinct(len(v.Elements)/stride, func(i int) []byte { return v.Elements[i*stride] })
 }
 
 func (v *Value) haveScores() bool {

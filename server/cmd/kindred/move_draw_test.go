@@ -107,6 +107,8 @@ type drawer struct {
 	*rand.Rand
 	commands []commandDoc
 	payloads []string // for RESTORE
+	// persistsOneField is set for a server that replicates HPERSIST with the expired fields that it has left alone.
+	persistsOneField bool
 	// The command being generated, and the count that an argument such as numkeys has announced.
 	doc       commandDoc
 	announced int
@@ -200,6 +202,9 @@ func (d *drawer) reproducible(words []string) []string {
 			}
 		}
 		return append(words, "GET", words[by+1])
+	case words[0] == "hpersist" && d.persistsOneField:
+		// No receiver can tell such a field from one whose HPERSIST is late. See TestFollowOnExpiredFields.
+		return []string{words[0], words[1], "FIELDS", "1", words[len(words)-1]}
 	case storeDist > 0:
 		// The last digits of a distance depend on the math library. They are compared with a tolerance, and no other
 		// command builds on them.

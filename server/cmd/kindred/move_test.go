@@ -62,12 +62,13 @@ func newMove(t *testing.T, kind testkit.Server, rng *rand.Rand) *move {
 	// With appendfsync everysec, a slow disk would delay the writes to the file.
 	m.oracle = source(t, kind, m.oracleDir,
 		"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
+	t.Cleanup(m.keepEvidence)
 	m.spare.replicate(m.master)
 	m.oracle.replicate(m.master)
 	patient := []string{"--request-timeout", "20s"} // for a busy machine
 	m.relay, m.nodes, m.importer = relayTo(m.master), moveCluster(t, patient...), serve(t, t.TempDir(), patient...)
 	m.writer, m.truth, m.cluster = m.master.conn(), m.oracle.conn(), m.nodes[1].conn()
-	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer)}
+	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer), persistsOneField: kind == testkit.Redis8}
 	c := m.master.client()
 	c.all(everyType)
 	for _, key := range []string{"string", "list", "ints", "hash", "zset", "stream"} {
@@ -217,7 +218,9 @@ func (m *move) imports(name string) {
 	pipelined(m.t, c, [][]string{{"FLUSHALL"}, {"FUNCTION", "FLUSH"}})
 	master.all("CLIENT PAUSE 600000 WRITE") // expiry would append to the file while it is read
 	m.awaitOracle()
-	m.importer.cli(0, "import", filepath.Join(m.oracleDir, name))
+	if r := m.importer.cli(0, "import", filepath.Join(m.oracleDir, name)); r.code != 0 {
+		m.t.FailNow()
+	}
 	master.all("CLIENT UNPAUSE")
 	have := holdingsOf(m.t, c)
 	want := m.expected(have)
@@ -271,6 +274,7 @@ func (m *move) expected(have holdings) holdings {
 func (m *move) wantEqual(when string, have, want holdings) {
 	m.t.Helper()
 	if list := have.differences(want); len(list) > 0 {
+		m.explain(list[0])
 		m.t.Fatalf("%s, %d differences:\n%s", when, len(list), strings.Join(list[:min(len(list), 8)], "\n"))
 	}
 }
