@@ -223,7 +223,8 @@ func (n *Node) apply(c *config.Config) {
 		LatencyTracking:    c.LatencyTracking, LatencyPercentiles: c.LatencyPercentiles,
 		EnableDebugCommand: c.EnableDebugCommand, Events: c.NotifyKeyspaceEvents.Told(),
 		EndpointType: c.Announce.EndpointType, MasterNames: c.Announce.MasterNames,
-		Meters: command.MeterSettings(c.Meters),
+		Meters:      command.MeterSettings(c.Meters),
+		MinReplicas: command.MinReplicas{Count: c.MinReplicasToWrite, MaxLag: c.MinReplicasMaxLag},
 	})
 	n.quorums.Store(&coordinator.Settings{
 		Quorum:     quorum.Choice{R: uint8(c.ReadQuorum), W: uint8(c.WriteQuorum)},
@@ -258,6 +259,7 @@ func (n *Node) limits(c *config.Config) frontend.Limits {
 	out := c.ClientOutputBufferLimit.Normal
 	l.OutputHard, l.OutputSoft, l.OutputSoftFor = out.Hard, out.Soft, out.SoftFor
 	l.Subscribers = frontend.OutputLimit(c.ClientOutputBufferLimit.PubSub)
+	l.Replicas = frontend.OutputLimit(c.ClientOutputBufferLimit.Replica)
 	return l
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/replication"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -66,4 +67,7 @@ func (n *Node) startReplication(c *config.Config) {
 	n.handler.Follower, n.handler.Replicas = follower, replicas
 	n.running.Go(func() { follower.Run(n.life) })
 	n.running.Go(func() { replicas.Run(n.life) })
+	guard := command.NewReplicaGuard(n.handler.Handler)
+	n.live.Subscribe(func(config.Change) { guard.Check() })
+	n.running.Go(func() { guard.Run(n.life) })
 }

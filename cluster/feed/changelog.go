@@ -151,6 +151,9 @@ func (s *ChangeLog) Replicas() (all []Replica) {
 	return all
 }
 
+// Peers returns the number of other nodes that are reachable.
+func (s *ChangeLog) Peers() int { return len(s.o.Nodes()) - 1 }
+
 // Barrier returns the number of a new barrier, which follows all writes that any node has acknowledged so far.
 func (s *ChangeLog) Barrier() uint64 {
 	s.mu.Lock()

@@ -245,10 +245,12 @@ func infoStats(w *infoWriter) {
 	w.field("instantaneous_ops_per_sec", int64(rates.Commands))
 	w.field("total_net_input_bytes", c.NetInput)
 	w.field("total_net_output_bytes", c.NetOutput)
-	w.zeros("total_net_repl_input_bytes", "total_net_repl_output_bytes")
+	w.field("total_net_repl_input_bytes", s.ReplInput.Load())
+	w.field("total_net_repl_output_bytes", s.ReplOutput.Load())
 	w.field("instantaneous_input_kbps", fmt.Sprintf("%.2f", rates.Input/1024))
 	w.field("instantaneous_output_kbps", fmt.Sprintf("%.2f", rates.Output/1024))
-	w.zeros("instantaneous_input_repl_kbps", "instantaneous_output_repl_kbps")
+	w.field("instantaneous_input_repl_kbps", fmt.Sprintf("%.2f", rates.ReplInput/1024))
+	w.field("instantaneous_output_repl_kbps", fmt.Sprintf("%.2f", rates.ReplOutput/1024))
 	w.field("rejected_connections", c.ConnectionsRejected)
 	syncs := replicasOf(w.h).Syncs
 	w.field("sync_full", syncs.Full)
@@ -292,6 +294,9 @@ func infoReplication(w *infoWriter) {
 	writeMaster(w)
 	state := replicasOf(w.h)
 	w.field("connected_slaves", len(state.Replicas))
+	if least := w.r.Settings().MinReplicas; least.On() {
+		w.field("min_slaves_good_slaves", w.h.GoodReplicas(least.MaxLag))
+	}
 	for i, s := range state.Replicas {
 		w.field(fmt.Sprintf("slave%d", i),
 			fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", s.Host, s.Port, s.State, s.Offset, s.Lag))

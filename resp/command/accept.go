@@ -36,6 +36,9 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 		if h.keepsToSlots(s) && spec.CrossesSlots(args) {
 			return ErrCrossSlot
 		}
+		if h.LacksReplicas(s) && h.public.Writes(args) {
+			return ErrNoReplicas
+		}
 		return ""
 	}
 }

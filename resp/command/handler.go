@@ -35,6 +35,8 @@ type Handler struct {
 	loading  atomic.Bool                      // see Load
 	wrote    atomic.Bool                      // see Wrote
 
+	tooFewReplicas atomic.Bool // see ReplicaGuard
+
 	calls sync.Pool // of *Call
 }
 

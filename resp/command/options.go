@@ -174,6 +174,7 @@ type Settings struct {
 	// MasterNames are the names that SENTINEL knows the cluster by.
 	MasterNames []string
 	Meters      MeterSettings
+	MinReplicas MinReplicas
 	// EnableDebugCommand is yes, no, or local: DEBUG only from loopback.
 	EnableDebugCommand string
 }

@@ -20,6 +20,8 @@ type stats struct {
 	Hits, Misses atomic.Int64
 	Siblings     atomic.Int64 // commands that found several values of a string
 	Meters       meters
+	// ReplInput and ReplOutput are the bytes received from a followed Redis, and those sent to Redis replicas.
+	ReplInput, ReplOutput atomic.Int64
 
 	mu       sync.Mutex // guards the fields below
 	errors   map[string]int64
@@ -30,8 +32,8 @@ type stats struct {
 	lastRates  traffic
 }
 
-// traffic counts commands and client bytes in and out, as totals or per second.
-type traffic struct{ Commands, Input, Output float64 }
+// traffic counts commands, and the bytes of clients and of replication, as totals or per second.
+type traffic struct{ Commands, Input, Output, ReplInput, ReplOutput float64 }
 
 // CommandStats are the counters of one command.
 type CommandStats struct {
@@ -97,10 +99,15 @@ func (s *stats) Rates(now time.Time, input, output int64) traffic {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if elapsed := now.Sub(s.sampledAt); elapsed >= time.Second {
-		sum, seconds := traffic{float64(s.Processed.Load()), float64(input), float64(output)}, elapsed.Seconds()
+		sum := traffic{
+			float64(s.Processed.Load()), float64(input), float64(output),
+			float64(s.ReplInput.Load()), float64(s.ReplOutput.Load()),
+		}
+		seconds := elapsed.Seconds()
 		s.lastRates = traffic{
 			(sum.Commands - s.sampledSum.Commands) / seconds,
 			(sum.Input - s.sampledSum.Input) / seconds, (sum.Output - s.sampledSum.Output) / seconds,
+			(sum.ReplInput - s.sampledSum.ReplInput) / seconds, (sum.ReplOutput - s.sampledSum.ReplOutput) / seconds,
 		}
 		s.sampledAt, s.sampledSum = now, sum
 	}
@@ -179,6 +186,8 @@ func (s *stats) Reset(now time.Time) {
 	s.Processed.Store(0)
 	s.Hits.Store(0)
 	s.Misses.Store(0)
+	s.ReplInput.Store(0)
+	s.ReplOutput.Store(0)
 	s.mu.Lock()
 	clear(s.errors)
 	s.overflow, s.sampledAt, s.sampledSum, s.lastRates = 0, now, traffic{}, traffic{}

@@ -123,6 +123,7 @@ func (d *debugSession) begin(r *command.Request) {
 		d.scriptHost = scriptHost{
 			r: &d.client, out: &resp.Writer{}, readOnly: r.Spec().Flags&command.ReadOnly != 0 ||
 				s.Flags&script.NoWrites != 0, slots: r.SlotRule(s.Flags),
+			lacksReplicas: r.Handler.LacksReplicas(r.Session),
 		}
 		d.debugged, d.dry = true, transaction.NewDryRun(r, s.Flags, d.commit)
 		d.run = &runningScript{run: Of(r.Handler).scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}

@@ -26,6 +26,8 @@ type scriptHost struct {
 	dropped  bool // the script was aborted and will be retried
 	slots    command.SlotRule
 	debugged bool
+	// lacksReplicas is decided when the script starts, so that none is refused between two writes.
+	lacksReplicas bool
 }
 
 // Call runs a command.
@@ -61,6 +63,8 @@ func (h *scriptHost) checkCall(spec *command.Spec, args [][]byte) string {
 		return errNotDebugged
 	case h.readOnly && spec.Flags&command.WriteFlag != 0:
 		return ErrWriteInRO
+	case h.lacksReplicas && spec.Flags&command.WriteFlag != 0:
+		return command.ErrNoReplicas
 	}
 	if refusal := h.slots.Refusal(spec, args); refusal != "" {
 		return refusal

@@ -38,7 +38,10 @@ func runScript(
 		interruptible: transaction.Of(r).Interruptible(), holdsLocks: transaction.Of(r).HoldsLocks(),
 	}
 	readOnly := r.Spec().Flags&command.ReadOnly != 0 || flags&script.NoWrites != 0
-	running.host = scriptHost{r: r, readOnly: readOnly, out: transaction.Of(r).ScriptReply(), slots: r.SlotRule(flags)}
+	running.host = scriptHost{
+		r: r, readOnly: readOnly, out: transaction.Of(r).ScriptReply(), slots: r.SlotRule(flags),
+		lacksReplicas: h.LacksReplicas(r.Session),
+	}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host}
 	marker := len(r.Reply.Buf)
 	transaction.Of(r).RunScript(&running.call, func() {

@@ -73,8 +73,8 @@ type conn struct {
 	trusted   atomic.Bool              // copy of Authenticated
 	softSince atomic.Int64             // when queued exceeded the soft limit, in Unix ms, or 0
 
-	pushes     pushQueue
-	subscriber atomic.Bool // the client has subscriptions or runs MONITOR
+	pushes pushQueue
+	class  atomic.Uint32 // selects the output limit
 }
 
 // advance serves all complete commands in the input. It returns false if the handler suspended a batch; the driver then
@@ -256,7 +256,7 @@ func (c *conn) outputChanged() {
 	c.blocks.Store(int64(len(c.out.blocks)))
 	c.charge(&c.chargedOut, c.out.held)
 	l := c.server.limits.Load()
-	bound := l.output(c.subscriber.Load())
+	bound := l.output(c.class.Load())
 	switch {
 	case bound.Hard > 0 && unsent > bound.Hard, unsent > maxUnauthenticatedOutput && l.NeedsAuth && !c.trusted.Load():
 		c.kill(byOutput)
@@ -291,7 +291,7 @@ func (s *Session) OutputExceeded() bool {
 	l := c.server.limits.Load()
 	now := s.buffered()
 	waiting := now + c.queued.Load()
-	hard := l.output(c.subscriber.Load()).Hard
+	hard := l.output(c.class.Load()).Hard
 	if (hard > 0 && waiting > hard) || (now > maxPooledReply && c.server.memory.Load()+now > l.MaxMemory) {
 		c.kill(byOutput)
 		return true

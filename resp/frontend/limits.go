@@ -25,6 +25,8 @@ type Limits struct {
 	OutputSoftFor          time.Duration
 	// Subscribers is the output limit for Pub/Sub and MONITOR clients (client-output-buffer-limit pubsub).
 	Subscribers OutputLimit
+	// Replicas is the output limit for the replication stream of a replica (client-output-buffer-limit replica).
+	Replicas OutputLimit
 	// MaxMemory bounds the input and output buffers of all connections together. Above it the largest connections are
 	// closed, as with Redis's maxmemory-clients. It must be at least 1.
 	MaxMemory int64
@@ -37,12 +39,23 @@ type OutputLimit struct {
 	SoftFor    time.Duration
 }
 
-// output returns the output limit for a subscriber or a normal client.
-func (l *Limits) output(subscriber bool) OutputLimit {
-	if subscriber {
+// The classes of clients, each with its own output limit.
+const (
+	normalClass     uint32 = iota
+	subscriberClass        // the client has subscriptions or runs MONITOR
+	replicaClass
+)
+
+// output returns the output limit for a class of clients.
+func (l *Limits) output(class uint32) OutputLimit {
+	switch class {
+	case normalClass:
+		return OutputLimit{l.OutputHard, l.OutputSoft, l.OutputSoftFor}
+	case subscriberClass:
 		return l.Subscribers
+	default:
+		return l.Replicas
 	}
-	return OutputLimit{l.OutputHard, l.OutputSoft, l.OutputSoftFor}
 }
 
 // DefaultLimits returns Redis's defaults, plus a bound on the total memory of all connections.
@@ -51,5 +64,6 @@ func DefaultLimits() Limits {
 		MaxClients: 10_000, KeepAlive: 300 * time.Second, ProtectedMode: true,
 		MaxBulk: 512 << 20, MaxQuery: 1 << 30, MaxMemory: 2 << 30,
 		Subscribers: OutputLimit{Hard: 32 << 20, Soft: 8 << 20, SoftFor: time.Minute},
+		Replicas:    OutputLimit{Hard: 256 << 20, Soft: 64 << 20, SoftFor: time.Minute},
 	}
 }

@@ -130,8 +130,19 @@ func (s *Session) Update(change func()) {
 // SetSubscriptions records the number of channels, patterns and shard channels that the client is subscribed to.
 func (s *Session) SetSubscriptions(channels, patterns, shards int) {
 	s.Update(func() { s.Channels, s.Patterns, s.Shards = channels, patterns, shards })
+	class := normalClass
+	if s.Subscriptions() > 0 || s.Monitor {
+		class = subscriberClass
+	}
+	s.setClass(class)
+}
+
+// LimitAsReplica gives the client the output limit of replicas, and exempts it from the idle timeout.
+func (s *Session) LimitAsReplica() { s.setClass(replicaClass) }
+
+func (s *Session) setClass(class uint32) {
 	if s.conn != nil {
-		s.conn.subscriber.Store(s.Subscriptions() > 0 || s.Monitor)
+		s.conn.class.Store(class)
 	}
 }
 

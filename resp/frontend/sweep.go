@@ -38,14 +38,14 @@ func (c *conn) checkTimeouts(l *Limits, now time.Time) {
 		}
 	}
 	idle := now.Sub(time.UnixMilli(c.lastUsed.Load()))
-	soft, subscriber := c.softSince.Load(), c.subscriber.Load()
-	bound := l.output(subscriber)
+	soft, class := c.softSince.Load(), c.class.Load()
+	bound := l.output(class)
 	switch {
 	case soft != 0 && bound.SoftFor > 0 && now.Sub(time.UnixMilli(soft)) > bound.SoftFor:
 		c.kill(byOutput)
 	case c.leaving.Load() && idle > closeTimeout:
 		c.kill(byTimeout)
-	case l.Timeout > 0 && idle > l.Timeout && !subscriber: // subscribers are expected to be idle
+	case l.Timeout > 0 && idle > l.Timeout && class == normalClass: // the others are expected to be idle
 		c.kill(byTimeout)
 	}
 }

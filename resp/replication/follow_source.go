@@ -322,6 +322,7 @@ func (f *sourceFollower) receive(m *sourceConn, in *spool) error {
 		n, err := m.r.Read(b)
 		if n > 0 {
 			f.lastIO.Store(time.Now().UnixMilli())
+			f.s.o.Handler.Stats.ReplInput.Add(int64(n))
 			if _, err := in.Write(b[:n]); err != nil {
 				return err
 			}

@@ -98,6 +98,9 @@ func (s *Master) Sync(r *command.Request) {
 	}
 	s.log.Info("a replica takes a snapshot", "replica", r.Session.RemoteAddr)
 	err := snap.send(r, first)
+	if snap.stream != nil {
+		r.Session.LimitAsReplica() // not sooner: a snapshot may have a value above the limit
+	}
 	switch st := snap.stream; {
 	case err != nil:
 		s.log.Warn("failed to send a snapshot to a replica", "replica", r.Session.RemoteAddr, "error", err)
@@ -192,6 +195,7 @@ func (s *Master) resume(r *command.Request, h *handshake) bool {
 	l.session, l.host, l.port, l.acked, l.lastHeard = r.Session, h.host, h.port, next-1, s.h.Now()
 	r.Reply.SimpleString("CONTINUE " + l.id)
 	r.Reply.Raw(missing)
+	s.h.Stats.ReplOutput.Add(int64(len(missing)))
 	st.pollSoon.raise()
 	return true
 }
@@ -212,6 +216,7 @@ func (s *Master) withLink(session *frontend.Session, do func(*stream, *link)) {
 // Acknowledge takes REPLCONF ACK. With the first a replica says that it has loaded its snapshot.
 func (s *Master) Acknowledge(session *frontend.Session, offset, synced int64) {
 	s.withLink(session, func(_ *stream, l *link) {
+		session.LimitAsReplica() // after a partial resynchronization, whose backlog may be above the limit
 		l.acked, l.synced, l.online = max(l.acked, offset), synced, true
 		l.confirm()
 	})

@@ -48,6 +48,7 @@ func (w toClient) Write(b []byte) (int, error) {
 	if !w.r.Send(append([]byte(nil), b...)) {
 		return 0, errClientGone
 	}
+	w.r.Handler.Stats.ReplOutput.Add(int64(len(b)))
 	return len(b), nil
 }
 

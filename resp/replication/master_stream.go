@@ -182,6 +182,7 @@ func (s *stream) push(b []byte) {
 	s.link.append(b)
 	if s.link.session != nil && len(b) > 0 {
 		s.link.session.Push(b)
+		s.h.Stats.ReplOutput.Add(int64(len(b)))
 	}
 }
 

@@ -122,6 +122,10 @@ type Config struct {
 	ProtoMaxBulkLen int64
 	// ClientOutputBufferLimit limits the replies buffered for a client.
 	ClientOutputBufferLimit OutputLimits
+	// MinReplicasToWrite is how many other nodes and Redis replicas a write needs to be accepted. A Redis replica
+	// counts for MinReplicasMaxLag, in whole seconds, after each acknowledgement. Either is 0 for no such check.
+	MinReplicasToWrite int
+	MinReplicasMaxLag  time.Duration
 	// ClientQueryBufferLimit bounds the bytes of one command.
 	ClientQueryBufferLimit int64
 	// SlowlogLogSlowerThan is the SLOWLOG threshold, in whole microseconds; negative: log nothing; 0: log everything.

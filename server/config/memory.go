@@ -65,8 +65,7 @@ type OutputLimit struct {
 	SoftFor    time.Duration
 }
 
-// OutputLimits are the limits of the three classes of clients that Redis knows. Kindred has no clients of class
-// replica; its limits are only kept.
+// OutputLimits are the limits of the three classes of clients.
 type OutputLimits struct {
 	Normal, Replica, PubSub OutputLimit
 }

@@ -23,7 +23,7 @@ func TestWarnings(t *testing.T) {
 			"stdin:1: cluster-enabled has no effect while cluster-port is 0: port 6379 acts as a standalone Redis"},
 		"tls-auth-clients-user cn\nhz 10\ntls-auth-clients-user uri": {
 			"stdin:3: tls-auth-clients-user has no effect: clients select their user with AUTH", needless + "hz"},
-		"min-replicas-to-write 1\nmin-replicas-to-write 0": {needless + "min-replicas-to-write"},
+		"rdma-port 1\nrdma-port 0": {needless + "rdma-port"},
 		"hz 10\nactivedefrag yes\ndynamic-hz yes\nbf.x 1\nlfu-decay-time 1\nhll-sparse-max-bytes 3000": {
 			needless + "activedefrag, bf.x, dynamic-hz, hll-sparse-max-bytes and 2 more"},
 		"# gr\xfc\xdfe\nrequirepass gr\xfc\xdfe": {

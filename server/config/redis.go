@@ -83,7 +83,16 @@ func redisRows() []Directive {
 			outputLimits(),
 			func(c *Config) *OutputLimits { return &c.ClientOutputBufferLimit },
 			"Disconnects a client whose buffered replies exceed the hard limit, or the soft limit for this many "+
-				"seconds. pubsub is for clients with subscriptions. 0: no limit.")),
+				"seconds. pubsub is for clients with subscriptions, replica for Redis replicas. 0: no limit.")),
+		aliased("min-slaves-to-write", mutable(row("min-replicas-to-write", "0", integer[int](0, math.MaxInt32),
+			func(c *Config) *int { return &c.MinReplicasToWrite },
+			"Refuses writes while fewer other nodes and Redis replicas are connected. A value given at startup "+
+				"applies once a Redis replica has been online. 0: off."))),
+		aliased("min-slaves-max-lag", mutable(row("min-replicas-max-lag", "10",
+			units(time.Second, "seconds", 0, math.MaxInt32),
+			func(c *Config) *time.Duration { return &c.MinReplicasMaxLag },
+			"Seconds since its last acknowledgement for which a Redis replica counts for min-replicas-to-write. "+
+				"0 turns both off."))),
 		mutable(row("client-query-buffer-limit",
 			"1gb", memory(1<<20, math.MaxInt64), func(c *Config) *int64 { return &c.ClientQueryBufferLimit },
 			"Maximum size of one command.")),
