@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -33,6 +34,9 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 		}
 	}
 	k.flushing() // once, rather than per key
+	id := rand.Uint64()
+	k.store.LogMessage(FlushMarker{ID: id, DB: db}.Encode())
+	defer k.store.LogMessage(FlushMarker{ID: id, DB: db, End: true}.Encode())
 	// Use a strict quorum: a fallback could delete only its hints, yet OK would mean that every key is gone.
 	requested, err := k.scope(Whole, 0, quorum.Choice{Strict: quorum.Strict})
 	if err != nil {

@@ -59,6 +59,8 @@
 // RENAME, MOVE and COPY of a large value log the version that they copied. The replica makes the copy itself if it
 // holds that version; otherwise the target is stale.
 //
+// The deletes of a flush are replaced by FLUSHDB or FLUSHALL and the keys that survive; see master_flush.go.
+//
 // Records are sent in the order of their hybrid logical times, which respects causality. A record's dependencies were
 // logged before it, but perhaps on a node that was polled earlier in the round, so a record is ready only after one
 // more complete round. A transaction is one record, and each batch is sent as one MULTI.

@@ -30,6 +30,11 @@ type mirror struct {
 	stale   map[object.Key]struct{}
 	reading map[object.Key]causal.Time
 
+	// flushes has the database of each flush in progress, by its ID. unscanned are the databases that the replica has
+	// flushed and whose surviving keys are not known yet.
+	flushes   map[uint64]int
+	unscanned map[int]struct{}
+
 	barriers []barrier
 	latest   map[ring.NodeID]uint64 // the latest barrier of each node
 }
@@ -52,11 +57,10 @@ type sink interface {
 	full() bool
 }
 
-var flushAll = []byte("*1\r\n$8\r\nFLUSHALL\r\n")
-
 func newMirror() *mirror {
 	return &mirror{
 		stale: map[object.Key]struct{}{}, reading: map[object.Key]causal.Time{}, latest: map[ring.NodeID]uint64{},
+		flushes: map[uint64]int{}, unscanned: map[int]struct{}{},
 	}
 }
 
@@ -97,7 +101,8 @@ var errFarBehind = errors.New("the replica is too far behind")
 func (m *mirror) shed() error {
 	for m.queue.bytes > maxQueued {
 		r := m.queue.pop()
-		if r.Kind == changelog.Flush {
+		marker, _ := flushMarkerOf(r)
+		if _, begun := m.flushes[marker.ID]; r.Kind == changelog.Flush || (marker.End && begun) {
 			return errFarBehind
 		}
 		for i := 0; r.Kind != changelog.Message && i < len(r.Changes); i++ {
@@ -127,12 +132,18 @@ func (m *mirror) isStale(key object.Key) bool {
 }
 
 // settled reports whether the sink has only complete transactions.
-func (m *mirror) settled() bool { return len(m.stale)+len(m.reading) == 0 }
+func (m *mirror) settled() bool {
+	return len(m.stale)+len(m.reading)+len(m.flushes)+len(m.unscanned) == 0
+}
 
 // advance passes the ready records to the sink until it is full.
 func (m *mirror) advance(to sink) {
 	for r := m.queue.first(); r != nil && r.readyAt <= m.round && !to.full(); r = m.queue.first() {
 		m.queue.pop()
+		if marker, ok := flushMarkerOf(r); ok {
+			m.passMarker(marker, to)
+			continue
+		}
 		if r.Kind == changelog.Flush {
 			m.held = versions{}
 			to.command(flushAll)
@@ -168,6 +179,7 @@ func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
 		m.invalidate(c.Key, math.MaxInt64)
 	case m.isStale(c.Key):
 		m.invalidate(c.Key, c.After.Time)
+	case m.flushing(c.Key.DB):
 	case r.Kind == changelog.Merge:
 		if !same && (!known || c.After.Time >= held.Time) {
 			m.invalidate(c.Key, c.After.Time)
@@ -187,7 +199,7 @@ func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
 func (m *mirror) follows(c *changelog.Change) bool {
 	held, known := m.held.get(c.Key)
 	switch {
-	case m.isStale(c.Key), known && (held.Digest != c.Before || c.After.Time <= held.Time):
+	case m.isStale(c.Key), m.flushing(c.Key.DB), known && (held.Digest != c.Before || c.After.Time <= held.Time):
 		return false
 	case c.Partial:
 		return known

@@ -63,7 +63,7 @@ func (m *model) change(c *changelog.Change) {
 
 func (m *model) copy(_, _ object.Key, _ bool) bool { return false }
 
-func (m *model) command([]byte) {}
+func (m *model) command([]byte) { m.replica = [2]uint64{} } // FLUSHALL
 func (m *model) full() bool     { return false }
 
 // round polls the stores one by one, with other things happening in between, and reads stale keys at two of them.
@@ -75,6 +75,14 @@ func (m *model) round(r *rand.Rand, between func()) {
 	}
 	m.mirror.receive(all, true)
 	m.mirror.advance(m)
+	for flushed := range m.mirror.unscanned {
+		for db := range m.replica {
+			if flushed == allDatabases || flushed == db {
+				m.mirror.survived(uint8(db), []string{""})
+			}
+		}
+	}
+	clear(m.mirror.unscanned)
 	for _, key := range m.mirror.toRead(readBatch) {
 		quorum, k := r.Perm(len(m.stores)), int(key.DB)
 		m.merge(quorum[1], quorum[0], k)

@@ -125,7 +125,8 @@ func (s *stream) send(ctx context.Context) error {
 		if err := s.sendBatch(); err != nil {
 			return err
 		}
-		if !s.readStale() {
+		scanned := s.scanFlushed(ctx)
+		if read := s.readStale(); !scanned || !read {
 			command.Sleep(ctx, retryPause)
 		}
 	}

@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"maps"
+
 	"github.com/zeebo/xxh3"
 
 	"github.com/kindredkv/kindred/engine/changelog"
@@ -17,7 +19,15 @@ const (
 // versions remembers which version of a key the replica holds: of large keys, and of those that changed lately.
 type versions struct{ small, large generations }
 
-func hashOf(key object.Key) uint64 { return xxh3.HashStringSeed(key.Name, uint64(key.DB)) }
+// hashOf has the database in its lowest byte.
+func hashOf(key object.Key) uint64 { return xxh3.HashString(key.Name)<<8 | uint64(key.DB) }
+
+// forget drops the versions of a database.
+func (v *versions) forget(db uint8) {
+	for _, table := range [...]map[uint64]changelog.Version{v.small.young, v.large.young, v.small.old, v.large.old} {
+		maps.DeleteFunc(table, func(h uint64, _ changelog.Version) bool { return uint8(h) == db })
+	}
+}
 
 func (v *versions) get(key object.Key) (changelog.Version, bool) {
 	h := hashOf(key)
