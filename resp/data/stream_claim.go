@@ -18,7 +18,10 @@ type claim struct {
 	at       int64         // when the entries count as delivered
 	retries  int64         // the delivery count, or -1 to increment it
 	lastID   kind.StreamID // what the group is advanced to
-	given    bool          // some entry was claimed
+	// restores is set for the XCLAIM of a rewritten append-only file, which also names the pending entries of deleted
+	// messages. What a master replicates ends with LASTID, and names such an entry to remove it.
+	restores bool
+	given    bool // some entry was claimed
 }
 
 // XCLAIM key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-milliseconds] [RETRYCOUNT count]
@@ -46,6 +49,7 @@ func xClaim(c *command.Call) {
 	if !claimOptions(c, claim, i) {
 		return
 	}
+	claim.restores = c.Access.Replays() && c.Is(len(c.Args)-2, "justid") && c.Is(len(c.Args)-1, "force")
 	n, found := gather(c, func(add func()) {
 		for _, id := range ids {
 			p := kind.PendingOf(o, claim.group, id)
@@ -115,7 +119,7 @@ func claimOptions(c *command.Call, claim *claim, i int) bool {
 func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamID, p *kind.Pending, add func()) {
 	entry, present := kind.EntryOf(o, id)
 	switch {
-	case !present:
+	case !present && !claim.restores:
 		if p != nil {
 			kind.RemovePending(c.Access.Edit(claim.key), claim.group, id)
 			countChanges(c, claim.key, 1)

@@ -45,6 +45,26 @@ func TestStreamWithLastIDBelowADeletedOne(t *testing.T) {
 	imports("from a snapshot", "dump.rdb")
 }
 
+// A file that was rewritten as commands keeps the pending entry of a deleted message, until a later claim removes it.
+func TestImportKeepsPendingEntriesOfDeletedMessages(t *testing.T) {
+	t.Parallel()
+	for _, kind := range testkit.All {
+		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			from := source(t, kind, dir, "--appendonly", "yes", "--aof-use-rdb-preamble", "no")
+			c, n := from.client(), serve(t, "")
+			c.all("XADD s 1 f v\nXADD s 2 f v\nXGROUP CREATE s g 0\nXREADGROUP GROUP g c STREAMS s >\nXDEL s 1 2")
+			c.all("BGREWRITEAOF")
+			await(t, "the file is rewritten", func() bool { return c.field("aof_rewrite_in_progress") == "0" })
+			c.all("XCLAIM s g c 0 2 JUSTID FORCE")
+			n.cli(0, "import", filepath.Join(dir, "appendonlydir"))
+			n.client().want("[1 1-0 1-0 [[c 1]]]", "XPENDING", "s", "g")
+			wantSame(t, "after the import", n.conn(), from.conn())
+		})
+	}
+}
+
 // A master runs commands on a field that has expired and that it has yet to remove. It replicates some of them as if
 // they had changed the field, so the follower agrees with it once the removal is replicated too.
 func TestFollowOnExpiredFields(t *testing.T) {

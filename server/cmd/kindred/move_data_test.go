@@ -50,6 +50,8 @@ type heldValue struct {
 	text       string
 	key, field int64
 	distance   float64 // the score of a member that STOREDIST has written
+	// releasedDeleted are the pending entries of a stream that XNACK has released and whose messages are deleted.
+	releasedDeleted string
 }
 
 // equal tolerates the rounding errors of a few trigonometric functions in distances.
@@ -87,6 +89,9 @@ func holdingsOf(t *testing.T, c redis.Conn) holdings {
 			switch {
 			case kinds[i] == "hash":
 				all.addFields(c, name, key, replyMap(replies[2*i]), deadline)
+			case kinds[i] == "stream":
+				text, released := streamText(replyMap(replies[2*i]))
+				all[name] = heldValue{text: text, releasedDeleted: released, key: deadline, field: -1}
 			case strings.Contains(key, distancesKey):
 				for member, score := range replyMap(replies[2*i]) {
 					distance, _ := strconv.ParseFloat(replyText(score), 64)
@@ -126,8 +131,6 @@ func (h holdings) addFields(c redis.Conn, name, key string, fields map[string]an
 func heldText(kind string, reply any) string {
 	texts := replyTexts(reply)
 	switch kind {
-	case "stream":
-		return streamText(replyMap(reply))
 	case "set":
 		slices.Sort(texts)
 	case "zset":
@@ -142,14 +145,22 @@ func heldText(kind string, reply any) string {
 }
 
 // streamText leaves out what differs between a Redis and its replica: the tree, and when consumers were seen.
-func streamText(stream map[string]any) string {
-	text := fmt.Sprintf("%q last %s added %v deleted %s",
+func streamText(stream map[string]any) (text, releasedDeleted string) {
+	present := map[string]bool{}
+	for _, entry := range replyList(stream["entries"]) {
+		present[replyTexts(entry)[0]] = true
+	}
+	text = fmt.Sprintf("%q last %s added %v deleted %s",
 		stream["entries"], stream["last-generated-id"], stream["entries-added"], stream["max-deleted-entry-id"])
 	for _, element := range replyList(stream["groups"]) {
 		g := replyMap(element)
 		text += fmt.Sprintf("; group %s at %s, pending", g["name"], g["last-delivered-id"])
 		for _, p := range replyList(g["pending"]) {
-			text += fmt.Sprint(replyTexts(p))
+			if about := replyTexts(p); about[1] == "" && !present[about[0]] {
+				releasedDeleted += fmt.Sprint(replyText(g["name"]), about)
+			} else {
+				text += fmt.Sprint(about)
+			}
 		}
 		for _, consumer := range replyList(g["consumers"]) {
 			// At a Redis replica of Kindred, the entries that XNACK has released belong to an unnamed consumer.
@@ -158,7 +169,7 @@ func streamText(stream map[string]any) string {
 			}
 		}
 	}
-	return text
+	return text, releasedDeleted
 }
 
 // differences compares two servers. What may have expired while they were read is left out.
