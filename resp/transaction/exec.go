@@ -34,6 +34,9 @@ func execMulti(r *command.Request) {
 	if refusal == "" && mayRunOutOfDisk(r.Handler, t.Commands) {
 		refusal = command.ErrDiskFull
 	}
+	if r.Handler.LacksReplicas(s) && slices.ContainsFunc(t.Commands, r.Handler.Table().Writes) {
+		refusal = command.ErrExecNoReplicas
+	}
 	if refusal != "" {
 		r.Fail(refusal)
 		return
@@ -340,10 +343,12 @@ func (e *execution) reply() {
 	}
 }
 
-// mayExec reports whether the session has queued commands, none of which ACL or maxmemory could reject.
+// mayExec reports whether the session has queued commands, none of which ACL, maxmemory or
+// min-replicas-to-write could reject.
 func mayExec(h *command.Handler, s *frontend.Session) bool {
 	t := &s.Transaction
-	return s.Multi && !t.Aborted && len(t.Commands) > 0 && !h.MemoryFull() && h.AllowsAll(s, t.Commands)
+	return s.Multi && !t.Aborted && len(t.Commands) > 0 && !h.MemoryFull() && !h.LacksReplicas(s) &&
+		h.AllowsAll(s, t.Commands)
 }
 
 // MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait must.
