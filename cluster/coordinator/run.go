@@ -109,7 +109,7 @@ func (o *op) Run(access *engine.Access) {
 		return
 	}
 	if access.InBackground() && o.command.Mode&Paged != 0 {
-		o.runPaged(access)
+		runPaged(o.b.c.Runner, access, o.command, o.read.overlay)
 		return
 	}
 	if o.b.diskFull.Load() &&
@@ -148,8 +148,9 @@ func (o *op) followsMoved(left func(before *op) bool) bool {
 func (o *op) Keys(yield func(object.Key) bool) { o.command.Keys(yield) }
 
 // Element is the member or field that the command names.
-func (o *op) Element() (key object.Key, name []byte, ok bool) {
-	c := o.command
+func (o *op) Element() (key object.Key, name []byte, ok bool) { return o.command.element() }
+
+func (c *Command) element() (key object.Key, name []byte, ok bool) {
 	if c.Element <= c.FirstKey || c.Element >= len(c.Args) {
 		return key, nil, false
 	}
@@ -168,8 +169,7 @@ func (o *op) wasStandalone() bool {
 
 // runPaged runs a command with a streamed reply. The runner gets a copy, because the command is done, and may be
 // reused, once the first page is emitted.
-func (o *op) runPaged(access *engine.Access) {
-	command, runner := o.command, o.b.c.Runner
+func runPaged(runner Runner, access *engine.Access, command *Command, overlay []*merge) {
 	command.Remainder = nil
 	command.Reply = bytes.Clone(command.Reply) // release the capacity that the stopped run used
 	p := &pages{access: access, queue: make(chan []byte), gone: make(chan struct{})}
@@ -190,7 +190,7 @@ func (o *op) runPaged(access *engine.Access) {
 			close(p.queue)
 		}
 	}()
-	for _, m := range o.read.overlay {
+	for _, m := range overlay {
 		m.Run(access)
 	}
 	runner.Run(access, &own)

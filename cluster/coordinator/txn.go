@@ -50,9 +50,18 @@ func (b *batch) beginTxn(parts []*Command, body engine.Func) {
 		b.spareTxn.Func, b.spareTxn.Part = b.spareTxn, b.spareTxn.part
 	}
 	s := b.spareTxn
-	b.txn, s.body, s.parts, s.Tasks = s, body, s.parts[:0], s.Tasks[:0]
-	for i, part := range parts {
-		s.parts, s.Tasks = append(s.parts, partKey{part.Slot, part.DB}), append(s.Tasks, &b.ops[i].Task)
+	b.txn, s.body, s.Tasks = s, body, s.Tasks[:0]
+	for i := range parts {
+		s.Tasks = append(s.Tasks, &b.ops[i].Task)
+	}
+	s.index(parts)
+}
+
+// index records the parts for part.
+func (s *txn) index(parts []*Command) {
+	s.parts = s.parts[:0]
+	for _, part := range parts {
+		s.parts = append(s.parts, partKey{part.Slot, part.DB})
 	}
 	if len(parts) > fewParts {
 		s.of = make(map[partKey]int, len(parts))
