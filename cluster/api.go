@@ -18,7 +18,12 @@ import (
 
 // Execute runs each command at the coordinator of its slot. It returns true when all are done; otherwise done is called
 // once, later, from another goroutine.
-func (n *Node) Execute(batch []*Command, done func()) bool { return n.router.Execute(batch, done) }
+func (n *Node) Execute(batch []*Command, done func()) bool {
+	if table := n.coordinator.StandaloneRing(); table != nil {
+		return n.coordinator.ExecuteStandalone(table, batch, nil, done)
+	}
+	return n.router.Execute(batch, done)
+}
 
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.

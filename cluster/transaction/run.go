@@ -36,11 +36,18 @@ func (r *Runner) run(s *Txn, body engine.Func, done func()) bool {
 	u := s.run
 	u.txn, u.body, u.done = s, body, done
 	u.divide()
-	if !r.Coordinator.ExecuteTxn(u.parts, u, u.later) {
+	if finished := u.execute(r.Coordinator); !finished {
 		return false
 	}
 	u.end()
 	return true
+}
+
+func (u *run) execute(c *coordinator.Coordinator) bool {
+	if table := c.StandaloneRing(); table != nil {
+		return c.ExecuteStandalone(table, u.parts, u, u.later)
+	}
+	return c.ExecuteTxn(u.parts, u, u.later)
 }
 
 // Run implements engine.Func.

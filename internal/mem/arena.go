@@ -1,5 +1,6 @@
-// Package mem has two memory helpers for low latency: Arena (arena.go) reuses memory from batch to batch, and Copy and
-// Append (bulk.go) copy large buffers without stalling other goroutines.
+// Package mem has memory helpers for low latency: Arena (arena.go) reuses memory from batch to batch, Strings
+// (strings.go) allocates many short strings at once, and Copy and Append (bulk.go) copy large buffers without stalling
+// other goroutines.
 package mem
 
 import "unsafe"

@@ -26,10 +26,11 @@
 //
 // # The ways a command can run
 //
-// The pipeline submits all keyed commands in the same way. Package cluster chooses among the first three ways, and
+// The pipeline submits all keyed commands in the same way. Package cluster chooses among the first four ways, and
 // package transaction switches to the last two while a transaction runs.
 //
 //	way                  used for                       reason                              where
+//	standalone           keys of one slot, no peers     no route, plan or quorum            cluster
 //	local coordinator    keys of one slot               base case: no lock, group commit    gatherKeyed
 //	remote coordinator   the same, at another node      one node orders a slot's writes     cluster
 //	follower read        a small read at a replica      only a digest crosses the network   Spec.AllowFollowerRead
