@@ -21,8 +21,8 @@ type span struct{ start, end int }
 // ArgOverhead is the memory of a span, and of the slice that it becomes.
 const ArgOverhead = 16 + 24
 
-// Parser parses commands incrementally. It remembers its position in an incomplete command, so every byte is examined
-// once however the input is split. The zero Parser is at the start of a command.
+// Parser parses commands incrementally. It remembers its position in an incomplete command, so its time is linear
+// however the input is split. The zero Parser is at the start of a command.
 type Parser struct {
 	pos     int    // bytes parsed, from the start of the command
 	scanned int    // bytes after pos that are known to hold no line end
@@ -59,6 +59,11 @@ func (p *Parser) Next(data []byte, b Bounds, argv [][]byte) (_ [][]byte, n int, 
 		if data[0] != '*' {
 			return p.inline(data, argv)
 		}
+		if p.scanned == 0 {
+			if all, size := shortCommand(data, b, argv); size > 0 {
+				return all, size, Complete, NoError
+			}
+		}
 		v, f = p.head(data, b)
 		if v != Complete {
 			n = p.pos
@@ -76,6 +81,26 @@ func (p *Parser) Next(data []byte, b Bounds, argv [][]byte) (_ [][]byte, n int, 
 	n = p.pos
 	p.reset(Complete)
 	return argv, n, Complete, NoError
+}
+
+// shortCommand is the fast path for a command of 1 to 9 short arguments that has arrived whole. It returns argv with
+// the arguments, and the command's length, which is 0 for anything else.
+func shortCommand(data []byte, b Bounds, argv [][]byte) (_ [][]byte, size int) {
+	size = len("*9\r\n")
+	if len(data) < size || data[1]-'1' > 8 || data[2] != '\r' {
+		return nil, 0
+	}
+	before := len(argv)
+	for range data[1] - '0' {
+		n, line := shortLength(data[size:])
+		end := size + line + n
+		if line == 0 || int64(n) > b.MaxBulk || end+2 > len(data) {
+			clear(argv[before:]) // the spare capacity must not keep data alive
+			return nil, 0
+		}
+		argv, size = append(argv, data[size+line:end:end]), end+2
+	}
+	return argv, size
 }
 
 // reset begins a new command unless the present one is incomplete. The spans' memory is kept.

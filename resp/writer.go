@@ -20,6 +20,9 @@ type Writer struct {
 // SimpleString appends a status such as OK. Line breaks in it become spaces.
 func (w *Writer) SimpleString(s string) { w.Buf = redcon.AppendString(w.Buf, s) }
 
+// OK appends the status OK.
+func (w *Writer) OK() { w.Buf = append(w.Buf, "+OK\r\n"...) }
+
 // Error appends an error: its full text, beginning with the code, as in "ERR syntax error". Line breaks in it become
 // spaces, so that text from outside cannot forge a reply.
 func (w *Writer) Error(text string) { w.Buf = redcon.AppendError(w.Buf, text) }

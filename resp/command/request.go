@@ -96,7 +96,7 @@ func (r *Request) Fail(text string) { r.Reply.Error(text) }
 func (r *Request) FailErr(err error) { r.Reply.Error(ErrorText(err)) }
 
 // OK replies +OK.
-func (r *Request) OK() { r.Reply.SimpleString("OK") }
+func (r *Request) OK() { r.Reply.OK() }
 
 // FailSubcommand replies that the subcommand or its arguments are invalid.
 func (r *Request) FailSubcommand() { r.Fail(SubcommandError(r.spec.Parent, r.Args)) }

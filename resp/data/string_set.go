@@ -120,7 +120,7 @@ func setKeyFlags(args [][]byte) command.KeyFlags {
 func set(c *command.Call) {
 	if len(c.Args) == 3 {
 		kind.Set(c.Access.Edit(c.Key(1)), c.Args[2], false)
-		c.Reply.SimpleString("OK")
+		c.Reply.OK()
 		return
 	}
 	options, ok := parseSet(c.Args, 3, forSet)
@@ -152,7 +152,7 @@ func set(c *command.Call) {
 		writeString(c, key, c.Args[2], at, options.keepTTL, seen)
 	}
 	if !replied {
-		c.Reply.SimpleString("OK")
+		c.Reply.OK()
 	}
 }
 
@@ -241,13 +241,13 @@ func setWithin(c *command.Call, unit timeUnit) {
 		return
 	}
 	writeString(c, c.Key(1), c.Args[3], at, false, nil)
-	c.Reply.SimpleString("OK")
+	c.Reply.OK()
 }
 
 // MSET key value [key value ...]
 func mSet(c *command.Call) {
 	setPairs(c)
-	c.Reply.SimpleString("OK")
+	c.Reply.OK()
 }
 
 func setPairs(c *command.Call) {

@@ -61,9 +61,9 @@ func (b *batch) collect(in *input, limits *Limits, authenticated bool) resp.Prot
 func isHTTP(name []byte) bool {
 	switch len(name) {
 	case 4:
-		return bytes.EqualFold(name, []byte("post"))
+		return name[0]|' ' == 'p' && bytes.EqualFold(name, []byte("post"))
 	case 5:
-		return bytes.EqualFold(name, []byte("host:"))
+		return name[4] == ':' && bytes.EqualFold(name, []byte("host:"))
 	default:
 		return false
 	}
