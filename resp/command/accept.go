@@ -63,10 +63,10 @@ func (h *Handler) Reject(s *frontend.Session, spec *Spec, refusal string) {
 // Prepare initializes c from the Spec and arguments of a keyed command. It keeps c's reply buffer.
 func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	first, last, step := spec.Keys(args)
-	*c = cluster.Command{
-		Args: args, FirstKey: first, LastKey: last, KeyStep: step, Slot: slot, Mode: spec.ModeFor(args),
-		Reply: c.Reply[:0], Element: spec.Element,
-	}
+	reply := c.Reply[:0]
+	*c = cluster.Command{} // a literal with fields would be built on the stack and copied
+	c.Args, c.FirstKey, c.LastKey, c.KeyStep, c.Slot = args, first, last, step, slot
+	c.Mode, c.Reply, c.Element = spec.ModeFor(args), reply, spec.Element
 	if c.Element < 0 {
 		c.Element += len(args)
 	}

@@ -133,10 +133,8 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 		access.Replay()
 	}
 	call := h.calls.Get().(*Call)
-	*call = Call{
-		Access: access, Args: c.Args, DB: c.DB, Reply: resp.Writer{Buf: c.Reply, Proto: c.Proto},
-		Settings: h.Settings(), spec: spec, Handler: h, Command: c, longestReply: longestReply,
-	}
+	call.Access, call.Args, call.DB, call.Reply.Buf, call.Reply.Proto = access, c.Args, c.DB, c.Reply, c.Proto
+	call.Settings, call.spec, call.Handler, call.Command, call.longestReply = h.Settings(), spec, h, c, longestReply
 	call.run()
 	c.Reply = call.Reply.Buf
 	if call.Pieces != nil {

@@ -51,7 +51,7 @@ func (rec *Recorder) Flush(sent [][][]byte, elapsed time.Duration, now time.Time
 	rec.counts = rec.counts[:0]
 }
 
-// counts is a run-length encoding of the commands that ran.
+// counts says how often each command ran. A command may have several entries.
 type counts []specCount
 
 type specCount struct {
@@ -59,10 +59,16 @@ type specCount struct {
 	n    int64
 }
 
+// recentCounts is how many entries add searches.
+const recentCounts = 8
+
 func (c *counts) add(spec *Spec) {
-	if last := len(*c) - 1; last >= 0 && (*c)[last].spec == spec {
-		(*c)[last].n++
-		return
+	recent := (*c)[max(0, len(*c)-recentCounts):]
+	for i := range recent {
+		if recent[i].spec == spec {
+			recent[i].n++
+			return
+		}
 	}
 	*c = append(*c, specCount{spec, 1})
 }

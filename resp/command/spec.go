@@ -117,6 +117,7 @@ type Spec struct {
 	ID       int              // index into Table.All and the statistics
 	fullName string           // "get", or "client|id" for a subcommand
 	Parent   *Spec            // the container of a subcommand, or nil
+	oneKey   bool             // the first argument is the only key
 	children map[string]*Spec // Subcommands by name
 }
 
@@ -175,6 +176,9 @@ func (s *Spec) ModeFor(args [][]byte) cluster.Mode {
 
 // Keys returns the inclusive range of key positions in a command. first is 0 if it has no keys or an invalid key count.
 func (s *Spec) Keys(args [][]byte) (first, last, step int) {
+	if s.oneKey && len(args) > 1 {
+		return 1, 1, 1
+	}
 	switch {
 	case s.NumKeys > 0:
 		first, last = s.numbered(args)

@@ -34,6 +34,7 @@ func (t *Table) index(specs []Spec, parent *Spec) map[string]*Spec {
 		if parent != nil {
 			s.fullName = parent.Name + "|" + s.Name
 		}
+		s.oneKey = s.FirstKey == 1 && s.LastKey == 1 && s.KeyStep <= 1 && s.NumKeys == 0 && s.Keyword == ""
 		s.Category = implied(s.Flags, s.Category)
 		if names[s.Name] != nil {
 			panic("command: two specs for " + s.fullName)
@@ -73,7 +74,7 @@ func (t *Table) Find(args [][]byte) *Spec {
 	return s // the container takes arguments of its own
 }
 
-// shortNames finds most commands of up to seven letters with one comparison, by packing the name into an integer.
+// shortNames is a hash table of the commands of up to seven letters, whose names are packed into integers.
 type shortNames [1 << shortBits]struct {
 	name uint64
 	spec *Spec
@@ -85,6 +86,9 @@ func newShortNames(specs []Spec) *shortNames {
 	s := &shortNames{}
 	for i := range specs {
 		if name, at := shortName([]byte(specs[i].Name)); name != 0 {
+			for s[at].spec != nil {
+				at = (at + 1) % uint64(len(s))
+			}
 			s[at].name, s[at].spec = name, &specs[i]
 		}
 	}
@@ -105,10 +109,14 @@ func shortName(name []byte) (number, at uint64) {
 }
 
 func (s *shortNames) find(name []byte) *Spec {
-	if number, at := shortName(name); s != nil && s[at].name == number {
-		return s[at].spec
+	number, at := shortName(name)
+	if s == nil || number == 0 {
+		return nil
 	}
-	return nil
+	for s[at].name != number && s[at].spec != nil {
+		at = (at + 1) % uint64(len(s))
+	}
+	return s[at].spec
 }
 
 // lookupFold looks a name up whatever its case, without allocating.

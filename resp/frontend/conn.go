@@ -225,6 +225,9 @@ func (c *conn) flush() {
 
 // sendEarly sends the replies that the handler queued with Send, Queue or BeginWait.
 func (c *conn) sendEarly() {
+	if c.early.Load() == nil {
+		return
+	}
 	if early := c.early.Swap(nil); early != nil {
 		for _, b := range *early {
 			c.sendReplies(b)

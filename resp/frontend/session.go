@@ -173,7 +173,11 @@ func (s *Session) SetProto(version uint8) {
 }
 
 // SetLastCommand records the full name of the last command for CLIENT LIST. *command must not change afterwards.
-func (s *Session) SetLastCommand(command *string) { s.command.Store(command) }
+func (s *Session) SetLastCommand(command *string) {
+	if s.command.Load() != command { // a load is much cheaper than a store
+		s.command.Store(command)
+	}
+}
 
 // Context returns a context that is done when the connection is closed, the client hangs up, or Shutdown stops waiting.
 // It is created on first use, so that fast commands do not pay for it.

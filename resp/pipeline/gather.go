@@ -119,6 +119,7 @@ func (p *pipeline) freeCommand() *cluster.Command {
 		p.commands = append(p.commands, &cluster.Command{})
 	}
 	p.used++
+	p.touched = max(p.touched, p.used)
 	return p.commands[p.used-1]
 }
 

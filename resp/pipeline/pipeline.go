@@ -37,6 +37,7 @@ type pipeline struct {
 
 	commands []*cluster.Command // every command allocated so far, for reuse
 	used     int                // how many belong to the current segment
+	touched  int                // how many the batch has used
 	items    []item             // the segment's replies in order, from its first keyed command on
 	sent     int                // how many items have been written to the session
 	buffered []byte             // local replies that wait for earlier keyed ones
@@ -67,7 +68,7 @@ func newPipeline(owner *Handler) *pipeline {
 
 func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 	p.s, p.batch, p.done = s, batch, done
-	p.counted, p.next, p.large, p.unbatched = 0, 0, 0, 0
+	p.counted, p.next, p.large, p.unbatched, p.touched = 0, 0, 0, 0, 0
 	p.recorder.Begin(p.h, s)
 	p.clock = p.h.Now()
 }
@@ -280,7 +281,7 @@ func (p *pipeline) release() {
 		p.commands = p.commands[:keepCommands:keepCommands]
 		p.items = nil
 	}
-	for _, c := range p.commands {
+	for _, c := range p.commands[:min(p.touched, len(p.commands))] {
 		c.Args, c.Known, c.Err = nil, nil, nil
 		if cap(c.Reply) > keepReply {
 			frontend.Free(c.Reply)
