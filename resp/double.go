@@ -31,12 +31,13 @@ func AppendDouble(b []byte, f float64) []byte {
 	if f == 0 {
 		return append(b, '0')
 	}
-	digits, exponent := shortest(f)
+	var buf [maxDouble]byte
+	digits, exponent := shortest(buf[:0], f)
 	return layOut(b, digits, exponent)
 }
 
-// shortest returns the fewest digits d₁d₂… and the exponent e for which f = d₁.d₂… × 10^e.
-func shortest(f float64) (digits []byte, exponent int) {
+// shortest appends the fewest digits d₁d₂…, and returns them with the exponent e for which f = d₁.d₂… × 10^e.
+func shortest(digits []byte, f float64) (_ []byte, exponent int) {
 	var text [maxDouble]byte
 	s := strconv.AppendFloat(text[:0], f, 'e', -1, 64)
 	for i, c := range s {

@@ -20,17 +20,31 @@ type additionRules struct {
 	pairs                    int // the argument at which the scores and members begin
 }
 
+// enable turns an option on, and reports whether word is one.
+func (r *additionRules) enable(word []byte) bool {
+	switch {
+	case command.EqualFold(word, "nx"):
+		r.nx = true
+	case command.EqualFold(word, "xx"):
+		r.xx = true
+	case command.EqualFold(word, "gt"):
+		r.gt = true
+	case command.EqualFold(word, "lt"):
+		r.lt = true
+	case command.EqualFold(word, "ch"):
+		r.ch = true
+	case command.EqualFold(word, "incr"):
+		r.incr = true
+	default:
+		return false
+	}
+	return true
+}
+
 // parseAddition reads the options.
 func parseAddition(args [][]byte) (r additionRules, failure string) {
-	options := map[string]*bool{"nx": &r.nx, "xx": &r.xx, "gt": &r.gt, "lt": &r.lt, "ch": &r.ch, "incr": &r.incr}
 	for r.pairs = 2; r.pairs < len(args); r.pairs++ {
-		known := false
-		for word, option := range options {
-			if command.EqualFold(args[r.pairs], word) {
-				*option, known = true, true
-			}
-		}
-		if !known {
+		if known := r.enable(args[r.pairs]); !known {
 			break
 		}
 	}
