@@ -23,6 +23,7 @@ type State struct {
 	randomState uint64
 	memory
 	keeping
+	recycled recycled
 }
 
 // Function is a Lua function or a native one.
@@ -126,6 +127,10 @@ func (s *State) Main() *Thread { return s.main }
 // NewTable returns a table with capacity for the indexes 1 to array, and for keys other keys.
 func (s *State) NewTable(array, keys int) *Table {
 	s.Reserve(tableBytes + array*valueBytes)
+	if s.recycled.has(array, keys) {
+		s.Reserve(keys * nodeBytes)
+		return s.recycled.table(array, keys)
+	}
 	t := &Table{}
 	if array > 0 {
 		t.arr = make([]Value, array)
@@ -163,7 +168,11 @@ func (e *Stopped) Error() string { return e.Text }
 func (s *State) Stop(text string) { s.stop.CompareAndSwap(nil, &Stopped{Text: text}) }
 
 // Resume cancels Stop.
-func (s *State) Resume() { s.stop.Store(nil) }
+func (s *State) Resume() {
+	if s.Stopping() {
+		s.stop.Store(nil)
+	}
+}
 
 // Renew makes the state ready for the next run. It keeps the globals, and whether it is stopped.
 func (s *State) Renew() {
@@ -177,6 +186,7 @@ func (s *State) Renew() {
 		t.high, t.results = 0, [len(t.results)]Value{}
 	}
 	s.running = s.main
+	s.recycled.clear()
 	s.renewMemory()
 }
 

@@ -53,3 +53,23 @@ func TestWhatAScriptWritesOutlivesItsMemory(t *testing.T) {
 	}
 	n.expect(t, s, "get sfirst", "first300", "hget h other7", "other7", "lpop l", "other151", "rpop l", "third300")
 }
+
+// The next script reuses the first tables of a script. Nothing of them may remain, and those that a function keeps are
+// not among them.
+func TestTablesOfAScriptStartEmpty(t *testing.T) {
+	const (
+		dirty = `eval 'for _, t in ipairs({KEYS, ARGV, {}, {1, 2}, redis.call("set", "a", 1)}) do
+			t[3], t.x = 1, 1 setmetatable(t, {__index = function() return 1 end})
+		end' 1 a b`
+		clean = `eval 'for _, t in ipairs({KEYS, ARGV, {}, {1, 2}, redis.call("set", "a", 1)}) do
+			if t[3] or t.x or getmetatable(t) then return "dirty" end
+		end return "clean"' 1 a b`
+		library = `function load '#!lua name=l
+			local kept = {"none"}
+			redis.register_function("swap", function(_, args) local old = kept kept = args return old[1] end)'`
+	)
+	n := newKeyspace(t)
+	s := n.session()
+	n.run(s, dirty, library, dirty)
+	n.expect(t, s, "fcall swap 0 one", "none", clean, "clean", "fcall swap 0 two", "one")
+}

@@ -137,13 +137,14 @@ func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 	w := r.interp
 	w.begin(c)
 	w.state.Quota(c.Quota)
+	main := w.state.LoadTransient(s.program) // the globals and libraries are read-only
 	if err := w.state.Guard(func() {
 		w.state.Globals.SetString(w.state, "KEYS", w.list(c.Keys))
 		w.state.Globals.SetString(w.state, "ARGV", w.list(c.Args))
 	}); err != nil {
 		return r.reply(b, lua.Nil, err, s.SHA)
 	}
-	result, err := w.state.Run(w.state.Load(s.program))
+	result, err := w.state.Run(main)
 	return r.reply(b, result, err, s.SHA)
 }
 

@@ -23,6 +23,13 @@ func (r *reader) line() []byte {
 	return line
 }
 
+func (r *reader) status() string {
+	if line := r.line(); string(line) != "OK" {
+		return string(line)
+	}
+	return "OK" // without allocating
+}
+
 func (r *reader) length() int {
 	n, _ := strconv.Atoi(string(r.line()))
 	return n
@@ -50,7 +57,7 @@ func (r *reader) value() lua.Value {
 		n, _ := strconv.ParseInt(string(line), 10, 64)
 		return lua.Number(float64(n))
 	case '+':
-		return r.single("ok", r.t.NewString(string(r.line())))
+		return r.single("ok", r.t.NewString(r.status()))
 	case '-':
 		return r.errorReply()
 	case '*':
