@@ -11,6 +11,7 @@ type Scratch struct {
 	Args     mem.Arena[[]byte]
 	Commands mem.Arena[[][]byte]
 	Keys     mem.Arena[object.Key]
+	Names    mem.Strings // of keys, which may outlive the batch
 }
 
 func (s *Scratch) Clear() {

@@ -21,8 +21,8 @@
 // calls command.Handler.Run, which calls the Spec.Run of SET. Once the write has its quorum, sendReplies replies.
 //
 // MULTI over two slots: gatherOne queues each command with transaction.Queue. At EXEC, gatherExec cannot pack the queue
-// into one keyed command, so the segment ends. dispatch reaches exec, which calls transaction.StartExec; the comment of
-// package transaction continues from there.
+// into one keyed command, so the segment ends. dispatch reaches exec, which calls transaction.Exec.Start; the comment
+// of package transaction continues from there.
 //
 // # The ways a command can run
 //

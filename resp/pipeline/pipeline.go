@@ -56,13 +56,18 @@ type pipeline struct {
 	recorder command.Recorder
 	scratch  command.Scratch
 	single   *transaction.Single // for reuse
+	multi    *transaction.Exec   // for reuse
+	scripts  transaction.ScriptBatch
 
-	onExecuted, onTransacted func() // method values, allocated once
+	// Method values, allocated once.
+	onExecuted, onTransacted func()
+	onScriptsRan             func(error)
 }
 
 func newPipeline(owner *Handler) *pipeline {
 	p := &pipeline{owner: owner, h: owner.Handler}
 	p.onExecuted, p.onTransacted = p.executed, p.transacted
+	p.onScriptsRan = func(err error) { p.resumeAfter(p.scriptsRan(err)) }
 	return p
 }
 
@@ -263,6 +268,7 @@ func (p *pipeline) copyBatch() {
 	p.request.Args = batch[from][len(batch[from])-len(p.request.Args):] // skip a prefix such as QUORUM
 	// Drop the reusable buffers: they can be large, and thousands of clients may be blocked.
 	p.commands, p.items, p.buffered, p.scratch = nil, nil, nil, command.Scratch{}
+	p.scripts = transaction.ScriptBatch{}
 	p.recorder.Shrink()
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
@@ -20,8 +19,11 @@ func (p *pipeline) transact() flow {
 
 // exec runs EXEC, which ended the segment, as one transaction.
 func (p *pipeline) exec() flow {
+	if p.multi == nil {
+		p.multi = transaction.NewExec(p.onTransacted)
+	}
 	p.request.Ctx, p.replyStart = p.s.Context(), len(p.s.Out.Buf)
-	return p.started(transaction.StartExec(&p.request, &p.recorder, p.onTransacted))
+	return p.started(p.multi.Start(&p.request, &p.recorder))
 }
 
 // started handles the result of starting a transaction. If it has not completed, it will call transacted.
@@ -55,54 +57,53 @@ const maxBatchedScripts = 32
 
 // runScripts runs the script or function that ended the segment, in one transaction with those that follow it.
 func (p *pipeline) runScripts() flow {
-	all := p.gatherScripts()
-	if len(all) <= 1 {
+	p.scripts.Requests = p.gatherScripts(p.scripts.Requests)
+	if len(p.scripts.Requests) == 0 {
 		return p.transact()
 	}
-	outs := make([]resp.Writer, len(all))
-	over, err := transaction.StartScripts(all, outs, &p.scratch,
-		func(err error) { p.resumeAfter(p.scriptsRan(all, outs, err)) })
+	over, err := p.scripts.Start(&p.scratch, p.onScriptsRan)
 	if !over {
 		return suspended
 	}
-	return p.scriptsRan(all, outs, err)
+	return p.scriptsRan(err)
 }
 
 // scriptsRan replies to scripts that shared a transaction. If it failed without effect, they run one by one.
-func (p *pipeline) scriptsRan(all []command.Request, outs []resp.Writer, err error) flow {
+func (p *pipeline) scriptsRan(err error) flow {
+	all := p.scripts.Requests
 	if err != nil && !errors.Is(err, cluster.ErrNoQuorum) && !errors.Is(err, cluster.ErrIndeterminate) {
 		p.next -= len(all) - 1
 		p.unbatched, p.request = len(all), all[0]
+		p.scripts.Clear()
 		return p.runScripts()
 	}
 	for i := range all {
 		p.request = all[i]
-		p.reply(outs[i].Buf, err)
+		p.reply(p.scripts.Reply(i), err)
 	}
+	p.scripts.Clear()
 	p.flushStats()
 	return proceed
 }
 
-// gatherScripts returns the script that ended the segment and those directly after it with the same quorum. It returns
-// nil if the script runs by itself.
-func (p *pipeline) gatherScripts() (all []command.Request) {
+// gatherScripts fills all with the script that ended the segment and those directly after it with the same quorum. It
+// leaves all empty if the script runs by itself.
+func (p *pipeline) gatherScripts(all []command.Request) []command.Request {
 	if p.unbatched > 0 {
 		p.unbatched--
-		return nil
+		return all
 	}
-	first := p.request
 	for len(all) < maxBatchedScripts && p.mayJoin() {
 		args := p.batch[p.next]
-		if spec := p.h.Table().Find(args); spec == nil || !spec.IsScript || p.h.Refusal(p.s, spec, args) != "" {
+		spec := p.h.Table().Find(args)
+		if spec == nil || !spec.IsScript || p.h.Refusal(p.s, spec, args) != "" {
 			break
 		}
-		if all == nil {
-			all = append(make([]command.Request, 0, min(1+len(p.batch)-p.next, maxBatchedScripts)), first)
+		if len(all) == 0 {
+			all = append(all, p.request)
 		}
 		p.next++
-		p.setRequest(p.h.Table().Find(args), args, p.s.Quorum)
-		all = append(all, p.request)
+		all = append(all, p.h.NewRequest(p.s, spec, args, p.s.Quorum))
 	}
-	p.request = first
 	return all
 }

@@ -73,9 +73,9 @@ type runner struct {
 	many      map[object.Key]struct{}       // index of txn.Keys, from manyKeys on
 	keyBuf    [command.UsualKeys]object.Key // backs txn.Keys while it is short
 	scripting scripting
-	onCommit  func() // committed, bound once
-	began     time.Time
-	runs      int // so far
+	onCommit  func()    // committed, bound once
+	began     time.Time // when the first run ended
+	runs      int       // so far
 	done      func(error)
 	onRan     func() // ran, bound once
 }
@@ -114,11 +114,10 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	if !reused {
 		a = newRunner()
 	}
-	a.r, a.began = r, time.Now()
-	a.session = frontend.Session{
-		ID: from.ID, RemoteAddr: from.RemoteAddr, Persona: from.Persona, User: from.User, Account: from.Account,
-		Tracker: from.Tracker, Replay: from.Replay, Authenticated: true,
-	}
+	a.r = r
+	s := &a.session
+	s.ID, s.RemoteAddr, s.Persona, s.User, s.Account = from.ID, from.RemoteAddr, from.Persona, from.User, from.Account
+	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
 	b := &a.fn
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
@@ -129,8 +128,10 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 
 // release returns the runner to the pool.
 func (a *runner) release() {
-	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, frontend.Session{}
-	a.fn = txnFunc{Txn: Txn{has: a.fn.has, atFirstPrimary: a.fn.atFirstPrimary}}
+	a.r, a.done, a.many, a.runs, a.began, a.session = nil, nil, nil, 0, time.Time{}, frontend.Session{}
+	has, atFirstPrimary := a.fn.has, a.fn.atFirstPrimary
+	a.fn = txnFunc{}
+	a.fn.has, a.fn.atFirstPrimary = has, atFirstPrimary
 	a.txn.Reset()
 	clear(a.keyBuf[:])
 	a.scripting.clear()
@@ -234,6 +235,8 @@ func (a *runner) outcome() (err error, again bool) {
 	switch {
 	case !errors.Is(a.txn.Err, errMoreKeys):
 		return a.txn.Err, false
+	case a.began.IsZero():
+		a.began = time.Now()
 	case a.runs >= minRuns && time.Since(a.began) > keySearchTimeout:
 		return errUnstableKeys, false
 	}

@@ -9,7 +9,7 @@
 // A MULTI over two slots takes this path:
 //
 //  1. [Queue] stores each command in the session.
-//  2. [StartExec] collects the keys and builds the function, in execution.newTxn.
+//  2. [Exec.Start] collects the keys. The function is execTxn.run.
 //  3. beginTransaction passes it to Cluster.RunTxn, which locks the keys and calls txnFunc.Run.
 //  4. The function checks the watched keys, and runs each command with [Txn.Do].
 //  5. After the commit, runner.committed publishes the events, and execution.reply replies.

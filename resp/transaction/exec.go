@@ -2,13 +2,10 @@ package transaction
 
 import (
 	"errors"
-	"math"
 	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
-	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
@@ -61,11 +58,10 @@ func execMulti(r *command.Request) {
 // other command, such as HELLO, cannot be part of a transaction, and splits the EXEC into two.
 type execution struct {
 	r       *command.Request
-	watched []frontend.Watched
-	pending []queued // commands of the next transaction
+	watched []frontend.Watched // until the first transaction takes them
+	pending []queued           // commands of the next transaction
 	replies int
 	out     resp.Writer
-	began   bool
 	failed  bool // no further command runs
 	keyed   bool // at least one command has keys
 
@@ -191,116 +187,6 @@ func strongest(a, b quorum.Choice) quorum.Choice {
 	return quorum.Choice{R: max(a.R, b.R), W: max(a.W, b.W), Strict: max(a.Strict, b.Strict)}
 }
 
-// execTxn is one transaction of an EXEC.
-type execTxn struct {
-	keys         []object.Key
-	readOnly     bool
-	precondition func(*Txn) bool // reports that no watched key has changed
-	commands     func(*Txn)
-	deferredOps  deferred    // set by the latest run
-	End          func(error) // applies the outcome to the execution
-}
-
-// run is the transaction function. A slow script interrupts it with ErrSlowScript.
-func (t *execTxn) run(s *Txn) {
-	s.interruptible = true
-	if t.precondition(s) {
-		t.commands(s)
-	}
-	t.deferredOps = s.deferredOps
-}
-
-// waits reports whether finish may block after a run with this outcome.
-func (t *execTxn) waits(err error) bool {
-	return errors.Is(err, ErrSlowScript) || (err == nil && !t.deferredOps.empty())
-}
-
-// finish reruns a slow script optimistically, runs deferred work, and reports the outcome to End.
-func (t *execTxn) finish(r *command.Request, err error) {
-	if errors.Is(err, ErrSlowScript) {
-		t.deferredOps, err = runFuncOptimistic(r, t.keys, t.readOnly, t.precondition, t.commands)
-	}
-	if err == nil {
-		err = finishDeferred(r, t.deferredOps)
-	}
-	t.End(err)
-}
-
-// nameKeys adds the keys that the commands name, and clears readOnly if any of them writes.
-func (t *execTxn) nameKeys(pending []queued, r *command.Request) {
-	db, databases := r.Session.DB, r.Handler.Cluster.Databases()
-	var buf [command.UsualKeys][]byte
-	for _, q := range pending {
-		if q.reply != nil {
-			continue
-		}
-		n, ok := redisint.Parse(q.args[len(q.args)-1])
-		if ok && q.spec.FullName() == "select" && n >= 0 && n <= math.MaxUint8 {
-			db = uint8(n)
-		}
-		if q.spec.OnKeys() {
-			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.AppendKeyNames(buf[:0], q.args))
-		}
-		t.readOnly = t.readOnly && q.spec.ChangesNothing()
-	}
-}
-
-// newTxn turns the pending commands into a transaction. Only the first one of an EXEC checks the watched keys.
-func (e *execution) newTxn() execTxn {
-	pending := e.pending
-	e.pending = nil
-	db := e.r.Session.DB
-	out := execTxn{readOnly: true, keys: make([]object.Key, 0, len(pending)+len(e.watched))}
-	out.nameKeys(pending, e.r)
-	var watched []frontend.Watched
-	if !e.began {
-		watched = e.watched
-	}
-	e.began = true
-	for _, w := range watched {
-		out.keys = append(out.keys, object.Key{DB: w.DB, Name: w.Name})
-	}
-	changed, granted := false, false
-	replyStart, replies := len(e.out.Buf), e.replies
-	partly := replies > 0
-	out.precondition = func(s *Txn) bool {
-		changed = s.changed(watched)
-		return !changed
-	}
-	out.commands = func(s *Txn) {
-		s.admission = e.admission
-		e.out.Buf, e.replies = e.out.Buf[:replyStart], replies
-		e.out.Proto = s.session.Out.Proto
-		for _, q := range pending {
-			if !s.doQueued(&e.out, q) {
-				return
-			}
-			e.replies++
-		}
-		if s.admission.Refused && s.admission.Granted { // a script was refused, and later commands would write
-			s.Access.Refuse(command.ErrExecOOM)
-		}
-		db, granted = s.session.DB, s.admission.Granted
-	}
-	out.End = func(err error) {
-		e.admission = command.Admission{Granted: granted, Committed: true}
-		switch {
-		case err != nil:
-			e.failed = true
-			if partly {
-				err = inDoubt(err)
-			}
-			e.r.FailErr(err)
-		case changed:
-			e.failed = true
-			e.r.Reply.NullArray()
-		case db != e.r.Session.DB:
-			e.r.Session.Update(func() { e.r.Session.DB = db })
-		}
-	}
-	return out
-}
-
 // doQueued runs a queued command. It reports false if the run will be discarded.
 func (s *Txn) doQueued(w *resp.Writer, q queued) bool {
 	flushed := s.flushBefore(q)
@@ -323,16 +209,12 @@ func (s *Txn) doQueued(w *resp.Writer, q queued) bool {
 
 // commitPending runs the pending commands as one transaction, and waits for it.
 func (e *execution) commitPending() {
-	if e.failed || (len(e.pending) == 0 && (e.began || len(e.watched) == 0)) {
+	if e.failed || (len(e.pending) == 0 && len(e.watched) == 0) {
 		return
 	}
-	var s execTxn
-	if slices.ContainsFunc(e.pending, queued.flushes) {
-		s = e.newFlushingTxn()
-	} else {
-		s = e.newTxn()
-	}
-	s.finish(e.r, Atomically(e.r, s.keys, s.readOnly, s.run))
+	var t execTxn
+	t.begin(e)
+	t.finish(Atomically(e.r, t.keys, t.readOnly, t.run))
 }
 
 // reply writes the reply of EXEC, unless a failure has already written one.
@@ -349,54 +231,6 @@ func mayExec(h *command.Handler, s *frontend.Session) bool {
 	t := &s.Transaction
 	return s.Multi && !t.Aborted && len(t.Commands) > 0 && !h.MemoryFull() && !h.LacksReplicas(s) &&
 		h.AllowsAll(s, t.Commands)
-}
-
-// MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait must.
-func MayStartExec(h *command.Handler, s *frontend.Session) bool {
-	for _, args := range s.Transaction.Commands {
-		if !joinsTxn(h.Table().Find(args)) {
-			return false
-		}
-	}
-	return mayExec(h, s)
-}
-
-// StartExec runs EXEC as one transaction without a dedicated goroutine, and replies. It returns true if it has
-// completed; otherwise done is called later.
-func StartExec(r *command.Request, rec *command.Recorder, done func()) bool {
-	t := &r.Session.Transaction
-	e := &execution{r: r, watched: r.Session.Watched, pending: make([]queued, 0, len(t.Commands))}
-	e.admission.Granted = true
-	for _, args := range t.Commands {
-		spec := r.Handler.Table().Find(args)
-		e.pending = append(e.pending, queued{spec: spec, args: args})
-		rec.Count(spec)
-	}
-	command.EndMulti(r.Session)
-	s := e.newTxn()
-	ended := func(err error) {
-		s.finish(r, err)
-		e.reply()
-	}
-	later := func(err error) {
-		ended(err)
-		done()
-	}
-	completed, err := beginTransaction(r, s.keys, s.readOnly, s.run, func(err error) {
-		if s.waits(err) {
-			go later(err)
-		} else {
-			later(err)
-		}
-	})
-	switch {
-	case completed && s.waits(err):
-		go later(err)
-		return false
-	case completed:
-		ended(err)
-	}
-	return completed
 }
 
 // admitTransaction applies maxmemory to a transaction before it runs. refusal is the reply to EXEC, or empty.

@@ -71,31 +71,11 @@ func (s *Txn) flushesSwapped() bool {
 		slices.ContainsFunc(pending, func(db int) bool { return before.Shown(uint8(db)) != after.Shown(uint8(db)) })
 }
 
-// newFlushingTxn is newTxn for pending commands that include a flush.
-func (e *execution) newFlushingTxn() execTxn {
-	before := *e
-	t := e.newTxn()
-	commands, end := t.commands, t.End
-	t.commands = func(s *Txn) {
-		commands(s)
-		s.flushLast()
-	}
-	t.End = func(err error) {
-		if !errors.Is(err, errSplit) {
-			end(err)
-			return
-		}
-		*e = before // nothing was changed
-		e.splitAfterFlushes()
-	}
-	return t
-}
-
-// splitAfterFlushes runs the pending commands as transactions that end with a flush.
-func (e *execution) splitAfterFlushes() {
-	pending := e.pending
-	e.pending = nil
-	for _, q := range pending {
+// splitAfterFlushes discards the replies of a dry run, and runs the commands as transactions that end with a flush.
+func (t *execTxn) splitAfterFlushes() {
+	e := t.e
+	e.watched, e.out.Buf, e.replies = t.watched, e.out.Buf[:t.replyStart], t.replies
+	for _, q := range t.pending {
 		e.pending = append(e.pending, q)
 		if q.flushes() {
 			e.commitPending()

@@ -93,7 +93,7 @@ func PackExec(
 	}
 	packed := SlotExec{Args: all, Slot: slot, Mode: mode}
 	if len(keys) <= command.UsualKeys {
-		packed.Known = appendKeys(scratch.Keys.Take(len(keys))[:0], db, keys)
+		packed.Known = appendKeys(scratch.Keys.Take(len(keys))[:0], &scratch.Names, db, keys)
 	}
 	return packed, true
 }
@@ -153,7 +153,9 @@ func ExecInSlot(c *command.Call) {
 		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))
 	}
 	c.Command.Events = s.events
-	*s, run.of, run.names, run.many = Txn{has: s.has, atFirstPrimary: s.atFirstPrimary}, nil, nil, nil
+	has, atFirstPrimary := s.has, s.atFirstPrimary
+	*s = Txn{}
+	s.has, s.atFirstPrimary, run.of, run.names, run.many = has, atFirstPrimary, nil, nil, nil
 	slotTxnPool.Put(run)
 }
 

@@ -119,6 +119,7 @@ func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.q
 // scripting is the state shared by a transaction's scripts, which run sequentially.
 type scripting struct {
 	queries queryCache
+	request command.Request // of the running script
 	calls   scriptCalls
 	reply   resp.Writer     // of the last command
 	args    script.ArgArena // the store references values until it has committed them
@@ -126,7 +127,7 @@ type scripting struct {
 
 // clear resets the state when the transaction has ended.
 func (s *scripting) clear() {
-	s.queries = queryCache{}
+	s.queries, s.request = queryCache{}, command.Request{}
 	s.args.Clear()
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil

@@ -18,39 +18,70 @@ const (
 	maxBatchOutput = 2 << 20
 )
 
-// StartScripts runs several script requests as one transaction, and writes their replies to outs. It returns true if it
-// has completed; otherwise done is called later.
-func StartScripts(
-	all []command.Request, outs []resp.Writer, scratch *command.Scratch, done func(error),
-) (completed bool, err error) {
-	keys := scratch.Keys.Take(len(all))[:0]
+// ScriptBatch runs several script requests as one transaction. It can be reused after Clear.
+type ScriptBatch struct {
+	Requests []command.Request
+
+	out  resp.Writer // all replies
+	ends []int       // where each ends in out
+	fn   func(*Txn)  // run, bound once
+}
+
+// Start runs the requests. It returns true if they have completed; otherwise done is called later.
+func (b *ScriptBatch) Start(scratch *command.Scratch, done func(error)) (completed bool, err error) {
+	if b.fn == nil {
+		b.fn = b.run
+	}
+	first := &b.Requests[0]
+	first.Ctx, b.out.Proto = first.Session.Context(), first.Reply.Proto
+	keys := scratch.Keys.Take(2 * len(b.Requests))[:0]
 	readOnly := true
-	for i := range all {
-		r := &all[i]
-		r.Ctx, outs[i].Proto = r.Session.Context(), r.Reply.Proto
-		keys, readOnly = appendNamedKeys(r, keys), readOnly && r.Spec().ChangesNothing()
+	for i := range b.Requests {
+		r := &b.Requests[i]
+		keys, readOnly = appendNamedKeys(r, keys, &scratch.Names), readOnly && r.Spec().ChangesNothing()
 	}
 	if !readOnly {
-		all[0].Handler.NoteWrite()
+		first.Handler.NoteWrite()
 	}
-	return beginTransaction(&all[0], keys, readOnly, func(s *Txn) { s.scripts(all, outs) }, done)
+	return beginTransaction(first, keys, readOnly, b.fn, done)
+}
+
+// Reply returns the reply of request i, or nil if it has not run.
+func (b *ScriptBatch) Reply(i int) []byte {
+	switch {
+	case i >= len(b.ends):
+		return nil
+	case i == 0:
+		return b.out.Buf[:b.ends[0]]
+	}
+	return b.out.Buf[b.ends[i-1]:b.ends[i]]
+}
+
+// Clear drops the requests and their replies.
+func (b *ScriptBatch) Clear() {
+	clear(b.Requests)
+	b.Requests, b.ends = b.Requests[:0], b.ends[:0]
+	if cap(b.out.Buf) > keepReply {
+		b.out.Buf = nil
+	}
 }
 
 // errUnbatch means that the scripts cannot share one transaction.
 var errUnbatch = errors.New("the scripts run one by one")
 
-// scripts runs a batch of scripts in order.
-func (s *Txn) scripts(all []command.Request, outs []resp.Writer) {
+// run is the transaction function. It runs the scripts in order.
+func (b *ScriptBatch) run(s *Txn) {
 	s.interruptible = true
-	began, bytes := s.h.Now(), 0
-	for i := range all {
-		if i > 0 && (s.stopped() || bytes > maxBatchOutput || s.h.Now().Sub(began) > maxBatchTime) {
+	b.out.Buf, b.ends = b.out.Buf[:0], b.ends[:0]
+	began := s.h.Now()
+	for i := range b.Requests {
+		if i > 0 && (s.stopped() || len(b.out.Buf) > maxBatchOutput || s.h.Now().Sub(began) > maxBatchTime) {
 			s.Access.Refuse(errUnbatch)
 			return
 		}
-		outs[i].Buf, s.followsScript, s.admission = outs[i].Buf[:0], i > 0, command.Admission{}
-		s.Do(&outs[i], all[i].Spec(), all[i].Args)
-		bytes += len(outs[i].Buf)
+		s.followsScript, s.admission = i > 0, command.Admission{}
+		s.Do(&b.out, b.Requests[i].Spec(), b.Requests[i].Args)
+		b.ends = append(b.ends, len(b.out.Buf))
 		if !s.deferredOps.empty() {
 			s.Access.Refuse(errUnbatch)
 		}

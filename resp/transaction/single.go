@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -13,6 +14,7 @@ import (
 type Single struct {
 	r           command.Request
 	keys        [command.UsualKeys]object.Key
+	names       mem.Strings // of keys
 	out         resp.Writer
 	deferredOps deferred    // work deferred until after the commit
 	fn          func(*Txn)  // run, bound once
@@ -31,7 +33,7 @@ func NewSingle(done func()) *Single {
 func (c *Single) Start(r *command.Request) bool {
 	c.r = *r
 	c.r.Ctx, c.out.Proto = r.Session.Context(), r.Reply.Proto
-	completed, err := beginTransaction(&c.r, appendNamedKeys(&c.r, c.keys[:0]),
+	completed, err := beginTransaction(&c.r, appendNamedKeys(&c.r, c.keys[:0], &c.names),
 		c.r.Spec().ChangesNothing(), c.fn, c.ran)
 	if !completed {
 		return false

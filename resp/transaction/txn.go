@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/events"
@@ -12,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
@@ -129,9 +129,15 @@ func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) {
 func (s *Txn) StoredDB() uint8 { return s.databases().Stored(s.session.DB) }
 
 func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *command.Request {
-	r := s.h.NewRequest(s.session, spec, args, s.quorum)
+	var r *command.Request
+	if spec.IsScript {
+		r = &s.scripting.request // scripts do not nest
+	} else {
+		r = new(command.Request)
+	}
+	*r = s.h.NewRequest(s.session, spec, args, s.quorum)
 	r.Ctx, r.Reply, r.Databases, r.Txn = s.ctx, w, s.databases(), s
-	return &r
+	return r
 }
 
 // Of returns the transaction that a request is part of, or nil.
@@ -216,11 +222,11 @@ func RunAndReply(r *command.Request) {
 }
 
 // namedKeys returns the keys in the request's arguments.
-func namedKeys(r *command.Request) []object.Key { return appendNamedKeys(r, nil) }
+func namedKeys(r *command.Request) []object.Key { return appendNamedKeys(r, nil, &mem.Strings{}) }
 
-func appendNamedKeys(r *command.Request, keys []object.Key) []object.Key {
+func appendNamedKeys(r *command.Request, keys []object.Key, memory *mem.Strings) []object.Key {
 	var buf [command.UsualKeys][]byte
-	keys = appendKeys(keys, r.Databases.Stored(r.Session.DB), r.Spec().AppendKeyNames(buf[:0], r.Args))
+	keys = appendKeys(keys, memory, r.Databases.Stored(r.Session.DB), r.Spec().AppendKeyNames(buf[:0], r.Args))
 	if r.Spec().FullName() == "move" {
 		if db, ok := redisint.Parse(r.Args[2]); ok && db >= 0 && db <= math.MaxUint8 {
 			keys = append(keys, object.Key{DB: r.Databases.Stored(uint8(db)), Name: string(r.Args[1])})
@@ -298,20 +304,10 @@ func (s *Txn) showSent(spec *command.Spec, args [][]byte) {
 	}
 }
 
-// sharedNames limits the bytes of key names that share an allocation, since retaining one name retains all of it.
-const sharedNames = 512
-
-// appendKeys appends a key in db for each name.
-func appendKeys(keys []object.Key, db uint8, names [][]byte) []object.Key {
-	var buf strings.Builder
-	left := command.SizeOf(names)
+// appendKeys appends a key in db for each name, which it copies to memory.
+func appendKeys(keys []object.Key, memory *mem.Strings, db uint8, names [][]byte) []object.Key {
 	for _, name := range names {
-		if len(name) > buf.Cap()-buf.Len() {
-			buf.Reset()
-			buf.Grow(max(len(name), min(left, sharedNames)))
-		}
-		buf.Write(name)
-		keys, left = append(keys, object.Key{DB: db, Name: buf.String()[buf.Len()-len(name):]}), left-len(name)
+		keys = append(keys, object.Key{DB: db, Name: memory.Of(name)})
 	}
 	return keys
 }
