@@ -7,6 +7,8 @@ const (
 	minChunkSpace = 16 << 10
 	// These bound the loop's free lists.
 	maxFreeChunks, maxFreeBatches, maxFreeBuffers = 16, 32, 512
+	// A round needs a batch for each connection that writes, so more are kept of those with up to smallBatch arguments.
+	maxFreeSmallBatches, smallBatch = 256, 384
 )
 
 // chunk is a reference-counted read buffer shared by a loop's connections; successive reads are appended to it. A
@@ -81,7 +83,8 @@ func (m *loopMemory) getBatch() *batch {
 }
 
 func (m *loopMemory) putBatch(b *batch) {
-	if b.reusable() && len(m.batches) < maxFreeBatches {
+	small := cap(b.args) <= smallBatch && len(m.batches) < maxFreeSmallBatches
+	if small || (b.reusable() && len(m.batches) < maxFreeBatches) {
 		m.batches = append(m.batches, b)
 	}
 }
