@@ -60,7 +60,7 @@ func (s waitingStore) Unwatch(key object.Key) { s.n.store.Unwatch(key) }
 
 // Elements uses the hint of a key if the store has no object for it: this node may be acting as a fallback.
 func (s waitingStore) Elements(key object.Key) (object.Kind, int64) {
-	o, err := s.n.store.Get(key)
+	o, err := s.n.store.Peek(key)
 	if o == nil && err == nil && s.n.store.HintsOf(key.Slot()) > 0 {
 		o, err = s.n.store.Hint(key)
 	}

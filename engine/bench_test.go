@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// BenchmarkApplier writes 100-byte values to a million keys, in batches like those of pipelines.
-func BenchmarkApplier(b *testing.B) {
+// BenchmarkShard writes 100-byte values to a million keys, in batches like those of pipelines.
+func BenchmarkShard(b *testing.B) {
 	for _, batch := range []int{1, 16, 256} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) {
 			s := benchStore(b)
@@ -36,7 +36,7 @@ func BenchmarkApplier(b *testing.B) {
 	}
 }
 
-// BenchmarkGet reads keys, all of them in the hot cache or none.
+// BenchmarkGet reads keys that are in memory.
 func BenchmarkGet(b *testing.B) {
 	s := benchStore(b)
 	names := benchNames()[:10000]

@@ -1,10 +1,11 @@
 package engine
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -12,17 +13,16 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
-// twin is two stores that are given the same commands: one keeps elements in rows, the other all with their object. A
+// twin is two stores that are given the same commands: one keeps elements in trees, the other in their records. A
 // plain map says what both must hold.
 type twin struct {
 	t      *rapid.T
-	rows   *Store
+	trees  *Store
 	inline *Store
 	fs     *disktest.Mem
-	bound  int                          // Options.InlineBytes of rows
+	bound  int                          // Options.InlineBytes of trees
 	oracle map[string]map[string]string // by key; a nil map is a string
 }
 
@@ -31,8 +31,11 @@ var twinKeys = []object.Key{{Name: "{k}a"}, {Name: "{k}b"}}
 func twinOptions(t *rapid.T, fs *disktest.Mem, inline int) Options {
 	o := DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.InlineBytes = "/s", fs, 1, 1<<20, inline
-	o.QueuedRows = 1
-	o.Fatal = func(err error) { t.Fatal(err) }
+	o.Random, o.Logger = rand.New(rand.NewPCG(1, stores.Add(1))), slog.New(slog.DiscardHandler)
+	if rapid.IntRange(0, 3).Draw(t, "cache") == 3 {
+		o = tight(o, 1<<10)
+	}
+	o.Fatal = func(err error) { t.Error(err) }
 	return o
 }
 
@@ -47,7 +50,7 @@ func openTwin(t *rapid.T, o Options) *Store {
 
 // do runs txn functions as one batch in both stores.
 func (w *twin) do(fns ...func(*Access)) {
-	for _, s := range []*Store{w.rows, w.inline} {
+	for _, s := range []*Store{w.trees, w.inline} {
 		tasks := make([]*Task, len(fns))
 		for i, b := range fns {
 			tasks[i] = &Task{Slot: twinKeys[0].Slot(), Func: funcOf(b)}
@@ -161,7 +164,7 @@ func (w *twin) duplicate(to object.Key) func(*Access) {
 }
 
 func (w *twin) check() {
-	for _, s := range []*Store{w.rows, w.inline} {
+	for _, s := range []*Store{w.trees, w.inline} {
 		for _, key := range twinKeys {
 			held, there := w.oracle[key.Name]
 			look := func(access *Access) { w.compare(access.Object(key), held, there) }
@@ -181,7 +184,7 @@ func (w *twin) check() {
 	}
 	all := &object.SlotSet{}
 	all.Add(twinKeys[0].Slot())
-	if a, b := w.rows.Count(all, 0), w.inline.Count(all, 0); a != b || a != int64(len(w.oracle)) {
+	if a, b := w.trees.Count(all, 0), w.inline.Count(all, 0); a != b || a != int64(len(w.oracle)) {
 		w.t.Fatalf("%d and %d keys, want %d", a, b, len(w.oracle))
 	}
 }
@@ -218,13 +221,12 @@ func (w *twin) compare(o *object.Object, held map[string]string, there bool) {
 	}
 }
 
-// TestRowsAreLikeCellsWithTheObject also reopens the store with rows, after which nothing of dropped generations is
-// left.
-func TestRowsAreLikeCellsWithTheObject(t *testing.T) {
+// TestTreesAreLikeInlineCells also reopens the store with trees. Nothing is left of the dropped ones.
+func TestTreesAreLikeInlineCells(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &twin{t: t, fs: disktest.New(), oracle: map[string]map[string]string{}}
 		w.bound = rapid.SampledFrom([]int{-1, 0, 40}).Draw(t, "inline bytes")
-		w.rows, w.inline = openTwin(t, twinOptions(t, w.fs, w.bound)),
+		w.trees, w.inline = openTwin(t, twinOptions(t, w.fs, w.bound)),
 			openTwin(t, twinOptions(t, disktest.New(), 1<<20))
 		for range rapid.IntRange(1, 15).Draw(t, "batches") {
 			var batch []func(*Access)
@@ -234,12 +236,12 @@ func TestRowsAreLikeCellsWithTheObject(t *testing.T) {
 			w.do(batch...)
 			w.check()
 			if rapid.IntRange(0, 9).Draw(t, "reopen") == 0 {
-				closeTwin(t, w.rows)
-				w.rows = openTwin(t, twinOptions(t, w.fs, w.bound))
+				closeTwin(t, w.trees)
+				w.trees = openTwin(t, twinOptions(t, w.fs, w.bound))
 			}
 		}
-		w.nothingIsOrphaned()
-		closeTwin(t, w.rows)
+		checkTrees(t, w.trees)
+		closeTwin(t, w.trees)
 		closeTwin(t, w.inline)
 	})
 }
@@ -248,54 +250,6 @@ func closeTwin(t *rapid.T, s *Store) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-}
-
-// nothingIsOrphaned drops the marked generations, and compares the cell rows with the objects' outlines.
-func (w *twin) nothingIsOrphaned() {
-	for n := 1; n > 0; {
-		var err error
-		if n, err = w.rows.generations.Drop(w.rows.shards.AwaitBatches); err != nil {
-			w.t.Fatal(err)
-		}
-	}
-	var want, got int64
-	for _, key := range twinKeys {
-		o, err := w.rows.Get(key)
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		if o != nil && o.Outline != nil {
-			want += o.Outline.Rest()
-			_, size := sizeOf(o)
-			if o.Outline.Bytes != size {
-				w.t.Fatalf("%d bytes by its own account, has %d", o.Outline.Bytes, size)
-			}
-		}
-	}
-	iter, err := w.rows.disk.Iter(nil, nil)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	for ok := iter.Seek([]byte(row.CellsPrefix)); ok &&
-		bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
-		got++
-	}
-	if err := iter.Close(); err != nil {
-		w.t.Fatal(err)
-	}
-	if got != want {
-		w.t.Fatalf("%d rows of cells are left, want %d", got, want)
-	}
-}
-
-func sizeOf(o *object.Object) (n int, size int64) {
-	for c := range o.From("") {
-		if c.Name.InRow() {
-			n++
-			size += int64(c.Size())
-		}
-	}
-	return n, size
 }
 
 // The visible one of several concurrent types does not depend on the layout, even when the newest element is removed.
@@ -349,44 +303,56 @@ func raw(t *testing.T, s *Store, key object.Key) *object.Object {
 	return o
 }
 
-// A view whose object's rows were dropped finds the key's new state.
-func TestViewSurvivesDroppedRows(t *testing.T) {
-	options := testOptions(t, disktest.New())
-	options.InlineBytes = -1
-	s := open(t, options)
-	defer closeStore(t, s)
+// A view keeps its snapshot of a key whose tree is dropped meanwhile, also where it has not yet loaded the pages.
+func TestViewSurvivesADroppedTree(t *testing.T) {
+	const fields = 500
 	key := object.Key{Name: "k"}
-	write := func(value string) {
-		do(t, s, key, func(access *Access) {
-			e := access.Edit(key)
-			kind.Clear(e)
-			kind.SetField(e, []byte("f"), []byte(value))
-		})
-	}
-	write("old")
-	err := s.View(funcOf(func(access *Access) {
-		o := access.Object(key)
-		write("new")
-		if _, err := s.generations.Drop(s.shards.AwaitBatches); err != nil {
-			t.Error(err)
-		}
-		s.cache.Clear() // cached cells of dropped rows are as the view found the object
-		if got, _ := kind.Field(o, []byte("f")); string(got) != "new" {
-			t.Errorf("the field shows %q", got)
-		}
-		n := 0
-		for el := range kind.Elements(o, object.Hash, 0) {
-			if n++; string(el.Value(o)) != "new" {
-				t.Errorf("the scan shows %q", el.Value(o))
+	for name, drop := range map[string]func(*Store){
+		"removal": func(s *Store) { do(t, s, key, func(access *Access) { kind.Clear(access.Edit(key)) }) },
+		"clear":   func(s *Store) { must(t, s.Clear()) },
+	} {
+		options := testOptions(t, disktest.New())
+		s := open(t, options)
+		writeFields(t, s, key, fields)
+		closeStore(t, s)
+		s = open(t, options)
+		must(t, s.View(funcOf(func(access *Access) {
+			o := access.Object(key)
+			drop(s)
+			writeFields(t, s, key, 100)
+			must(t, s.db.Checkpoint())
+			if got, _ := kind.Field(o, []byte("field-300")); len(got) != 100 {
+				t.Errorf("after a %s the field is %q", name, got)
 			}
-		}
-		if n != 1 {
-			t.Errorf("%d fields", n)
-		}
-	}))
-	if err != nil {
-		t.Fatal(err)
+			if n := o.Whole().Count(object.Hash); n != fields {
+				t.Errorf("after a %s a scan finds %d fields", name, n)
+			}
+		})))
+		checkTrees(t, s)
+		closeStore(t, s)
 	}
+}
+
+// A collection moves to a tree when it grows, and has none once it is empty.
+func TestCellsMoveToATree(t *testing.T) {
+	s, key := open(t, testOptions(t, disktest.New())), object.Key{Name: "k"}
+	defer closeStore(t, s)
+	expect := func(when string, want int) {
+		t.Helper()
+		if got := len(savedTrees(t, s)); got != want {
+			t.Errorf("%s: %d trees, want %d", when, got, want)
+		}
+	}
+	writeFields(t, s, key, 3)
+	expect("small", 0)
+	writeFields(t, s, key, 100)
+	expect("large", 1)
+	for i := range 100 {
+		do(t, s, key, func(access *Access) { kind.RemoveField(access.Edit(key), fmt.Append(nil, "field-", i)) })
+	}
+	expect("empty", 0)
+	writeFields(t, s, key, 3)
+	expect("small again", 0)
 }
 
 // An object that is too large to be taken out in one piece is refused.

@@ -3,7 +3,7 @@ package engine
 import "github.com/kindredkv/kindred/engine/changelog"
 
 // ChangeLog returns the log of the store's commits. It is off until a consumer starts it.
-func (s *Store) ChangeLog() *changelog.Log { return s.shards.ChangeLog() }
+func (s *Store) ChangeLog() *changelog.Log { return &s.base.ChangeLog }
 
 // LogMessage adds a command that changes no key to the change log, after all writes that were committed before.
 func (s *Store) LogMessage(command []byte) {
@@ -25,8 +25,8 @@ func (s *Store) logNow(r changelog.Record) {
 		return
 	}
 	var err error
-	if r.Time, err = s.disk.Clock().Now(); err != nil {
-		s.disk.Fail(err)
+	if r.Time, err = s.db.Clock().Now(); err != nil {
+		s.db.Fail(err)
 		return
 	}
 	s.ChangeLog().Append(r.Encode())

@@ -21,10 +21,10 @@ func TestClearingCostsTheSame(t *testing.T) {
 	}
 	inLog := func() uint64 {
 		t.Helper()
-		if err := s.Sync(); err != nil { // queued commits count once the log has them
+		if err := s.Sync(); err != nil {
 			t.Fatal(err)
 		}
-		return s.disk.Stats().Logged
+		return s.db.Disk().Stats().Logged
 	}
 	cost := func(fields int) (logged uint64, delta int) {
 		key := object.Key{Name: fmt.Sprint("{k}", fields)}
@@ -45,7 +45,7 @@ func TestClearingCostsTheSame(t *testing.T) {
 	}
 	few, fewDelta := cost(100)
 	many, manyDelta := cost(20_000)
-	// A generation that is dropped in the background meanwhile is some bytes more.
+	// A new ceiling of the clock may be logged meanwhile.
 	if many > few+500 || manyDelta > fewDelta+50 {
 		t.Errorf("clearing wrote %d bytes and sent %d, of a small object %d and %d", many, manyDelta, few, fewDelta)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // TestChangesBringTheObject replicates each change of a batch to another store, and checks that it then has the object,
-// even if cells move to rows or the key is deleted and recreated within the batch.
+// even if cells move to a tree or the key is deleted and recreated within the batch.
 func TestChangesBringTheObject(t *testing.T) {
 	seeds := uint64(15)
 	if !testkit.Soak {
@@ -24,7 +24,7 @@ func TestChangesBringTheObject(t *testing.T) {
 			var stores [2]*Store
 			for i := range stores {
 				o := testOptions(t, disktest.New())
-				o.InlineBytes, o.WholeCells, o.RowBytes = inline, 2, []int{70, 1 << 20}[(int(seed)+i)%2]
+				o.InlineBytes, o.WholeCells, o.LongBytes = inline, 2, []int{70, 1 << 20}[(int(seed)+i)%2]
 				o.Random = rand.New(rand.NewPCG(uint64(i), 9))
 				stores[i] = open(t, o)
 			}
@@ -41,7 +41,7 @@ func TestChangesBringTheObject(t *testing.T) {
 					continue
 				}
 				if !bytes.Equal(object.Append(nil, theirs), object.Append(nil, ours)) {
-					t.Fatalf("inline bytes %d, seed %d, step %d:\n%+v\nbecame\n%+v", inline, seed, round, theirs, ours)
+					t.Fatalf("inline bytes %d, seed %d, round %d:\n%+v\nbecame\n%+v", inline, seed, round, theirs, ours)
 				}
 			}
 			closeStore(t, stores[0])

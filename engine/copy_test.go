@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -15,7 +14,6 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 // fatals is the part of testing.T that these tests need.
@@ -109,28 +107,9 @@ func mixed(t *rapid.T, key object.Key) func(*Access) {
 	}
 }
 
-// rowsOfCells counts the rows of cells in a slot by their generation.
-func rowsOfCells(t fatals, s *Store, slot object.Slot) map[causal.Time]int {
-	t.Helper()
-	first := binary.BigEndian.AppendUint16(nil, object.Slots+uint16(slot))
-	end := binary.BigEndian.AppendUint16(nil, object.Slots+uint16(slot)+1)
-	iter, err := s.disk.Iter(first, end)
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := map[causal.Time]int{}
-	for ok := iter.First(); ok; ok = iter.Next() {
-		out[causal.Time(binary.BigEndian.Uint64(iter.Key()[2:]))]++
-	}
-	if err := iter.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return out
-}
-
-// checkRows compares what a store holds of a key, and all that it notes and derives of it, with a store that was given
-// the same object in one piece.
-func checkRows(t *rapid.T, s *Store, key object.Key, want *object.Object) {
+// checkStored compares what a store holds of a key, and all that it notes and derives of it, with a store that was
+// given the same object in one piece.
+func checkStored(t *rapid.T, s *Store, key object.Key, want *object.Object) {
 	got := wholeOf(t, s, key)
 	if !bytes.Equal(object.Append(nil, got), object.Append(nil, want)) {
 		t.Fatalf("it holds\n%+v, want\n%+v", got, want)
@@ -169,7 +148,7 @@ func checkRows(t *rapid.T, s *Store, key object.Key, want *object.Object) {
 }
 
 // TestCopyIsAJoin streams an object to a store that holds another version of the key and writes to it meanwhile. The
-// result must be the join of both, with no orphaned rows.
+// result must be the join of both, with no orphaned trees.
 func TestCopyIsAJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		key, w := twinKeys[0], &twin{t: t}
@@ -201,21 +180,11 @@ func TestCopyIsAJoin(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.close()
-			checkRows(t, to, key, want)
-			w.doAt(to, mixed(t, key)) // the rows are written to as any
+			checkStored(t, to, key, want)
+			w.doAt(to, mixed(t, key)) // the new tree takes writes
 		}
-		for left := 1; left > 0; {
-			var err error
-			if left, err = to.generations.Drop(to.shards.AwaitBatches); err != nil {
-				t.Fatal(err)
-			}
-		}
-		held, _ := to.Get(key)
-		for at, n := range rowsOfCells(t, to, key.Slot()) {
-			if held.Outline == nil || held.Outline.Generation != at {
-				t.Fatalf("%d rows are left of generation %d", n, at)
-			}
-		}
+		checkTrees(t, to)
+		checkExpiryIndex(t, to)
 	})
 }
 
@@ -231,7 +200,7 @@ func writeFields(t *testing.T, s *Store, key object.Key, fields int) {
 }
 
 // TestCopyThatEndsEarly abandons copies halfway, and stops a store during one. The store keeps its previous object and
-// none of the received rows.
+// none of the received cells.
 func TestCopyThatEndsEarly(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		t.Run(fmt.Sprint("crash ", crash), func(t *testing.T) {
@@ -240,7 +209,7 @@ func TestCopyThatEndsEarly(t *testing.T) {
 			from, to := open(t, testOptions(t, disktest.New())), open(t, o)
 			defer closeStore(t, from)
 			key := object.Key{Name: "k"}
-			const fields = 30_000 // some batches of rows
+			const fields = 30_000 // many commits
 			writeFields(t, from, key, fields)
 			writeFields(t, to, key, 100)
 			held := raw(t, to, key)
@@ -248,16 +217,14 @@ func TestCopyThatEndsEarly(t *testing.T) {
 			for range 100 { // about half of it
 				c.page(20_000)
 			}
-			if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
-				t.Fatal(err)
+			size := 0
+			for _, n := range savedTrees(t, to) {
+				size += n
 			}
-			rows := 0
-			for _, n := range rowsOfCells(t, to, key.Slot()) {
-				rows += n
+			if size < 5000*100 {
+				t.Errorf("%d bytes have come", size)
 			}
-			if rows < 5000 {
-				t.Errorf("%d rows have come", rows)
-			}
+			c.page(200_000) // these are only in the log
 			if err := to.Sync(); err != nil {
 				t.Fatal(err)
 			}
@@ -269,26 +236,25 @@ func TestCopyThatEndsEarly(t *testing.T) {
 				to = open(t, o)
 			}
 			defer func() { closeStore(t, to) }()
-			if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
-				t.Fatal(err)
-			}
 			got := raw(t, to, key)
 			if !reflect.DeepEqual(got.Context, held.Context) || !reflect.DeepEqual(got.Cells, held.Cells) {
 				t.Errorf("it holds %d cells, want %d", len(got.Cells), len(held.Cells))
 			}
-			if rows := rowsOfCells(t, to, key.Slot()); len(rows) != 1 {
-				t.Errorf("rows of generations %v are left", rows)
-			}
+			checkTrees(t, to)
 		})
 	}
 }
 
 // TestCopySurvivesACrashAfterwards crashes a store right after a copy was finished and synced: all of it is there.
 func TestCopySurvivesACrashAfterwards(t *testing.T) {
+	roomyAndTight(t, 64<<10, testCopySurvivesACrashAfterwards)
+}
+
+func testCopySurvivesACrashAfterwards(t *testing.T, options optionsFunc) {
 	fs := disktest.NewCrashable()
-	o := testOptions(t, fs)
+	o := options(t, fs)
 	o.Sync = SyncAlways
-	from, to := open(t, testOptions(t, disktest.New())), open(t, o)
+	from, to := open(t, options(t, disktest.New())), open(t, o)
 	defer closeStore(t, from)
 	key := object.Key{Name: "k"}
 	writeFields(t, from, key, 30_000)
@@ -305,9 +271,7 @@ func TestCopySurvivesACrashAfterwards(t *testing.T) {
 	o.FS = left
 	to = open(t, o)
 	defer closeStore(t, to)
-	if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
-		t.Fatal(err)
-	}
+	checkTrees(t, to)
 	got, want := raw(t, to, key), raw(t, from, key)
 	if !reflect.DeepEqual(got.Cells, want.Cells) || !got.Context.Equal(want.Context) {
 		t.Errorf("it holds %d cells, want %d", len(got.Cells), len(want.Cells))
@@ -336,9 +300,27 @@ func TestCopyRefusesWhatIsMalformed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Add(page); !errors.Is(err, row.ErrCorrupt) && !errors.Is(err, object.ErrCorrupt) {
+		if err := c.Add(page); !errors.Is(err, object.ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
 		c.Close()
 	}
+}
+
+// A copy that began before the store was cleared fails, and leaves nothing.
+func TestCopyDuringClear(t *testing.T) {
+	from, to := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
+	defer closeStore(t, from)
+	defer closeStore(t, to)
+	key := object.Key{Name: "k"}
+	writeFields(t, from, key, 2000)
+	c := beginCopy(t, from, to, key)
+	c.page(1 << 20)
+	must(t, to.db.Checkpoint())
+	must(t, to.Clear())
+	if err := c.to.Finish(); !errors.Is(err, ErrClosed) || raw(t, to, key) != nil {
+		t.Errorf("the copy ended with %v", err)
+	}
+	c.close()
+	checkTrees(t, to)
 }

@@ -30,7 +30,7 @@ func TestTooManyOpenFiles(t *testing.T) {
 	for _, why := range []error{syscall.EMFILE, syscall.ENFILE} {
 		var lacking atomic.Int64
 		o := testOptions(t, crowded(disktest.New(), why, &lacking))
-		o.OpenFiles = 100
+		o.OpenFiles, o.CheckpointBytes = 100, 1<<20
 		s := open(t, o)
 		value := bytes.Repeat([]byte("x"), 100_000)
 		const keys = 100 // enough for new logs and tables

@@ -82,7 +82,7 @@ func (d *drafted) command() {
 }
 
 // settled reports whether an object tells its newest elements of each type. An edit does not when it has removed them
-// from rows, and a draft does.
+// from a tree, and a draft does.
 func settled(o *object.Object) bool {
 	for k := object.String + 1; o.Outline != nil && k <= object.Stream; k++ {
 		if o.Outline.Count(k).Inexact {
@@ -203,7 +203,6 @@ func TestManyCommandsOnAKeyTakeWorkThatGrowsWithThem(t *testing.T) {
 		work := func(commands int) uint64 {
 			s := open(t, testOptions(t, disktest.New()))
 			defer closeStore(t, s)
-			s.buildPresent() // until then each new key is looked for on disk
 			var before, after runtime.MemStats
 			do(t, s, object.Key{Name: "k"}, func(access *Access) {
 				runtime.ReadMemStats(&before)

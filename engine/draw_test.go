@@ -9,12 +9,6 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Package runs has these figures: the rows of a run to draw from, and how many there are for each draw.
-const (
-	rowsOfDraws = 512
-	rowsOfDraw  = 2
-)
-
 func openSet(t *testing.T, size int) (*Store, object.Key) {
 	t.Helper()
 	o := testOptions(t, disktest.New())
@@ -31,16 +25,13 @@ func openSet(t *testing.T, size int) (*Store, object.Key) {
 }
 
 // Members drawn one at a time, as by SPOP, are about equally likely, including those at the ends of the hash order.
-func TestDrawFromRunsIsFair(t *testing.T) {
+func TestDrawFromATreeIsFair(t *testing.T) {
 	if testing.Short() {
 		t.Skip("statistics: not for the race detector")
 	}
-	for _, size := range []int{100, rowsOfDraws + 1, 700, 3000} {
+	for _, size := range []int{100, 513, 700, 3000} {
 		s, key := openSet(t, size)
-		drawn, each := map[string]int{}, 40
-		if size > 2*rowsOfDraws {
-			each *= 5 // neighbors are drawn together, so a fair share takes more draws to show
-		}
+		drawn, each := map[string]int{}, 80
 		draws := each * size
 		var order []string
 		do(t, s, key, func(access *Access) {
@@ -74,7 +65,7 @@ func TestDrawFromRunsIsFair(t *testing.T) {
 }
 
 // A set that is popped to the end gives each member once, whatever else is added and removed meanwhile.
-func TestPopAllFromRuns(t *testing.T) {
+func TestPopAllFromATree(t *testing.T) {
 	const size, batch = 2000, 150
 	s, key := openSet(t, size)
 	defer func() { closeStore(t, s) }()
@@ -135,8 +126,8 @@ func TestDrawFromSetOfTheBatch(t *testing.T) {
 	}
 }
 
-// Popping a whole set in one batch loads few runs, since each load scans everything popped before.
-func TestPopAllInOneBatchTakesFewRuns(t *testing.T) {
+// Popping a whole set in one batch gives each member once.
+func TestPopAllInOneBatch(t *testing.T) {
 	const size = 700
 	s, key := openSet(t, size)
 	defer closeStore(t, s)
@@ -154,8 +145,5 @@ func TestPopAllInOneBatchTakesFewRuns(t *testing.T) {
 	doAll(t, s, tasks)
 	if len(popped) != size {
 		t.Errorf("%d of %d were popped", len(popped), size)
-	}
-	if made := s.shards.Batch(key.Slot()).Runs.Made; made > 2*size/(rowsOfDraws/rowsOfDraw) {
-		t.Errorf("%d runs were made", made)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
@@ -38,14 +37,18 @@ func wholeStore() *object.SlotSet {
 	return all
 }
 
-// The counts of keys with a deadline are right after random writes and clears, after a stop, a crash, and a run of a
-// version that does not count.
+// The counts of keys with a deadline are right after random writes and clears, a stop and a crash, and so is
+// the expiry index.
 func TestExpiringFollowsDeadlines(t *testing.T) {
+	roomyAndTight(t, 2<<10, testExpiringFollowsDeadlines)
+}
+
+func testExpiringFollowsDeadlines(t *testing.T, options optionsFunc) {
 	for _, inline := range []int{2048, 0} {
 		seed := testkit.Seed
 		rng := rand.New(rand.NewPCG(seed, 0))
 		fs := disktest.NewCrashable()
-		o := testOptions(t, fs)
+		o := options(t, fs)
 		o.InlineBytes = inline
 		s := open(t, o)
 		some := false
@@ -61,22 +64,13 @@ func TestExpiringFollowsDeadlines(t *testing.T) {
 			case 1, 2:
 				closeStore(t, s)
 				s = open(t, o)
-			case 3:
-				left := disktest.Crash(fs, 0, nil)
+			case 3, 4:
+				left := disktest.Crash(fs, 50*rng.IntN(3), rand.New(rand.NewPCG(seed, uint64(round))))
 				closeStore(t, s)
 				fs, o.FS = left, left
 				s = open(t, o)
-			case 4:
-				closeStore(t, s)
-				d, err := disk.Open(o.Options, func(*disk.Disk) error { return nil })
-				if err == nil {
-					err = d.Close()
-				}
-				if err != nil {
-					t.Fatal(err)
-				}
-				s = open(t, o)
 			}
+			checkExpiryIndex(t, s)
 			want := expiringSeen(t, s)
 			some = some || want[0] > 0 && want[1] > 0 && want[2] > 0
 			fields := s.ExpiringFields(wholeStore(), 0) + s.ExpiringFields(wholeStore(), 1)
@@ -105,7 +99,7 @@ func changeDeadline(t *testing.T, s *Store, rng *rand.Rand) {
 		case action == 2:
 			e.SetDeadline(object.NoDeadline)
 		case hash:
-			for _, field := range []string{"f", "g", "h"} { // enough to go into rows
+			for _, field := range []string{"f", "g", "h"} { // enough to get a tree
 				kind.SetField(e, []byte(field), []byte("v"))
 			}
 			if action == 3 {

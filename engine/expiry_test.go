@@ -8,7 +8,6 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 // expired returns the names of all expired keys, fetched a few at a time.
@@ -120,27 +119,5 @@ func TestExpiryIndexFollowsFieldDeadlines(t *testing.T) {
 		edit(kind.Clear)
 		expect(far + 5000)
 		closeStore(t, s)
-	}
-}
-
-// An interrupted Clear leaves an index row without an object.
-func TestExpiryRowWithoutObject(t *testing.T) {
-	s := open(t, testOptions(t, disktest.New()))
-	defer closeStore(t, s)
-	key := object.Key{Name: "gone"}
-	if err := setRow(s, row.AppendDueKey(nil, 5, row.AppendKey(nil, key))); err != nil {
-		t.Fatal(err)
-	}
-	if got := expired(t, s, 10); got != nil {
-		t.Errorf("%s is due", got)
-	}
-	iter, err := s.disk.Iter(nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer iter.Close()
-	start, end := row.LocalRange(row.TagDue)
-	if iter.Seek(start) && string(iter.Key()) < string(end) {
-		t.Errorf("row %q is still there", iter.Key())
 	}
 }

@@ -3,12 +3,11 @@ package engine
 import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 // Hints in the model: a hint is an extra replica within a store, which comes and goes.
 
-var modelOwners = []row.Owner{"away"}
+var modelOwners = []Owner{"away"}
 
 func (m *model) hint(i int) *object.Object {
 	o, err := m.stores[i].Hint(modelKey)

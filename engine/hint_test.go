@@ -15,7 +15,6 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 // written is an object that some other store wrote.
@@ -26,13 +25,13 @@ func written(node causal.Node, at causal.Time, value string) *object.Object {
 	return e.Result()
 }
 
-func keep(t testing.TB, s *Store, key object.Key, o *object.Object, owners ...row.Owner) (kept bool) {
+func keep(t testing.TB, s *Store, key object.Key, o *object.Object, owners ...Owner) (kept bool) {
 	t.Helper()
 	runOn(t, s, &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { kept = access.KeepHint(key, owners, o) })})
 	return kept
 }
 
-func strike(t testing.TB, s *Store, key object.Key, owner row.Owner, digest causal.Digest) (struck bool) {
+func strike(t testing.TB, s *Store, key object.Key, owner Owner, digest causal.Digest) (struck bool) {
 	t.Helper()
 	runOn(t, s,
 		&Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { struck = access.AckHint(key, owner, digest) })})
@@ -56,8 +55,8 @@ func hintOf(t testing.TB, s *Store, key object.Key) *object.Object {
 	return o
 }
 
-// scanned is what a scan shows, a few rows at a time.
-func scanned(t testing.TB, s *Store, owner row.Owner) map[object.Key]causal.Digest {
+// scanned is what a scan shows, a few hints at a time.
+func scanned(t testing.TB, s *Store, owner Owner) map[object.Key]causal.Digest {
 	t.Helper()
 	out := map[object.Key]causal.Digest{}
 	var place HintCursor
@@ -136,7 +135,7 @@ func TestActorEpochOfAFallbackEndsWithItsHint(t *testing.T) {
 	key := object.Key{Name: "k"}
 	edit := func(value string) (causal.Dot, *Task) {
 		var dot causal.Dot
-		task := &Task{Slot: key.Slot(), FallbackFor: []row.Owner{"a"}, Func: funcOf(func(access *Access) {
+		task := &Task{Slot: key.Slot(), FallbackFor: []Owner{"a"}, Func: funcOf(func(access *Access) {
 			access.Edit(key).Put(cell, []byte(value))
 			dot = access.Edited(key).Dot()
 		})}
@@ -169,14 +168,14 @@ func TestReadingAsAFallbackKeepsNothing(t *testing.T) {
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
 	var seen string
-	runOn(t, s, &Task{Slot: key.Slot(), FallbackFor: []row.Owner{"a"}, Func: funcOf(func(access *Access) {
+	runOn(t, s, &Task{Slot: key.Slot(), FallbackFor: []Owner{"a"}, Func: funcOf(func(access *Access) {
 		access.Merge(key, written(7, 100, "v"))
 		seen = string(access.Object(key).Cell(cell).Newest().Value())
 	})})
 	if seen != "v" || hintOf(t, s, key) != nil {
 		t.Fatalf("read %q, and keeps %v", seen, hintOf(t, s, key))
 	}
-	runOn(t, s, &Task{Slot: key.Slot(), FallbackFor: []row.Owner{"a"}, Func: funcOf(func(access *Access) {
+	runOn(t, s, &Task{Slot: key.Slot(), FallbackFor: []Owner{"a"}, Func: funcOf(func(access *Access) {
 		access.Merge(key, written(7, 100, "v"))
 		access.Edit(key).Put("\x02more", nil)
 	})})
@@ -202,7 +201,7 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 	// The store's own writes as a fallback may be the only copy.
 	key := object.Key{Name: "own"}
 	runOn(t, s, &Task{
-		Slot: key.Slot(), FallbackFor: []row.Owner{"a"},
+		Slot: key.Slot(), FallbackFor: []Owner{"a"},
 		Func: funcOf(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) }),
 	})
 	if hintOf(t, s, key) == nil {
@@ -219,12 +218,13 @@ func TestHintsFollowTheModel(t *testing.T) {
 		rt.Repeat(map[string]func(*rapid.T){
 			"keep": w.keep, "strike": w.strike, "pass": w.pass, "restart": w.restart, "": w.check,
 		})
+		checkTrees(rt, w.s)
 	})
 }
 
 type hintWant struct {
 	object *object.Object
-	owners map[row.Owner]int64 // since
+	owners map[Owner]int64 // since
 }
 
 type hintEnv struct {
@@ -238,29 +238,32 @@ type hintEnv struct {
 
 func (w *hintEnv) options() Options {
 	o := testOptions(w.t, w.fs)
-	o.Sync, o.Shards, o.MaxDrift, o.RowBytes = SyncAlways, 2, time.Hour, 100
+	o.Sync, o.Shards, o.MaxDrift, o.LongBytes = SyncAlways, 2, time.Hour, 100
 	o.Random = rand.New(rand.NewPCG(uint64(w.now.Load()), 2))
 	o.Now = func() time.Time { return time.UnixMilli(1_700_000_000_000 + w.now.Load()) }
+	if rapid.IntRange(0, 3).Draw(w.r, "cache") == 3 {
+		return tight(o, 1<<10)
+	}
 	return o
 }
 
-func (w *hintEnv) draw(t *rapid.T) (object.Key, row.Owner) {
+func (w *hintEnv) draw(t *rapid.T) (object.Key, Owner) {
 	w.now.Add(rapid.Int64Range(0, 3000).Draw(t, "passes"))
 	return object.Key{Name: rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).Draw(t, "key")},
-		rapid.SampledFrom([]row.Owner{"x", "y", "z"}).Draw(t, "owner")
+		rapid.SampledFrom([]Owner{"x", "y", "z"}).Draw(t, "owner")
 }
 
 func (w *hintEnv) keep(t *rapid.T) {
 	key, owner := w.draw(t)
 	node, at := causal.Node(rapid.Uint64Range(1, 3).Draw(t, "node")),
 		causal.Time(1+rapid.Uint64Range(0, 50).Draw(t, "time"))
-	o := written(node, at, strings.Repeat("v", 30*int(at%11))) // some are longer than a row
+	o := written(node, at, strings.Repeat("v", 30*int(at%11))) // some are above LongBytes
 	if !keep(w.t, w.s, key, o, owner) {
 		t.Fatal("not kept")
 	}
 	h := w.want[key]
 	if h == nil {
-		h = &hintWant{owners: map[row.Owner]int64{}}
+		h = &hintWant{owners: map[Owner]int64{}}
 		w.want[key] = h
 	}
 	h.object = object.Join(h.object, o)
@@ -288,7 +291,7 @@ func (w *hintEnv) strike(t *rapid.T) {
 	}
 }
 
-func (w *hintEnv) drop(key object.Key, owner row.Owner) {
+func (w *hintEnv) drop(key object.Key, owner Owner) {
 	if delete(w.want[key].owners, owner); len(w.want[key].owners) == 0 {
 		delete(w.want, key)
 	}
@@ -296,8 +299,8 @@ func (w *hintEnv) drop(key object.Key, owner row.Owner) {
 
 func (w *hintEnv) pass(t *rapid.T) {
 	key, owner := w.draw(t)
-	to := rapid.SliceOfNDistinct(rapid.SampledFrom([]row.Owner{"x", "y", "z"}), 0, 2, rapid.ID).Draw(t, "to")
-	to = slices.DeleteFunc(to, func(o row.Owner) bool { return o == owner })
+	to := rapid.SliceOfNDistinct(rapid.SampledFrom([]Owner{"x", "y", "z"}), 0, 2, rapid.ID).Draw(t, "to")
+	to = slices.DeleteFunc(to, func(o Owner) bool { return o == owner })
 	runOn(w.t, w.s, &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { access.ReassignHint(key, owner, to) })})
 	h := w.want[key]
 	if h == nil {
@@ -332,9 +335,9 @@ func (w *hintEnv) restart(t *rapid.T) {
 
 func (w *hintEnv) check(t *rapid.T) {
 	var stats HintStats
-	bySlot, pieces := map[object.Slot]int{}, 0
-	owned := map[row.Owner]map[object.Key]causal.Digest{"x": {}, "y": {}, "z": {}}
-	oldest := map[row.Owner]int64{}
+	bySlot := map[object.Slot]int{}
+	owned := map[Owner]map[object.Key]causal.Digest{"x": {}, "y": {}, "z": {}}
+	oldest := map[Owner]int64{}
 	for key, want := range w.want {
 		o := hintOf(w.t, w.s, key)
 		if o == nil || !o.Context.Equal(want.object.Context) || !sameCells(o, want.object) {
@@ -348,18 +351,6 @@ func (w *hintEnv) check(t *rapid.T) {
 			}
 		}
 		stats.Keys++
-		stored, err := w.s.hints.Row(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, stored, err = row.SplitHint(stored)
-		if err != nil {
-			t.Fatal(err)
-		}
-		pieces += piecesIn(stored, w.s)
-	}
-	if rows, notes := pieceRows(w.t, w.s); rows != pieces || notes != 0 {
-		t.Fatalf("%d rows of pieces and %d notes, want %d and 0", rows, notes, pieces)
 	}
 	var all object.SlotSet
 	walked := 0
@@ -368,7 +359,7 @@ func (w *hintEnv) check(t *rapid.T) {
 	}
 	err := w.s.ScanHintObjects(&all, Cursor{}, func(_ Cursor, key object.Key, o *object.Object) bool {
 		want := w.want[key]
-		if want == nil || !o.Context.Equal(want.object.Context) || !about(o.Size(), want.object.Size()) {
+		if want == nil || !o.Context.Equal(want.object.Context) || !sameCells(o, want.object) {
 			t.Fatalf("a scan shows %s as %v", key.Name, o)
 		}
 		walked++

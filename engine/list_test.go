@@ -12,7 +12,8 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
@@ -139,8 +140,9 @@ func (m *listModel) check(o *object.Object) {
 
 const deadlineOfList = int64(1) << 50
 
-// TestListsInRows compares a list with a slice, with its elements in rows and not, and several changes in an edit.
-func TestListsInRows(t *testing.T) {
+// TestListsInTrees compares a list with a slice, with its elements in a tree and inline, and several changes in an
+// edit.
+func TestListsInTrees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fs := disktest.New()
 		inline := rapid.SampledFrom([]int{0, 0, 300, 1 << 20}).Draw(t, "inline")
@@ -166,8 +168,8 @@ func TestListsInRows(t *testing.T) {
 	})
 }
 
-// TestQueueLeavesNothing runs a list as a queue. Afterwards the store has as many rows as the list has elements, and a
-// header as small as in the beginning.
+// TestQueueLeavesNothing runs a list as a queue. Afterwards its tree has as many entries as the list has elements, and
+// a record as small as in the beginning.
 func TestQueueLeavesNothing(t *testing.T) {
 	const depth, batch = 100, 500
 	txns := 200_000
@@ -194,48 +196,39 @@ func TestQueueLeavesNothing(t *testing.T) {
 		kind.End(e)
 	}
 	do(slices.Repeat([]func(*Access){push}, depth)...)
-	first := headerSize(t, s, key)
+	rng := rand.New(rand.NewPCG(testkit.Seed, 1))
+	first := recordSize(t, s, key)
 	for range txns / batch {
 		var tasks []func(*Access)
 		for range batch / 2 {
 			tasks = append(tasks, push, pop)
 		}
-		rand.Shuffle(depth/2, func(i, j int) { tasks[i], tasks[j] = tasks[j], tasks[i] })
+		rng.Shuffle(depth/2, func(i, j int) { tasks[i], tasks[j] = tasks[j], tasks[i] })
 		do(tasks...)
+		must(t, s.db.Checkpoint())
 	}
 	o, err := s.Get(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	elements, derived := 0, 0
-	iter, err := s.disk.Iter(nil, nil)
-	if err != nil {
-		t.Fatal(err)
+	if n := o.Count(object.List); n != depth || o.Outline.Rest() != depth {
+		t.Errorf("%d elements have %d cells", n, o.Outline.Rest())
 	}
-	for ok := iter.Seek([]byte(row.CellsPrefix)); ok &&
-		bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
-		if object.CellName(iter.Key()[row.CellPrefix:]).Local() {
-			derived++
-		} else {
-			elements++
+	checkTrees(t, s)
+	for _, size := range savedTrees(t, s) {
+		if int64(size) > 2*o.Outline.Bytes {
+			t.Errorf("%d bytes of cells take %d on disk", o.Outline.Bytes, size)
 		}
 	}
-	if err := iter.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if n := o.Count(object.List); n != depth || elements != depth || derived > depth/4 {
-		t.Errorf("%d elements have %d rows and %d derived ones", n, elements, derived)
-	}
-	if now := headerSize(t, s, key); now > first+8 {
-		t.Errorf("the header has grown from %d to %d bytes", first, now)
+	if now := recordSize(t, s, key); now > first+8 {
+		t.Errorf("the record has grown from %d to %d bytes", first, now)
 	}
 }
 
-func headerSize(t *testing.T, s *Store, key object.Key) int {
+func recordSize(t *testing.T, s *Store, key object.Key) int {
 	t.Helper()
-	header, err := s.disk.Get(row.AppendKey(nil, key))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return len(header)
+	r, err := record.Load(s.db, storage.Objects, key)
+	must(t, err)
+	defer r.Release()
+	return len(r.Value)
 }

@@ -144,14 +144,14 @@ func (f *scannedList) together(s *Store, first, second *Task) {
 	finish(s, second)
 }
 
-// TestLongScansOnLists runs several list commands at a time that move to the slow path after a few rows. The list, and
+// TestLongScansOnLists runs several list commands at a time that move to the slow path after a few cells. The list, and
 // a replica that receives the changes, must match a serial execution.
 func TestLongScansOnLists(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &scannedList{t: t, key: twinKeys[0]}
 		for _, s := range []**Store{&f.own, &f.peer} {
 			o := twinOptions(t, disktest.New(), 0)
-			o.MaxShardScan, o.WholeCells = rapid.SampledFrom([]int{1, 30, 10_000}).Draw(t, "rows within"), -1
+			o.MaxShardScan, o.WholeCells = rapid.SampledFrom([]int{1, 30, 10_000}).Draw(t, "max shard scan"), -1
 			*s = openTwin(t, o)
 			(*s).SetStandalone(false)
 			defer closeTwin(t, *s)
@@ -169,7 +169,7 @@ func TestLongScansOnLists(t *testing.T) {
 			Func: funcOf(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with"))),
 		}
 		finish(f.own, begin)
-		for range rapid.IntRange(1, 20).Draw(t, "steps") {
+		for range rapid.IntRange(1, 20).Draw(t, "rounds") {
 			tasks, sent := []*Task{begin}, []*Task(nil)
 			several := rapid.IntRange(1, 4).Draw(t, "at once")
 			for range several {
@@ -213,14 +213,12 @@ func TestLongScansOnLists(t *testing.T) {
 			f.check(f.own)
 			f.check(f.peer)
 		}
-		w := &twin{t: t, rows: f.own}
-		w.nothingIsOrphaned()
-		w.rows = f.peer
-		w.nothingIsOrphaned()
+		checkTrees(t, f.own)
+		checkTrees(t, f.peer)
 	})
 }
 
-// TestRanksDuringRangeDeletes builds a rank index while many elements are deleted. It must count exactly those that
+// TestRanksDuringRangeDeletes reads by rank while many elements are deleted. Ranks must count exactly those that
 // remain.
 func TestRanksDuringRangeDeletes(t *testing.T) {
 	const stay, more, rounds = 3000, 1000, 40
@@ -245,7 +243,6 @@ func TestRanksDuringRangeDeletes(t *testing.T) {
 			pushed++
 		}
 		do(t, s, key, func(access *Access) { kind.Push(access.Edit(key), kind.Right, values...) })
-		s.shards.Batch(key.Slot()).Ranks.Clear()
 		var reader sync.WaitGroup
 		reader.Go(func() { middle() })
 		do(t, s, key, func(access *Access) {

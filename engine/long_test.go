@@ -65,11 +65,8 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 	ask := func(access *Access) {
 		rank = kind.RankOf(access.Object(object.Key{Name: "{k}zset"}), object.ZSet, kind.ScoreSortKey(5000, ""))
 	}
-	if read(ask) {
-		t.Error("the elements were counted on the goroutine of the caller")
-	}
 	if !read(ask) {
-		t.Error("a rank that is known was asked for elsewhere")
+		t.Error("a read of one rank ran elsewhere")
 	}
 	if rank != 5000 {
 		t.Errorf("the rank is %d", rank)

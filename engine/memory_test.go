@@ -4,29 +4,25 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/quota"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 )
 
+// held returns the bytes of all names and records.
 func held(t *testing.T, s *Store) (sum int64) {
 	t.Helper()
-	all := &object.SlotSet{}
-	for slot := range object.Slot(object.Slots) {
-		all.Add(slot)
-	}
-	err := s.Scan(all, Cursor{}, func(_ Cursor, key object.Key, o *object.Object) bool {
-		sum += quota.Footprint(key, o)
+	must(t, record.Scan(s.db, s.db, storage.Objects, nil, Cursor{}, func(r *record.Stored) bool {
+		sum += int64(len(r.Key.Name) + len(r.Value))
 		return true
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	}))
 	return sum
 }
 
-// Whatever is written, removed and forgotten, the account is what the rows add up to.
+// Whatever is written, removed and forgotten, the account covers the records, and returns to zero without them.
 func TestMemoryAccount(t *testing.T) {
 	o := testOptions(t, nil)
 	o.Dir, o.FS = "", DefaultOptions().FS
@@ -57,9 +53,22 @@ func TestMemoryAccount(t *testing.T) {
 		default:
 		}
 	}
-	if want := held(t, s); s.UsedMemory() != want || !pressed || s.FreeMemory() >= 0 {
-		t.Errorf("%d held, the rows have %d; pressed %t, room %d", s.UsedMemory(), want, pressed, s.FreeMemory())
+	if want := held(t, s); s.UsedMemory() < want || !pressed || s.FreeMemory() >= 0 {
+		t.Errorf("%d held, the records have %d; pressed %t, room %d", s.UsedMemory(), want, pressed, s.FreeMemory())
 	}
+	writeFields(t, s, object.Key{Name: "hash"}, 1000)
+	put(t, s, "long", strings.Repeat("x", 2<<20))
+	if want := held(t, s) + 1000*100 + 2<<20; s.UsedMemory() < want {
+		t.Errorf("%d held, records and trees have %d", s.UsedMemory(), want)
+	}
+	must(t, s.Scan(nil, Cursor{}, func(_ Cursor, key object.Key, _ *object.Object) bool {
+		do(t, s, key, func(access *Access) { access.Forget(key) })
+		return true
+	}))
+	if s.UsedMemory() != 0 {
+		t.Errorf("%d held without keys", s.UsedMemory())
+	}
+	writeFields(t, s, object.Key{Name: "hash"}, 1000)
 	s.SetMemoryBound(0)
 	if s.FreeMemory() < 1<<60 {
 		t.Errorf("without a bound there is room for %d", s.FreeMemory())

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,7 +14,6 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
@@ -33,6 +33,8 @@ type modelStore struct {
 	synced map[causal.Dot]bool
 	// hinted is what it truly has applied to its hint of the key, hintedSynced the same as of the latest sync.
 	hinted, hintedSynced map[causal.Dot]bool
+	// mark is the end of its latest operation.
+	mark SyncMark
 }
 
 type modelOp struct {
@@ -44,12 +46,13 @@ type modelOp struct {
 type model struct {
 	t      *testing.T
 	rng    *rand.Rand
-	now    time.Time
+	now    atomic.Int64 // milliseconds since the start
 	stores []*modelStore
 	flight []modelDelta
 	ops    map[causal.Dot]*modelOp
 	inline int // Options.InlineBytes
-	long   int // Options.RowBytes
+	long   int // Options.LongBytes
+	tight  bool
 }
 
 type modelDelta struct {
@@ -70,11 +73,14 @@ var modelKey = object.Key{Name: "k"}
 func (m *model) options(fs *disktest.Mem) Options {
 	o := DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes = "/s", fs, 1, 1<<20
-	o.WholeCells, o.InlineBytes, o.RowBytes, o.QueuedRows = -1, m.inline, m.long, 1
+	o.WholeCells, o.InlineBytes, o.LongBytes = -1, m.inline, m.long
 	o.Logger = slog.New(slog.DiscardHandler)
 	o.Random = rand.New(rand.NewPCG(m.rng.Uint64(), 1))
-	o.Now = func() time.Time { return m.now }
+	o.Now = func() time.Time { return time.UnixMilli(1_700_000_000_000 + m.now.Load()) }
 	o.MaxSiblings, o.MaxDrift = 0, time.Hour // crashes in quick succession and jumps back put a store far ahead
+	if m.tight {
+		return tight(o, 256)
+	}
 	return o
 }
 
@@ -90,7 +96,7 @@ func (m *model) open(fs *disktest.Mem) *Store {
 func (m *model) do(i int, f func(*Access)) *Task { return m.doFor(i, nil, f) }
 
 // doFor is do for a fallback task.
-func (m *model) doFor(i int, standsFor []row.Owner, f func(*Access)) *Task {
+func (m *model) doFor(i int, standsFor []Owner, f func(*Access)) *Task {
 	task := &Task{Slot: modelKey.Slot(), Func: funcOf(f), FallbackFor: standsFor}
 	m.watch(i, func() {
 		finish(m.stores[i].Store, task)
@@ -103,8 +109,11 @@ func (m *model) doFor(i int, standsFor []row.Owner, f func(*Access)) *Task {
 
 // watch runs what may raise the ceiling of a store's clock, and with that syncs.
 func (m *model) watch(i int, f func()) {
+	m.stores[i].noteBackgroundSync()
 	ceiling := m.ceiling(i)
 	f()
+	m.stores[i].mark = m.stores[i].SyncMark()
+	synctest.Wait()
 	if m.ceiling(i) != ceiling {
 		m.stores[i].noteSynced()
 	}
@@ -211,8 +220,17 @@ func (s *modelStore) noteSynced() {
 	s.synced, s.hintedSynced = cloneSet(s.knows), cloneSet(s.hinted)
 }
 
+// noteBackgroundSync calls noteSynced if a checkpoint or the timer has synced the latest operation.
+func (s *modelStore) noteBackgroundSync() {
+	synctest.Wait()
+	if s.Synced(s.mark) {
+		s.noteSynced()
+	}
+}
+
 func (m *model) crash(i int) {
 	s := m.stores[i]
+	s.noteBackgroundSync()
 	crashed := disktest.Crash(s.fs, 0, nil)
 	if err := s.Close(); err != nil {
 		m.t.Fatal(err)
@@ -269,6 +287,7 @@ func (m *model) check() error {
 		if o := m.raw(i); !o.Context.Equal(final.Context) || !sameCells(o, final) {
 			return fmt.Errorf("store %d is not equal to store 0 after joining all", i)
 		}
+		checkTrees(m.t, m.stores[i].Store)
 	}
 	live := map[causal.Dot]bool{}
 	for _, c := range final.Cells {
@@ -306,10 +325,10 @@ func sameCells(a, b *object.Object) bool {
 }
 
 func runModel(t *testing.T, seed uint64, txns, inline int) error {
-	long := []int{50, 1 << 20}[seed%2] // rows in pieces, and whole
+	long := []int{50, 1 << 20}[seed%2]
 	m := &model{
-		t: t, inline: inline, long: long, rng: rand.New(rand.NewPCG(seed, 0)), now: time.UnixMilli(1_700_000_000_000),
-		ops: map[causal.Dot]*modelOp{},
+		t: t, inline: inline, long: long, rng: rand.New(rand.NewPCG(seed, 0)),
+		ops: map[causal.Dot]*modelOp{}, tight: seed%8 >= 6,
 	}
 	for range 2 + m.rng.IntN(3) {
 		fs := disktest.NewCrashable()
@@ -326,10 +345,14 @@ func runModel(t *testing.T, seed uint64, txns, inline int) error {
 		}
 	}()
 	for range txns {
+		if m.tight {
+			time.Sleep(25 * time.Millisecond) // eviction pauses when it cannot free enough
+		}
+		synctest.Wait()
 		// The wall clock mostly moves on, and now and then jumps back.
-		m.now = m.now.Add(time.Duration(m.rng.IntN(5)) * time.Millisecond)
+		m.now.Add(m.rng.Int64N(5))
 		if m.rng.IntN(20) == 0 {
-			m.now = m.now.Add(-time.Second)
+			m.now.Add(-1000)
 		}
 		i := m.rng.IntN(len(m.stores))
 		j := (i + 1 + m.rng.IntN(len(m.stores)-1)) % len(m.stores)
@@ -364,10 +387,10 @@ func TestModel(t *testing.T) {
 	if !testkit.Soak {
 		schedules = 40
 	}
-	// With every cell in a row, with rows from the third cell on, and with all cells in one.
+	// With every cell in a tree, with a tree from the third cell on, and with all cells inline.
 	for _, inline := range []int{-1, 0, 1 << 20} {
 		for seed := range schedules {
-			// In a bubble no second passes, after which a store syncs by itself and knows more than the oracle says.
+			// In a bubble, background work ends between two operations, so the oracle knows what is synced.
 			synctest.Test(t, func(t *testing.T) {
 				if err := runModel(t, seed, 50, inline); err != nil {
 					t.Fatalf("schedule %d, inline %d: %v", seed, inline, err)

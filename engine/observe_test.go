@@ -76,8 +76,8 @@ func TestObserve(t *testing.T) {
 	expect("nobody observes any more")
 }
 
-// A key that several writers changed in one batch has no origin.
-func TestObservedByNobody(t *testing.T) {
+// Each change of a key in one batch is observed with its own origin.
+func TestObserveSeveralWriters(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
@@ -97,7 +97,7 @@ func TestObservedByNobody(t *testing.T) {
 	finish(s, put(1), put(1))
 	finish(s, put(1), put(2))
 	finish(s, put(1), put(2), put(2))
-	if !slices.Equal(by, []uint64{1, 0, 0}) {
+	if !slices.Equal(by, []uint64{1, 1, 1, 2, 1, 2, 2}) {
 		t.Errorf("changes by %v", by)
 	}
 }

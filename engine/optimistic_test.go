@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 // An optimistic transaction lets its shard run other tasks meanwhile, and loses none of their changes.
-func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
+func TestOptimisticTxnHoldsNoShard(t *testing.T) {
 	own, other := object.Key{Name: "own"}, object.Key{Name: "other"}
 	refusal := errors.New("refused")
 	add := func(access *Access, key object.Key, n int) {
@@ -32,6 +33,7 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 			o := testOptions(t, disktest.NewCrashable())
 			o.Shards = 1
 			s := open(t, o)
+			defer closeStore(t, s)
 			do(t, s, own, func(access *Access) { add(access, own, 1) })
 			runs := 0
 			tx := transact(t, s, []object.Key{own}, func(access *Access) {
@@ -50,5 +52,34 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 				t.Errorf("error %v, %d runs, amount %d; want %v, %d, %d", err, runs, got, c.err, c.runs, c.amount)
 			}
 		})
+	}
+}
+
+// An optimistic transaction may edit a tree. If that changes meanwhile, nothing is left of the first run.
+func TestOptimisticTxnEditsATree(t *testing.T) {
+	for _, fields := range []int{1, 500} { // it creates the tree, or finds one
+		for conflicts := range 2 {
+			s, key, runs := open(t, testOptions(t, disktest.New())), object.Key{Name: "k"}, 0
+			writeFields(t, s, key, fields)
+			tx := transact(t, s, []object.Key{key}, func(access *Access) {
+				if !access.RunOptimistically() {
+					return
+				}
+				runs++
+				for i := range 500 {
+					access.NextCommand()
+					kind.SetField(access.Edit(key), fmt.Append(nil, runs, i), make([]byte, 100))
+				}
+				if runs == conflicts {
+					writeFields(t, s, key, fields+1)
+				}
+			})
+			must(t, tx.Tasks[0].Err)
+			if n := int(raw(t, s, key).Count(object.Hash)); n != fields+conflicts+500 || runs != 1+conflicts {
+				t.Errorf("%d fields, %d conflicts: %d fields after %d runs", fields, conflicts, n, runs)
+			}
+			checkTrees(t, s)
+			closeStore(t, s)
+		}
 	}
 }

@@ -17,20 +17,19 @@ type Options struct {
 
 	// Shards is the number of shards, each the single writer of a range of slots.
 	Shards int
-	// CacheBytes bounds the hot cache.
+	// CacheBytes limits the data that a store on disk keeps in memory.
 	CacheBytes int64
+	// CheckpointBytes is the length of the write-ahead log at which a checkpoint begins.
+	CheckpointBytes int64
 	// MaxSiblings is the initial limit on the versions of a cell that a write leaves; the newest are kept. 0 means no
 	// limit.
 	MaxSiblings int
 	// WholeCells is the number of cells up to which a change has no delta: the whole object is no larger, and a replica
 	// can merge it even after missing earlier changes. With -1, every change has a delta.
 	WholeCells int
-	// InlineBytes is the maximum size of a collection's cells in the object's row. Above it each cell gets its own row,
-	// unless there are very few. With -1, every cell has its own row.
-	InlineBytes int
-	// RowBytes is the maximum size of an object's row. A longer one is stored in pieces.
-	RowBytes int
-	// MaxShardScan is how many rows a command that allows long scans may read in its shard before it restarts on the
+	// InlineBytes and LongBytes say when a collection or a string gets a tree: see record.Layout.
+	InlineBytes, LongBytes int
+	// MaxShardScan is how many cells a command that allows long scans may read in its shard before it restarts on the
 	// slow path.
 	MaxShardScan int
 	// MaxWhole is the maximum bytes of cells of an object that is sent in one message. A larger object is streamed with
@@ -53,20 +52,19 @@ func DefaultOptions() Options {
 			Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 			Fatal:  func(err error) { panic(err) },
 			Logger: slog.Default(),
-
-			QueuedRows: 64,
 		},
-		Shards:       2,
-		CacheBytes:   256 << 20,
-		MaxSiblings:  100,
-		WholeCells:   2,
-		InlineBytes:  2 << 10,
-		RowBytes:     1 << 20,
-		MaxShardScan: 4 * txn.ScanLimit,
-		MaxWhole:     16 << 20,
-		MaxTaken:     256 << 20,
-		HintBytes:    1 << 30,
-		MaxDrift:     10 * time.Second,
+		Shards:          2,
+		CacheBytes:      256 << 20,
+		CheckpointBytes: 256 << 20,
+		MaxSiblings:     100,
+		WholeCells:      2,
+		InlineBytes:     2 << 10,
+		LongBytes:       1 << 20,
+		MaxShardScan:    4 * txn.ScanLimit,
+		MaxWhole:        16 << 20,
+		MaxTaken:        256 << 20,
+		HintBytes:       1 << 30,
+		MaxDrift:        10 * time.Second,
 	}
 }
 
@@ -81,8 +79,9 @@ func (o *Options) validate() error {
 		"FS, Now, Random, Fatal and Logger must be set")
 	check(o.Shards > 0 && o.Shards <= maxShards, "shards is %d, must be 1 to %d", o.Shards, maxShards)
 	check(o.OpenFiles >= 0, "open files is %d, must not be negative", o.OpenFiles)
-	check(o.RowBytes > 0, "row bytes is %d, must be positive", o.RowBytes)
+	check(o.LongBytes > 0, "long bytes is %d, must be positive", o.LongBytes)
 	check(o.MaxShardScan > 0, "max shard scan is %d, must be positive", o.MaxShardScan)
+	check(o.CheckpointBytes > 0, "checkpoint bytes is %d, must be positive", o.CheckpointBytes)
 	check(o.CacheBytes > 0, "cache bytes is %d, must be positive", o.CacheBytes)
 	check(o.MaxSiblings >= 0, "max siblings is %d, must not be negative", o.MaxSiblings)
 	check(o.HintBytes >= 0, "hint bytes is %d, must not be negative", o.HintBytes)

@@ -104,12 +104,7 @@ func (q *sequence) check(o *object.Object) {
 	if there := want >= 0 && want < len(q.held); ok != there || ok && string(spot) != q.held[want] {
 		q.t.Fatalf("%q, %t is at %d of %d", spot, ok, at, len(q.held))
 	}
-	if o.Outline != nil && len(o.Outline.Changed) == 0 {
-		known := o.Outline.Known(object.List)
-		if first, last := q.held[0], q.held[len(q.held)-1]; known.Low != first || known.High != last+"\x00" {
-			q.t.Fatalf("from %q to below %q, want %q and %q", known.Low, known.High, first, last)
-		}
-	}
+	q.walk("from the start", kind.Ascend(o, object.List, ""), q.held)
 	for c := range o.Back(object.CellName([]byte{byte(object.List) + 1})) {
 		if c.Name != q.name(q.held[len(q.held)-1]) {
 			q.t.Fatalf("the last cell is %q, want %q", c.Name, q.held[len(q.held)-1])
@@ -146,7 +141,7 @@ func TestOrderFollowsTheElements(t *testing.T) {
 		w := &twin{t: t}
 		defer func() { closeTwin(t, q.store) }()
 		w.doAt(q.store, q.push(1, rapid.SampledFrom([]int{1, 20, 3000}).Draw(t, "begin with")))
-		for range rapid.IntRange(1, 12).Draw(t, "steps") {
+		for range rapid.IntRange(1, 12).Draw(t, "rounds") {
 			where, n := rapid.IntRange(0, 2).Draw(t, "where"),
 				rapid.SampledFrom([]int{1, 1, 2, 30, 500}).Draw(t, "many")
 			switch rapid.IntRange(0, 9).Draw(t, "op") {
@@ -180,7 +175,7 @@ func TestOrderFollowsTheElements(t *testing.T) {
 	})
 }
 
-// TestOrderOfManyElements is large enough to reach the top level of the rank index.
+// TestOrderOfManyElements is large enough for a tree of several levels.
 func TestOrderOfManyElements(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long, and has one goroutine")
@@ -271,7 +266,7 @@ func TestRanksAreConsistent(t *testing.T) {
 				err := s.View(funcOf(func(access *Access) {
 					last := kind.SortKey(position(rounds + elements - 1)[1:])
 					rank := kind.RankOf(access.Object(key), object.List, last)
-					if rank != elements-1 && rank != elements {
+					if rank != access.Object(key).Count(object.List)-1 || rank != elements-1 && rank != elements {
 						t.Errorf("the last has rank %d", rank)
 					}
 				}))
@@ -284,11 +279,6 @@ func TestRanksAreConsistent(t *testing.T) {
 	for i := range rounds {
 		write(func(e *object.Edit) { e.Put(position(i), nil) })
 		write(func(e *object.Edit) { e.Remove(position(i)) })
-		if i%100 == 0 { // the rank index is rebuilt
-			for _, b := range s.shards.Batches() {
-				b.Ranks.Clear()
-			}
-		}
 	}
 	close(stop)
 	readers.Wait()

@@ -25,7 +25,7 @@ func filled(t *testing.T) *disktest.Mem {
 	for i := range 200 {
 		put(t, s, fmt.Sprint("k", i), "v")
 		if i == 100 {
-			if err := s.disk.Flush(); err != nil {
+			if err := s.db.Checkpoint(); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,64 +1,83 @@
 package engine
 
 import (
-	"errors"
+	"cmp"
 
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/scan"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// Reads without a txn function: of single keys (package lookup) and of whole slots (package scan).
+// Reads without a txn function.
 
-// Get returns a key's object, which may be a tombstone or expired, or nil if there is none. Cells in rows are read
-// lazily and may be newer than the object: see Whole.
-func (s *Store) Get(key object.Key) (*object.Object, error) { return s.keys.Get(key) }
-
-// Peek is Get for callers that need only the context or the size. Long payloads may be missing (see object.Object.Cut),
-// and cells in rows must not be read.
-func (s *Store) Peek(key object.Key) (*object.Object, error) {
-	r, err := s.keys.LoadShort(key)
+// Get returns a copy of a key's object, which may be a tombstone or expired, or nil if there is none. It copies all of
+// a large object: see Peek and Snapshot.
+func (s *Store) Get(key object.Key) (*object.Object, error) {
+	snapshot, err := s.Snapshot(key)
 	if err != nil {
 		return nil, err
 	}
-	return s.keys.Decode(r)
+	return record.Detach(snapshot.Object), snapshot.Close()
+}
+
+// Peek is Get for callers that need only the context or the size. A long string is left out (see object.Object.Cut),
+// and the cells in a tree must not be read.
+func (s *Store) Peek(key object.Key) (*object.Object, error) { return s.peek(storage.Objects, key) }
+
+func (s *Store) peek(space storage.Space, key object.Key) (_ *object.Object, err error) {
+	stored := record.Stored{Key: space.Key(key)}
+	if stored.Record, err = s.db.Get(&stored.Key, nil); err != nil {
+		return nil, err
+	}
+	stored.Release()
+	err = cmp.Or(stored.Decode(s.db, nil, nil), s.db.Flush())
+	return stored.Object, err
 }
 
 // Digest returns the digest of a key's context, or 0 if the store has no object for it.
-func (s *Store) Digest(key object.Key) (causal.Digest, error) { return s.keys.Digest(key) }
+func (s *Store) Digest(key object.Key) (causal.Digest, error) {
+	o, err := s.Peek(key)
+	return record.Digest(o), err
+}
 
 // ErrTooLarge means that an object is too large to be loaded or sent whole.
-var ErrTooLarge = lookup.ErrTooLarge
+var ErrTooLarge = txn.ErrTooLarge
 
-// Whole returns a snapshot of a key's object with all its cells, or nil if there is none. It fails with ErrTooLarge
+// Whole returns a copy of a key's object with all its cells inline, or nil if there is none. It fails with ErrTooLarge
 // above Options.MaxWhole.
-func (s *Store) Whole(key object.Key) (*object.Object, error) {
-	return s.keys.Whole(key, s.options.MaxWhole)
+func (s *Store) Whole(key object.Key) (whole *object.Object, err error) {
+	err = s.readWithin(key, s.options.MaxWhole, func(o *object.Object) { whole = record.Detach(o.Whole()) })
+	return whole, err
 }
 
 // InPages reports whether an object is too large for Whole and for one message.
-func (s *Store) InPages(o *object.Object) bool {
-	return o.Outline != nil && o.Outline.Bytes > s.options.MaxWhole
-}
+func (s *Store) InPages(o *object.Object) bool { return txn.CheckSize(o, s.options.MaxWhole) != nil }
 
 // WholeEncoding returns the encoded result of Whole.
 func (s *Store) WholeEncoding(key object.Key) ([]byte, error) {
 	return s.WholeEncodingWithin(key, s.options.MaxWhole)
 }
 
-// WholeEncodingWithin is WholeEncoding with a different limit on the bytes of cells in rows.
-func (s *Store) WholeEncodingWithin(key object.Key, limit int64) ([]byte, error) {
-	o, err := s.keys.Whole(key, limit)
+// WholeEncodingWithin is WholeEncoding with a different limit on the bytes of cells in a tree.
+func (s *Store) WholeEncodingWithin(key object.Key, limit int64) (encoding []byte, err error) {
+	err = s.readWithin(key, limit, func(o *object.Object) {
+		encoding = object.Append(nil, cmp.Or(o, &object.Object{}))
+	})
+	return encoding, err
+}
+
+func (s *Store) readWithin(key object.Key, limit int64, read func(*object.Object)) error {
+	snapshot, err := s.Snapshot(key)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if o == nil {
-		return txn.NoObject, nil
+	if err = txn.CheckSize(snapshot.Object, limit); err == nil {
+		read(snapshot.Object)
 	}
-	return object.Append(nil, o), nil
+	return cmp.Or(snapshot.Close(), err)
 }
 
 // SlotSet is a set of slots.
@@ -69,55 +88,34 @@ type Cursor = merkle.Cursor
 
 // Scan visits the objects in slots, including tombstones and expired ones, in order of slot and position, starting at
 // from, until visit returns false. It sees each object as of some time during the scan. An object is valid only during
-// its visit, and lacks its long payloads if its row is stored in pieces: see object.Object.Cut.
-func (s *Store) Scan(slots *object.SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool) error {
-	return scan.Objects(s.disk, s.usedSlotsIn(slots), from, visit)
+// its visit.
+func (s *Store) Scan(slots *SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool) error {
+	return s.scan(storage.Objects, slots, from, visit)
+}
+
+func (s *Store) scan(
+	space storage.Space, slots *SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool,
+) error {
+	return record.Scan(s.db, s.db, space, slots, from,
+		func(r *record.Stored) bool { return visit(r.Cursor(), r.Key.Key, r.Object) })
 }
 
 // Sample is like Scan, but visits a few objects from each of several cursors. It wraps around after the last slot.
-func (s *Store) Sample(slots *object.SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
-	return scan.Sample(s.disk, s.usedSlotsIn(slots), cursors, few, visit)
-}
-
-// ScanSnapshot visits a snapshot of the whole store, including tombstones and expired objects. Each object is complete,
-// and valid only during its visit. The scan stops at the first error from visit and returns it. It must finish before
-// the store is closed.
-func (s *Store) ScanSnapshot(visit func(object.Key, *object.Object) error) error {
-	now, err := scan.Hold(s.disk)
-	if err != nil {
-		return err
-	}
-	return errors.Join(now.All(s.usedSlots(), visit), now.Close())
-}
-
-// FullSnapshot is a consistent view of the whole store.
-type FullSnapshot = scan.FullSnapshot
-
-// FullSnapshot opens a snapshot of the whole store. It must be closed before the store is.
-func (s *Store) FullSnapshot() (*FullSnapshot, error) {
-	before := map[object.Slot]uint64{}
-	for slot := range s.usedSlots().All() {
-		before[slot] = s.Changed(slot)
-	}
-	st, err := scan.Hold(s.disk)
-	if err != nil {
-		return nil, err
-	}
-	for slot := range s.usedSlots().All() {
-		tree := s.Tree(slot)
-		same := before[slot] == s.Changed(slot)
-		if same && tree == (merkle.Tree{}) {
-			continue
+func (s *Store) Sample(slots *SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
+	for _, from := range cursors {
+		left := few
+		next := func(_ Cursor, key object.Key, o *object.Object) bool {
+			visit(key, o)
+			left--
+			return left > 0
 		}
-		st.Slots.Add(slot)
-		if same {
-			st.Trees[slot] = tree
+		err := s.Scan(slots, from, next)
+		if err == nil && left > 0 {
+			err = s.Scan(slots, Cursor{}, next)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	for slot := range object.Slot(object.Slots) {
-		if s.HintsOf(slot) > 0 {
-			st.Hinted.Add(slot)
-		}
-	}
-	return st, nil
+	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// TestSearchFindsWhatAScanFinds searches for values that are suffixes of others: in an inline list, a list in rows, and
+// TestSearchFindsWhatAScanFinds searches for values that are suffixes of others: in an inline list, one in a tree, and
 // a list that the same edit has changed.
 func TestSearchFindsWhatAScanFinds(t *testing.T) {
 	s := openOrdered(t)
@@ -57,9 +57,8 @@ func TestSearchFindsWhatAScanFinds(t *testing.T) {
 		if !s.Read([]*Task{task}, func() { close(done) }) {
 			<-done
 		}
-		// Reads start in the foreground. A short list restarts as a long read only if its cached runs changed during
-		// the scan.
-		if task.Err != nil || alone[0] || name == "long" && !alone[len(alone)-1] {
+		// Reads start in the foreground. Only the long list restarts as a long read.
+		if task.Err != nil || alone[0] || (name == "long") != alone[len(alone)-1] {
 			t.Errorf("%s: read alone %v: %v", name, alone, task.Err)
 		}
 		do(t, s, key, func(access *Access) {
@@ -102,7 +101,7 @@ func TestSearchSeesEveryChange(t *testing.T) {
 			kind.Pop(access.Edit(key), kind.Side(random.IntN(2) == 0), 1+random.Int64N(50))
 		}
 	}
-	found, remembered := 0, 0
+	found := 0
 	for range 60 {
 		wanted, side := latest, kind.Side(random.IntN(2) == 0)
 		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
@@ -124,9 +123,6 @@ func TestSearchSeesEveryChange(t *testing.T) {
 			if found += len(want); !slices.Equal(want, got) {
 				t.Errorf("%s from the right %v: %d found, want %d", wanted, side, len(got), len(want))
 			}
-			if s.shards.Batch(key.Slot()).Ranks.Have(o.Outline.Generation, object.List) {
-				remembered++
-			}
 		})}
 		done := make(chan struct{})
 		if !s.Read([]*Task{task}, func() { close(done) }) {
@@ -136,7 +132,7 @@ func TestSearchSeesEveryChange(t *testing.T) {
 			do(t, s, key, change)
 		}
 	}
-	if found < 60 || remembered < 50 {
-		t.Errorf("%d elements were found, and %d searches remembered others", found, remembered)
+	if found < 60 {
+		t.Errorf("%d elements were found", found)
 	}
 }

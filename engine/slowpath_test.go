@@ -33,10 +33,10 @@ func payloadOf(access *Access, key object.Key) string {
 
 // While one task changes a long value, other keys of its slot can be changed. Only tasks on the same key, later tasks
 // of the same submission, and barriers wait.
-func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
+func TestLongValuesHoldUpNoOtherKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testOptions(t, disktest.New())
-		o.RowBytes, o.Shards = 100, 1
+		o.LongBytes, o.Shards = 100, 1
 		s, err := Open(o)
 		if err != nil {
 			t.Fatal(err)
@@ -114,11 +114,11 @@ func TestLargeTasksHoldUpNoOtherKeys(t *testing.T) {
 	})
 }
 
-// No change to a long value is lost under concurrent writes, and pieces from failed attempts are dropped.
-func TestLongRowsLoseNoChange(t *testing.T) {
+// No change to a long value is lost under concurrent writes, and trees from failed attempts are dropped.
+func TestLongValuesLoseNoChange(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	o := testOptions(t, disktest.New())
-	o.RowBytes, o.CacheBytes = 64, 1<<16
+	o.LongBytes, o.CacheBytes = 64, 1<<16
 	s, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -147,30 +147,21 @@ func TestLongRowsLoseNoChange(t *testing.T) {
 	for _, done := range open {
 		<-done
 	}
-	rows := 0
 	for _, key := range keys {
-		r, err := s.keys.Load(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, _ := s.keys.Decode(r)
-		if got := len(o.Cell(cell).Newest().Value()); got != want[key] {
+		if got := len(value(t, s, key.Name)); got != want[key] {
 			t.Errorf("%s has %d changes of %d", key.Name, got, want[key])
 		}
-		rows += piecesIn(r.Row(), s)
 	}
-	if got, notes := pieceRows(t, s); got != rows || notes != 0 {
-		t.Errorf("%d pieces, want %d; %d notes", got, rows, notes)
-	}
+	checkTrees(t, s)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Many changes of a long value that come together are written once.
-func TestChangesOfALongRowComeTogether(t *testing.T) {
+// Many changes of a long value that are submitted together take effect in order.
+func TestChangesOfALongValueKeepTheirOrder(t *testing.T) {
 	o := testOptions(t, disktest.New())
-	o.RowBytes = 64
+	o.LongBytes = 64
 	s, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -185,23 +176,15 @@ func TestChangesOfALongRowComeTogether(t *testing.T) {
 			}
 		}, long}})
 	}
-	before := s.base.Sequence.Load()
 	<-submit(s, tasks...)
-	if batches := s.base.Sequence.Load() - before; batches != 1 {
-		t.Errorf("%d batches", batches)
-	}
 	var want strings.Builder
 	for i, task := range tasks {
 		if want.WriteRune(rune('A' + i)); task.Err != nil || len(task.Changes) != 1 {
 			t.Errorf("task %d: %v, %d changes", i, task.Err, len(task.Changes))
 		}
 	}
-	r, err := s.keys.Load(long)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if o, _ := s.keys.Decode(r); !strings.HasSuffix(string(o.Cell(cell).Newest().Value()), "x"+want.String()) {
-		t.Errorf("%q", o.Cell(cell).Newest().Value())
+	if got := value(t, s, long.Name); got != strings.Repeat("x", 100)+want.String() {
+		t.Errorf("%q", got)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

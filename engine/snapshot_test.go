@@ -13,7 +13,11 @@ import (
 
 // A snapshot scan does not see concurrent writes, and its long values and large collections are complete.
 func TestScanSnapshot(t *testing.T) {
-	s := open(t, testOptions(t, disktest.New()))
+	roomyAndTight(t, 4<<10, testScanSnapshot)
+}
+
+func testScanSnapshot(t *testing.T, options optionsFunc) {
+	s := open(t, options(t, disktest.New()))
 	defer closeStore(t, s)
 	long := strings.Repeat("long", 1<<20)
 	want := map[string]string{"long": long}
@@ -61,5 +65,29 @@ func TestScanSnapshot(t *testing.T) {
 	enough := errors.New("enough")
 	if err := s.ScanSnapshot(func(object.Key, *object.Object) error { return enough }); !errors.Is(err, enough) {
 		t.Errorf("the error of a visit is lost: %v", err)
+	}
+}
+
+// A full snapshot shows a key as it was, also after checkpoints and a clear.
+func TestFullSnapshotView(t *testing.T) {
+	s := open(t, testOptions(t, disktest.New()))
+	defer closeStore(t, s)
+	put(t, s, "{k}early", "before")
+	f, err := s.FullSnapshot()
+	must(t, err)
+	defer func() { must(t, f.Close()) }()
+	must(t, s.db.Checkpoint())
+	must(t, s.Clear())
+	must(t, s.db.Checkpoint())
+	for name, want := range map[string]string{"{k}early": "before", "{k}late": "", "other slot": ""} {
+		put(t, s, name, "after")
+		got := "not shown"
+		must(t, f.View(object.Key{Name: name}, false, func(o *object.Object) error {
+			got = string(kind.Value(o))
+			return nil
+		}))
+		if got != want {
+			t.Errorf("%s is %q, want %q", name, got, want)
+		}
 	}
 }

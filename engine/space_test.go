@@ -11,21 +11,21 @@ import (
 // setFree sets the free space that a one-gigabyte disk reports.
 func setFree(s *Store, disk *disktest.Mem, free uint64) {
 	disktest.SetFree(disk, free)
-	s.disk.LookForRoom()
+	s.db.Disk().CheckSpace()
 }
 
 // On a nearly full disk, a store accepts merges that remove data and refuses those that add, until there is space
 // again.
 func TestNearlyFullDisk(t *testing.T) {
-	t.Run("short rows", func(t *testing.T) { testShortOfRoom(t, 1<<20) })
-	t.Run("rows in pieces", func(t *testing.T) { testShortOfRoom(t, 4) })
+	t.Run("short values", func(t *testing.T) { testShortOfRoom(t, 1<<20) })
+	t.Run("long values", func(t *testing.T) { testShortOfRoom(t, 4) })
 }
 
-func testShortOfRoom(t *testing.T, rowBytes int) {
+func testShortOfRoom(t *testing.T, longBytes int) {
 	disk := disktest.NewCrashable()
 	disktest.SetFree(disk, 1<<30)
 	o := testOptions(t, disk)
-	o.RowBytes = rowBytes
+	o.LongBytes = longBytes
 	s := open(t, o)
 	defer closeStore(t, s)
 	key := func(name string) object.Key { return object.Key{Name: name} }

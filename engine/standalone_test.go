@@ -11,7 +11,6 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 // TestRenameAndDuplicateKeepTheObject also looks at what is derived: order, ranks, and what belongs to the ends.
@@ -28,10 +27,6 @@ func TestRenameAndDuplicateKeepTheObject(t *testing.T) {
 			if rapid.Bool().Draw(t, "overwrites") {
 				w.doAt(s, mixed(t, to))
 			}
-			if rapid.Bool().Draw(t, "ranks") { // which are then known of what goes elsewhere
-				held, _ := s.Get(from)
-				kind.RankOf(held, object.ZSet, "\xff")
-			}
 			before := wholeOf(t, s, from)
 			copies := rapid.Bool().Draw(t, "copies")
 			w.doAt(s, func(access *Access) {
@@ -42,18 +37,20 @@ func TestRenameAndDuplicateKeepTheObject(t *testing.T) {
 			if o := wholeOf(t, s, from); !copies && o != nil {
 				t.Fatalf("%+v is left", o)
 			} else if copies {
-				checkRows(t, s, from, before)
+				checkStored(t, s, from, before)
 			}
 			renamed := wholeOf(t, s, to)
 			if !renamed.Context.CoversAll(before.Context) {
 				t.Fatalf("the context %v does not cover %v", renamed.Context, before.Context)
 			}
 			before.Context = renamed.Context
-			checkRows(t, s, to, before)
+			checkStored(t, s, to, before)
 			w.doAt(s, mixed(t, to)) // it can be changed, and still tells all of itself
-			checkRows(t, s, to, wholeOf(t, s, to))
+			checkStored(t, s, to, wholeOf(t, s, to))
 			from, to = to, from
 		}
+		checkTrees(t, s)
+		checkExpiryIndex(t, s)
 	})
 }
 
@@ -140,10 +137,6 @@ func TestForgetExpired(t *testing.T) {
 		kind.SetField(e, []byte("goes"), []byte("v"))
 		kind.SetFieldDeadline(e, []byte("goes"), long+3)
 	})
-	gone := object.Key{Name: "gone"}
-	if err := setRow(s, row.AppendDueKey(nil, long, row.AppendKey(nil, gone))); err != nil {
-		t.Fatal(err)
-	}
 	forget := func(until int64) (gone int, left []string) {
 		for place := ExpiryCursor(nil); ; {
 			n, keys, next, err := s.ForgetExpired(until, place, 3)
@@ -203,7 +196,7 @@ func TestBulkLoad(t *testing.T) {
 		if len(held.Cells) != n || !kind.HasMember(held, fmt.Append(nil, n-1)) {
 			t.Fatalf("%d members, want %d", len(held.Cells), n)
 		}
-		checkRows(t, s, key, held)
+		checkStored(t, s, key, held)
 		w.doAt(s, func(access *Access) { kind.RemoveMember(access.Edit(key), []byte("0")) })
 		if held, _ := s.Get(key); held.Count(object.Set) != int64(n-1) {
 			t.Fatal("no member was removed")
@@ -211,8 +204,8 @@ func TestBulkLoad(t *testing.T) {
 	})
 }
 
-// TestViewDoesNotFollowARename reads a key whose object it has looked up before: what the rows say by then is another
-// key's.
+// TestViewDoesNotFollowARename reads a key whose object it has looked up before: what the tree holds by then is
+// another key's.
 func TestViewDoesNotFollowARename(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -224,13 +217,12 @@ func TestViewDoesNotFollowARename(t *testing.T) {
 		field = string([]byte(el.Name))
 		break
 	}
-	held, err := s.Get(from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	do(t, s, from, func(access *Access) { access.Rename(from, to) })
-	do(t, s, to, func(access *Access) { kind.SetField(access.Edit(to), []byte(field), []byte("of the other key")) })
-	if v, there := kind.Field(held, []byte(field)); there {
-		t.Errorf("a key that is gone has %q", v)
-	}
+	must(t, s.View(funcOf(func(view *Access) {
+		held := view.Object(from)
+		do(t, s, from, func(access *Access) { access.Rename(from, to) })
+		do(t, s, to, func(access *Access) { kind.SetField(access.Edit(to), []byte(field), []byte("of the other key")) })
+		if v, _ := kind.Field(held, []byte(field)); !bytes.Equal(v, make([]byte, 100)) {
+			t.Errorf("the snapshot has %q", v)
+		}
+	})))
 }

@@ -2,12 +2,14 @@ package engine
 
 import (
 	"time"
+
+	"github.com/kindredkv/kindred/engine/disk"
 )
 
 // Stats are the statistics of a store.
 type Stats struct {
 	// DiskBytes is the data in the store's files, excluding preallocated WAL space and quarantined files. CacheBytes is
-	// the size of the hot cache.
+	// the part of it that is in memory.
 	DiskBytes, CacheBytes int64
 	// DiskFree is the free disk space, or 0 if unknown. DiskShort means that the disk is so full that writes which add
 	// data are refused, and DiskRefused counts the tasks refused for that reason.
@@ -21,7 +23,7 @@ type Stats struct {
 	// Stalls counts the unsynced commits that took more than 20 ms. LongestCommit is the longest unsynced commit.
 	Stalls        uint64
 	LongestCommit time.Duration
-	// DirtyRows is the number of rows that are in the WAL and in memory, but not yet in the tables.
+	// DirtyRows is the number of records that are in the WAL, but not yet in a checkpoint.
 	DirtyRows int
 	// SiblingsDropped counts the versions that writes dropped because of MaxSiblings.
 	SiblingsDropped uint64
@@ -34,17 +36,20 @@ type Stats struct {
 
 // Stats returns the current statistics.
 func (s *Store) Stats() Stats {
-	d := s.disk.Stats()
-	out := Stats{
+	var d disk.Stats
+	if !s.db.InMemory() {
+		d = s.db.Disk().Stats()
+	}
+	return Stats{
 		DiskBytes:         d.Bytes,
-		CacheBytes:        s.cache.Bytes(),
+		CacheBytes:        max(0, s.DataInMemory()-s.UsedMemory()),
 		DiskFree:          d.Free,
 		DiskShort:         d.Short,
 		DiskRefused:       d.Refused,
-		Batches:           s.base.Sequence.Load(),
+		Batches:           s.base.Commits.Load(),
 		Changes:           s.base.Changes.Load(),
 		Stalls:            d.Stalls,
-		DirtyRows:         d.DirtyRows,
+		DirtyRows:         s.db.Unsaved(),
 		LongestCommit:     d.LongestCommit,
 		SiblingsDropped:   s.base.SiblingsDropped.Load(),
 		LastSync:          d.LastSync,
@@ -52,11 +57,4 @@ func (s *Store) Stats() Stats {
 		Compactions:       d.Compactions,
 		ReadAmplification: d.ReadAmplification,
 	}
-	for _, b := range s.shards.Batches() {
-		out.CacheBytes += b.Reading.Size()
-	}
-	return out
 }
-
-// DataInMemory estimates the bytes of keys and values in memory. It is cheap.
-func (s *Store) DataInMemory() int64 { return s.cache.Bytes() + s.UsedMemory() }

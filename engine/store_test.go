@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -97,10 +96,25 @@ func value(t *testing.T, s *Store, name string) string {
 	return string(o.Cell(cell).Newest().Value())
 }
 
-// setRow writes an empty row, bypassing the shards.
-func setRow(s *Store, key []byte) error {
-	b := s.disk.NewBatch()
-	return errors.Join(b.Set(key, nil), s.disk.ApplyLazily(b), b.Close())
+// inView reads in a view.
+func inView(t testing.TB, s *Store, key object.Key, fn func(*Access)) {
+	t.Helper()
+	task, done := &Task{Slot: key.Slot(), Func: funcOf(fn)}, make(chan struct{})
+	if !s.Read([]*Task{task}, func() { close(done) }) {
+		<-done
+	}
+	if task.Err != nil {
+		t.Fatal(task.Err)
+	}
+}
+
+func isClosed(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }
 
 func TestWritesAreThereAfterACleanRestart(t *testing.T) {
@@ -165,13 +179,13 @@ func TestActorEpochsAreNewAfterACrash(t *testing.T) {
 	if both.Birth != dot.Birth {
 		t.Fatal("merging forgot the birth")
 	}
-	// A row that is merely rewritten in the new store epoch must not revive the old actor epoch.
+	// A record that is merely rewritten in the new store epoch must not revive the old actor epoch.
 	if again := deltaOf(t, put(t, s, "k", "4").Changes[0]).Dot; again.Birth != dot.Birth {
 		t.Fatalf("birth %d, then %d", dot.Birth, again.Birth)
 	}
 }
 
-func TestMergedRowAfterACrashHasNoActorEpoch(t *testing.T) {
+func TestMergedRecordAfterACrashHasNoActorEpoch(t *testing.T) {
 	fs := disktest.NewCrashable()
 	o := testOptions(t, fs)
 	s := open(t, o)
@@ -210,16 +224,17 @@ func TestSecondOpenerIsRefused(t *testing.T) {
 // TestSummariesSurviveCrashes writes and deletes at random, crashes, and compares trees and counts with ones built from
 // the data.
 func TestSummariesSurviveCrashes(t *testing.T) {
+	roomyAndTight(t, 64<<10, testSummariesSurviveCrashes)
+}
+
+func testSummariesSurviveCrashes(t *testing.T, options optionsFunc) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	fs := disktest.NewCrashable()
 	for round := range 6 {
-		o := testOptions(t, fs)
+		o := options(t, fs)
 		o.Shards = 1 + round%3
 		s := open(t, o)
 		s.SetStandalone(round > 2) // what is removed leaves no tombstones
-		for _, b := range s.shards.Batches() {
-			b.Summaries.TurnWorth = 100
-		}
 		verifySummaries(t, s)
 		for i := range 3000 {
 			key := object.Key{DB: uint8(rng.IntN(2)), Name: fmt.Sprint(rng.IntN(700))}

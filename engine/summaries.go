@@ -1,12 +1,13 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 
-	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/summary"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 )
 
 // Verification is the result of Verify.
@@ -17,143 +18,98 @@ type Verification struct {
 	Buckets, Counts int
 }
 
-// Verify compares a slot's Merkle tree and key counts with its rows, and repairs them if they differ.
-//
-// The shard takes a snapshot and a copy of the tree between two batches, so the two match; the rows are then read
-// outside the shard. The repair is applied as a difference. Leaves are XORed and counts added, so concurrent writes do
-// not affect it.
-func (s *Store) Verify(slot object.Slot) (Verification, error) {
-	var v Verification
-	b := s.shards.Batch(slot)
-	var snapshot *disk.Moment
-	var kept summary.Slot
-	var resets int
-	var err error
-	ran := s.shards.Control(slot, func() {
-		snapshot, err = s.disk.MomentOf(slot)
-		kept, resets = b.Summaries.CopyOf(slot)
+// Verify compares a slot's Merkle tree and key counts with a snapshot of its records, and repairs them if they differ.
+// The repair is applied as a difference. Leaves are XORed and counts added, so concurrent writes do not affect it.
+func (s *Store) Verify(slot object.Slot) (v Verification, err error) {
+	s.verifying.Lock() // or a difference could be applied twice
+	defer s.verifying.Unlock()
+	var slots SlotSet
+	slots.Add(slot)
+	repair := s.db.NewBatch()
+	repair.Bind()
+	snapshot := s.db.Snapshot(&slots)
+	var difference storage.Summary
+	snapshot.Summaries(storage.Objects, func(_ object.Slot, kept *storage.Summary) { difference.Add(kept, -1) })
+	err = record.Scan(s.db, snapshot, storage.Objects, nil, Cursor{}, func(r *record.Stored) bool {
+		difference.Replace(&r.Key, 0, storage.FlagsOf(r.Value), merkle.Leaf(r.Key.Key, record.Digest(r.Object)))
+		v.Keys, v.Bytes = v.Keys+1, v.Bytes+len(r.Key.Name)+len(r.Value)
+		return true
 	})
-	if !ran {
-		return v, ErrClosed
-	}
-	if err != nil {
+	if err = errors.Join(err, snapshot.Close()); err != nil {
 		return v, fmt.Errorf("verify slot %d: %w", slot, err)
 	}
-	built, err := summary.Build(snapshot, slot, s.disk.Epoch())
-	if closeErr := snapshot.Close(); err == nil {
-		err = closeErr
+	v.Buckets, v.Counts = difference.NonZero()
+	if v.Buckets+v.Counts > 0 {
+		repair.RepairSummary(slot, &difference)
 	}
-	if err != nil {
-		return v, fmt.Errorf("verify slot %d: %w", slot, err)
+	if err = repair.Commit(); err != nil && err != storage.ErrCleared {
+		return v, err
 	}
-	v.Keys, v.Bytes = built.Keys, built.Bytes
-	diff := kept.DifferenceTo(&built.Slot)
-	v.Buckets, v.Counts = diff.Wrong()
-	if v.Buckets+v.Counts == 0 {
-		return v, nil
-	}
-	if !s.shards.Control(slot, func() { err = b.RepairSummary(slot, diff, resets) }) {
-		return v, ErrClosed
-	}
-	return v, err
-}
-
-// loadSummaries gives each shard the summaries of its slots.
-func (s *Store) loadSummaries() error {
-	all, last, err := summary.Load(s.disk)
-	if err != nil {
-		return err
-	}
-	s.base.Sequence.Store(last)
-	for slot, sum := range all {
-		if sum != nil {
-			s.shards.Batch(object.Slot(slot)).Summaries.Put(object.Slot(slot), sum)
-		}
-	}
-	return nil
+	return v, s.db.Flush()
 }
 
 // Count returns the number of live keys of a database in slots, including expired keys that are not yet removed.
 func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
-	for slot := range s.usedSlotsIn(slots).All() {
-		n += s.shards.Batch(slot).Summaries.Count(slot, db)
-	}
-	return n
+	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Counts(db).Live })
 }
 
 // SlotAt returns the slot of the n-th key that Count counts, in slot order, or false if there are too few.
 func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, bool) {
-	for slot := range s.usedSlotsIn(slots).All() {
-		n -= s.shards.Batch(slot).Summaries.Count(slot, db)
-		if n < 0 {
-			return slot, true
+	var found object.Slot
+	s.db.Summaries(storage.Objects, slots, func(slot object.Slot, sum *storage.Summary) {
+		if n >= 0 {
+			found, n = slot, n-sum.Counts(db).Live
 		}
-	}
-	return 0, false
+	})
+	return found, n < 0
 }
 
 // Keys returns the number of keys in slots over all databases, including tombstones.
 func (s *Store) Keys(slots *object.SlotSet) (n int64) {
-	for slot := range s.usedSlotsIn(slots).All() {
-		n += s.shards.Batch(slot).Summaries.Keys(slot)
-	}
-	return n
+	return s.sum(slots, (*storage.Summary).Keys)
 }
 
 // Tree returns a copy of a slot's Merkle tree.
-func (s *Store) Tree(slot object.Slot) merkle.Tree {
-	return s.shards.Batch(slot).Summaries.Tree(slot)
+func (s *Store) Tree(slot object.Slot) (tree merkle.Tree) {
+	s.db.Summary(storage.Objects, slot, func(sum *storage.Summary) { tree = sum.Tree })
+	return tree
 }
 
 // NonEmptySlots returns the slots that hold any object or tombstone.
 func (s *Store) NonEmptySlots() *object.SlotSet {
-	out := &object.SlotSet{}
-	for slot := range s.usedSlots().All() {
-		if s.Tree(slot) != (merkle.Tree{}) {
-			out.Add(slot)
-		}
-	}
-	return out
+	return s.slotsWhere(func(sum *storage.Summary) bool { return sum.Tree != merkle.Tree{} })
 }
 
 // Tombstones returns the number of tombstones in slots.
 func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
-	for slot := range s.usedSlotsIn(slots).All() {
-		n += s.shards.Batch(slot).Summaries.Tombstones(slot)
-	}
-	return n
+	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Tombstones })
 }
 
 // SlotsWithTombstones returns the slots that hold a tombstone.
 func (s *Store) SlotsWithTombstones() *object.SlotSet {
-	out := &object.SlotSet{}
-	for slot := range s.usedSlots().All() {
-		if s.shards.Batch(slot).Summaries.Tombstones(slot) > 0 {
+	return s.slotsWhere(func(sum *storage.Summary) bool { return sum.Tombstones > 0 })
+}
+
+// sum adds up a number of the summaries of slots; nil means all.
+func (s *Store) sum(slots *SlotSet, of func(*storage.Summary) int64) (n int64) {
+	s.db.Summaries(storage.Objects, slots, func(_ object.Slot, sum *storage.Summary) { n += of(sum) })
+	return n
+}
+
+func (s *Store) slotsWhere(matches func(*storage.Summary) bool) *SlotSet {
+	out := &SlotSet{}
+	s.db.Summaries(storage.Objects, nil, func(slot object.Slot, sum *storage.Summary) {
+		if matches(sum) {
 			out.Add(slot)
 		}
-	}
+	})
 	return out
 }
 
-// usedSlots returns the slots that hold or once held data. In a small store these are few.
-func (s *Store) usedSlots() *object.SlotSet {
-	out := &object.SlotSet{}
-	for _, b := range s.shards.Batches() {
-		b.Summaries.AddBegun(out)
+// Changed returns the sequence number of the last commit that changed a slot or its hints, or 0 if none has.
+func (s *Store) Changed(slot object.Slot) (sequence uint64) {
+	for _, space := range [...]storage.Space{storage.Objects, storage.Hints} {
+		s.db.Summary(space, slot, func(sum *storage.Summary) { sequence = max(sequence, sum.Changed) })
 	}
-	return out
-}
-
-// usedSlotsIn returns the intersection of usedSlots and slots.
-func (s *Store) usedSlotsIn(slots *object.SlotSet) *object.SlotSet {
-	out := s.usedSlots()
-	for i := range out {
-		out[i] &= slots[i]
-	}
-	return out
-}
-
-// Changed returns the sequence number of the last batch that changed a slot or its hints, or 0 if none has.
-func (s *Store) Changed(slot object.Slot) uint64 {
-	return max(s.shards.Batch(slot).Summaries.Changed(slot), s.hints.Changed(slot))
+	return sequence
 }

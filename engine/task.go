@@ -1,15 +1,15 @@
 package engine
 
 import (
+	"iter"
+
 	"github.com/kindredkv/kindred/engine/apply"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
-	"github.com/kindredkv/kindred/engine/view"
-	"iter"
 )
 
-// Types for running code on keys; see packages txn, apply and view.
+// Types for running code on keys; see packages txn and apply.
 type (
 	// Func is a txn function, Access its interface to keys, and Keyed a Func that declares its keys.
 	Access = txn.Access
@@ -23,7 +23,7 @@ type (
 	// Copy streams an object from another store and merges it into this one, cell by cell.
 	Copy = apply.Copy
 	// View runs read-only txn functions concurrently with the shards.
-	View = view.View
+	View = apply.View
 )
 
 // Errors of tasks.

@@ -11,9 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
-	"github.com/kindredkv/kindred/engine/text"
 	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/internal/text"
 )
 
 // textEdit is a random change of a string: mostly of a part, sometimes of all, or of the deadline.
@@ -116,7 +115,10 @@ func TestTextsAreLikeStrings(t *testing.T) {
 	var stores [2]*Store
 	start := func(i int) {
 		o := testOptions(t, files[i])
-		o.WholeCells, o.RowBytes = 2, 8*text.BlockBytes
+		o.WholeCells, o.LongBytes = 2, 8*text.BlockBytes
+		if i == 1 {
+			o = tight(o, 64<<10)
+		}
 		stores[i] = open(t, o)
 	}
 	for i := range stores {
@@ -150,37 +152,8 @@ func TestTextsAreLikeStrings(t *testing.T) {
 	}
 	for i := range stores {
 		verifySummaries(t, stores[i])
-		checkBlocks(t, stores[i], values)
+		checkTrees(t, stores[i])
 		closeStore(t, stores[i])
-	}
-}
-
-// checkBlocks checks that a store has no blocks but those of the strings that it holds.
-func checkBlocks(t *testing.T, s *Store, of map[object.Key][]byte) {
-	t.Helper()
-	rows, notes := pieceRows(t, s)
-	iter, err := s.disk.Iter(nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for key := range of {
-		r, err := s.keys.Read(key, true)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if p, ok := row.PiecesOf(r.Row()); ok {
-			g := row.Generation{Slot: key.Slot(), At: p.Generation}
-			for more := iter.Seek(g.AppendPrefix(nil)); more &&
-				bytes.Compare(iter.Key(), g.End()) < 0; more = iter.Next() {
-				rows--
-			}
-		}
-	}
-	if err := iter.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if rows != 0 || notes != 0 {
-		t.Errorf("%d rows and %d notes belong to nothing", rows, notes)
 	}
 }
 
@@ -237,6 +210,10 @@ func TestConcurrentTextsBecomeEqual(t *testing.T) {
 // TestTextsSurviveCrashes changes strings in parts and crashes. Each is then as it was after a change since the last
 // sync, and nothing else is left.
 func TestTextsSurviveCrashes(t *testing.T) {
+	roomyAndTight(t, 32<<10, testTextsSurviveCrashes)
+}
+
+func testTextsSurviveCrashes(t *testing.T, options optionsFunc) {
 	rng := rand.New(rand.NewPCG(testkit.Seed, 4))
 	fs := disktest.NewCrashable()
 	may := map[object.Key][][]byte{} // the states since the last sync, newest last
@@ -244,8 +221,8 @@ func TestTextsSurviveCrashes(t *testing.T) {
 		may[object.Key{Name: fmt.Sprint("k", i)}] = [][]byte{nil}
 	}
 	for round := range 15 {
-		o := testOptions(t, fs)
-		o.RowBytes, o.CacheBytes = 6*text.BlockBytes, 1<<16
+		o := options(t, fs)
+		o.LongBytes = 6 * text.BlockBytes
 		s := open(t, o)
 		now := map[object.Key][]byte{}
 		for key, states := range may {
@@ -256,7 +233,7 @@ func TestTextsSurviveCrashes(t *testing.T) {
 			now[key], may[key] = got, [][]byte{got}
 		}
 		verifySummaries(t, s)
-		checkBlocks(t, s, now)
+		checkTrees(t, s)
 		for range 60 {
 			key := object.Key{Name: fmt.Sprint("k", rng.IntN(len(may)))}
 			change, after := textEdit(rng, now[key])

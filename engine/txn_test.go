@@ -43,9 +43,13 @@ func amount(access *Access, key object.Key) int {
 // Transactions move amounts between keys of all shards while tasks change single keys. Nothing is lost, even in a
 // crash.
 func TestTxnsAreAtomicAndIsolated(t *testing.T) {
+	roomyAndTight(t, 4<<10, testTxnsAreAtomicAndIsolated)
+}
+
+func testTxnsAreAtomicAndIsolated(t *testing.T, options optionsFunc) {
 	const accounts, workers, rounds = 12, 8, 150
 	fs := disktest.NewCrashable()
-	o := testOptions(t, fs)
+	o := options(t, fs)
 	o.Shards = 4
 	s := open(t, o)
 	key := func(i int) object.Key { return object.Key{Name: fmt.Sprint("account", i)} }
@@ -158,7 +162,7 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 		return tx
 	}
 	s.Hold()
-	before := s.base.Sequence.Load()
+	before := s.base.Commits.Load()
 	var all []*Txn
 	for i := range txns {
 		all = append(all, begin(i%2 == 1))
@@ -170,12 +174,8 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 			t.Errorf("transaction %d ended with %v", i, tx.Tasks[0].Err)
 		}
 	}
-	shards := uint64(1)
-	if s.shards.Batch(a.Slot()) != s.shards.Batch(b.Slot()) {
-		shards = 2
-	}
-	if wrote := s.base.Sequence.Load() - before; wrote != shards {
-		t.Errorf("the transactions took %d writes of %d shards", wrote, shards)
+	if commits := s.base.Commits.Load() - before; commits != 1 {
+		t.Errorf("the transactions took %d group commits", commits)
 	}
 	if value(t, s, "a") != "5" || value(t, s, "b") != "5" {
 		t.Errorf("a is %q, b is %q", value(t, s, "a"), value(t, s, "b"))
@@ -190,7 +190,7 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 	s := open(t, o)
 	defer closeStore(t, s)
 	hash, own := object.Key{Name: "hash"}, object.Key{Name: "own"}
-	for i := 0; s.shards.Batch(own.Slot()) == s.shards.Batch(hash.Slot()); i++ {
+	for i := 0; (own.Slot() < object.Slots/2) == (hash.Slot() < object.Slots/2); i++ {
 		own.Name = fmt.Sprint("own", i)
 	}
 	do(t, s, hash, func(access *Access) {
@@ -234,6 +234,7 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 func TestTxnLooksUpEachKeyAFewTimes(t *testing.T) {
 	const parts, limit = 500, 10
 	s := open(t, testOptions(t, disktest.NewCrashable()))
+	defer closeStore(t, s)
 	of := map[object.Key]int{}
 	looked := 0
 	tx := &Txn{Part: func(key object.Key) int { looked++; return of[key] }}

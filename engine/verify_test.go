@@ -2,13 +2,15 @@ package engine
 
 import (
 	"fmt"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/summary"
+	"github.com/kindredkv/kindred/engine/storage"
 )
 
 // verify runs Verify and returns its findings.
@@ -21,10 +23,12 @@ func verify(t *testing.T, s *Store, slot object.Slot) Verification {
 	return v
 }
 
-// damage changes a slot's summary between two batches, because the shard reads its summaries without the lock.
-func damage(s *Store, slot object.Slot, difference *summary.Slot) {
-	b := s.shards.Batch(slot)
-	s.shards.Control(slot, func() { b.Summaries.Mend(slot, difference, b.Summaries.Changed(slot)) })
+// damage adds a difference to a slot's summary.
+func damage(t *testing.T, s *Store, slot object.Slot, difference *storage.Summary) {
+	t.Helper()
+	b := s.db.NewBatch()
+	b.RepairSummary(slot, difference)
+	must(t, b.Commit())
 }
 
 func TestVerifyRepairsTreesAndCounts(t *testing.T) {
@@ -39,7 +43,9 @@ func TestVerifyRepairsTreesAndCounts(t *testing.T) {
 	if v := verify(t, s, slot); v.Buckets != 0 || v.Counts != 0 || v.Keys != 50 || v.Bytes == 0 {
 		t.Fatalf("a sound slot: %+v", v)
 	}
-	damage(s, slot, &summary.Slot{Tree: merkle.Tree{3: 1 << 17, 9: 1}, Live: []int64{-1}, Tombstones: 5})
+	wrong := &storage.Summary{Tree: merkle.Tree{3: 1 << 17, 9: 1}, Tombstones: 5}
+	wrong.Replace(&storage.Key{}, storage.Live, 0, 0)
+	damage(t, s, slot, wrong)
 	if v := verify(t, s, slot); v.Buckets != 2 || v.Counts != 2 {
 		t.Fatalf("a damaged slot: %+v", v)
 	}
@@ -47,7 +53,7 @@ func TestVerifyRepairsTreesAndCounts(t *testing.T) {
 	if v := verify(t, s, slot); v.Buckets+v.Counts != 0 {
 		t.Fatalf("after mending: %+v", v)
 	}
-	// The repair is on disk too, and the earlier journal is not applied twice.
+	// The repair is on disk too, and is not applied twice.
 	if err := s.Sync(); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +67,11 @@ func TestVerifyRepairsTreesAndCounts(t *testing.T) {
 // TestVerifyDuringWrites verifies a slot repeatedly while it is written. Correct trees must never look wrong, and a
 // wrong one is repaired exactly.
 func TestVerifyDuringWrites(t *testing.T) {
-	s := open(t, testOptions(t, disktest.New()))
+	roomyAndTight(t, 4<<10, testVerifyDuringWrites)
+}
+
+func testVerifyDuringWrites(t *testing.T, options optionsFunc) {
+	s := open(t, options(t, disktest.New()))
 	defer closeStore(t, s)
 	put(t, s, "{a}", "x")
 	slot := object.SlotOf("{a}")
@@ -82,9 +92,9 @@ func TestVerifyDuringWrites(t *testing.T) {
 	for i := range 60 {
 		wrong := i%3 == 2
 		if wrong {
-			wrongTree := &summary.Slot{}
+			wrongTree := &storage.Summary{}
 			wrongTree.Tree[i%16] = 77
-			damage(s, slot, wrongTree)
+			damage(t, s, slot, wrongTree)
 		}
 		if v := verify(t, s, slot); (v.Buckets > 0) != wrong {
 			t.Errorf("round %d: %+v", i, v)
@@ -96,25 +106,33 @@ func TestVerifyDuringWrites(t *testing.T) {
 	verifySummaries(t, s)
 }
 
-// TestVerifyDuringClear clears the store between the check of a slot and its repair, which makes the findings obsolete.
+// TestVerifyDuringClear clears the store while a damaged slot is verified, which makes the findings obsolete.
 func TestVerifyDuringClear(t *testing.T) {
-	s := open(t, testOptions(t, disktest.New()))
+	var armed atomic.Bool
+	var s *Store
+	var clearing sync.WaitGroup
+	s = open(t, testOptions(t, disktest.Refusing(disktest.New(), func(op disktest.Op) error {
+		if disktest.Writes(op) && armed.CompareAndSwap(true, false) { // Verify's scan flushes the damage to the log
+			clearing.Go(func() {
+				if err := s.Clear(); err != nil {
+					t.Error(err)
+				}
+			})
+			for s.Keys(nil) > 0 {
+				runtime.Gosched()
+			}
+		}
+		return nil
+	})))
 	defer closeStore(t, s)
 	put(t, s, "{a}1", "x")
 	slot := object.SlotOf("{a}")
-	_, resets := s.shards.Batch(slot).Summaries.CopyOf(slot)
-	if err := s.Clear(); err != nil {
-		t.Fatal(err)
-	}
-	diff := &summary.Slot{Tombstones: 7}
-	diff.Tree[2] = 5
-	b := s.shards.Batch(slot)
-	if !s.shards.Control(slot, func() {
-		if err := b.RepairSummary(slot, diff, resets); err != nil {
-			t.Error(err)
-		}
-	}) {
-		t.Fatal("the shard is gone")
+	damage(t, s, slot, &storage.Summary{Tree: merkle.Tree{2: 5}, Tombstones: 7})
+	armed.Store(true)
+	verify(t, s, slot)
+	clearing.Wait()
+	if n := s.Keys(nil); n != 0 {
+		t.Errorf("%d keys are counted", n)
 	}
 	verifySummaries(t, s)
 }

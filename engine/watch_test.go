@@ -6,7 +6,6 @@ import (
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 // A watcher is notified of every kind of change to its key, before the submitter, and may submit tasks then.
@@ -58,7 +57,7 @@ func TestWatch(t *testing.T) {
 	closeStore(t, elsewhere)
 	do(t, s, key, func(access *Access) { access.Merge(key, foreign) })
 	expect("a merge", key)
-	hint := &Task{Slot: key.Slot(), Func: funcOf(put(key)), FallbackFor: []row.Owner{"someone"}}
+	hint := &Task{Slot: key.Slot(), Func: funcOf(put(key)), FallbackFor: []Owner{"someone"}}
 	finish(s, hint)
 	expect("a hint", key)
 	s.Unwatch(key)

@@ -26,22 +26,14 @@ type memoryBound struct {
 	slack int64
 }
 
-const (
-	// memoryCacheShare gives the hot cache of an in-memory store 1/16 of maxmemory.
-	memoryCacheShare = 16
-	// Rows may take 5/8 of maxmemory, as the store counts them. Overwritten and deleted rows stay until compaction, and
-	// the garbage collector needs headroom.
-	memoryRowsShare, memoryRowsOf = 5, 8
-	slackShare                    = 16
-	minSlack                      = 1 << 20
-)
+const slackShare, minSlack = 64, 1 << 20
 
 // boundOf derives the memory limit from a configuration.
 func boundOf(c *config.Config) memoryBound {
 	if c.Dir != "" || c.MaxMemory == 0 {
 		return memoryBound{}
 	}
-	b := memoryBound{bytes: max(1, c.MaxMemory/memoryRowsOf*memoryRowsShare), eviction: evictions[c.MaxMemoryPolicy]}
+	b := memoryBound{bytes: dataBytes(c), eviction: evictions[c.MaxMemoryPolicy]}
 	if b.eviction.Evicts {
 		b.slack = b.bytes/slackShare + minSlack
 	}
@@ -88,7 +80,7 @@ func (n *Node) applyBound(c *config.Config) {
 }
 
 // typicalKey is the assumed size of a key in bytes, used to size the usage table.
-const typicalKey = 512
+const typicalKey = 128
 
 // usageTable returns the access statistics table that the eviction policy needs, or nil if it needs none.
 func usageTable(b memoryBound, now int64) *usage.Table {

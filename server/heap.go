@@ -11,33 +11,28 @@ import (
 )
 
 const (
-	// diskOverhead is the memory needed in addition to the hot cache: memtables, blocks, buffers and GC headroom.
-	diskOverhead = 256 << 20
-	// memoryOverhead is the equivalent for an in-memory store, whose parts are sized by maxmemory. Without it, garbage
-	// collection halves the write throughput of a 64 MB store.
-	memoryOverhead = 12 << 20
+	// heapOverhead is what the heap may take on top of maxmemory and a sixteenth of it.
+	heapOverhead = 16 << 20
 	// heapShare is the percentage of the machine's memory that the heap may use when maxmemory is not set.
 	heapShare = 70
 )
 
 // heapLimit returns the soft memory limit for the Go runtime, or 0 if unknown.
 func heapLimit(c *config.Config) int64 {
-	switch {
-	case c.MaxMemory > 0 && c.Dir == "":
-		return c.MaxMemory + c.MaxMemory/16 + memoryOverhead
-	case c.MaxMemory > 0:
-		return c.MaxMemory + c.MaxMemory/8 + diskOverhead
+	if c.MaxMemory > 0 {
+		return c.MaxMemory + c.MaxMemory/16 + heapOverhead
 	}
 	return totalMemory() / 100 * heapShare
 }
 
 // heap manages the runtime's memory limit and returns unused memory to the OS.
 type heap struct {
-	limit atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
-	set   int64        // the limit last passed to the runtime
-	stop  chan struct{}
-	last  heapStats // at the last idle check
-	freed uint64    // total allocation when memory was last returned
+	limit   atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
+	set     int64        // the limit last passed to the runtime
+	percent int          // the GC percentage last passed to the runtime
+	stop    chan struct{}
+	last    heapStats // at the last idle check
+	freed   uint64    // total allocation when memory was last returned
 }
 
 // heapStats are Go runtime statistics, in bytes.
@@ -63,7 +58,7 @@ func readHeap() heapStats {
 func manageHeap(data func() int64) *heap {
 	h := &heap{stop: make(chan struct{})}
 	go h.run()
-	go h.followShrinking(data)
+	go h.followData(data)
 	return h
 }
 
@@ -77,17 +72,17 @@ func (h *heap) bound(c *config.Config) {
 func (h *heap) close() { close(h.stop) }
 
 const (
-	heapInterval = time.Second
-	// idleAfter is the number of intervals between checks for memory to return.
-	idleAfter = 10
-	// worthFreeing is the minimum amount to return, and the minimum allocation since memory was last returned.
+	heapInterval = 500 * time.Millisecond
+	// An idle process, which allocates less than idleBytes in an interval, returns at least minIdleFree at a time.
+	idleBytes, minIdleFree = 1 << 20, 8 << 20
+	// worthFreeing is the least loss of data after which memory is returned even under load.
 	worthFreeing = 32 << 20
 )
 
 func (h *heap) run() {
 	ticker := time.NewTicker(heapInterval)
 	defer ticker.Stop()
-	for n := 1; ; n++ {
+	for {
 		now := readHeap()
 		if limit := h.limit.Load(); limit > 0 {
 			limit = limitFor(limit, now.live)
@@ -96,13 +91,11 @@ func (h *heap) run() {
 				h.set = limit
 			}
 		}
-		if n%idleAfter == 0 {
-			if now.idle(h.last) && now.allocated-h.freed > worthFreeing {
-				debug.FreeOSMemory()
-				h.freed = now.allocated
-			}
-			h.last = now
+		if now.idle(h.last) && now.allocated-h.freed > uint64(max(minIdleFree, now.live/16)) {
+			debug.FreeOSMemory()
+			h.freed = now.allocated
 		}
+		h.last = now
 		select {
 		case <-h.stop:
 			return
@@ -112,7 +105,7 @@ func (h *heap) run() {
 }
 
 // limitFor raises limit to at least an eighth above the live heap; with less headroom the GC would run constantly. An
-// eighth is enough because most of the heap is rows, which have no pointers and are cheap to collect.
+// eighth is enough because most of the heap is records and pages, which have no pointers and are cheap to collect.
 func limitFor(limit, live int64) int64 {
 	step := min(16<<20, max(1<<20, limit/16))
 	if lowest := live + live/8 + step; lowest > limit {
@@ -122,7 +115,26 @@ func limitFor(limit, live int64) int64 {
 }
 
 // idle reports whether the process holds much unused memory and has allocated little since before. The runtime retains
-// about the size of the live heap, and reconsiders only at a collection.
+// the headroom of the collector, and reconsiders only at a collection.
 func (f heapStats) idle(before heapStats) bool {
-	return f.used-f.live > max(worthFreeing, f.live/4) && f.allocated-before.allocated < uint64(f.used)/8
+	return f.used-f.live > minIdleFree && f.allocated-before.allocated < idleBytes
+}
+
+// minHeadroom is the least garbage that accumulates between two collections.
+const minHeadroom = 32 << 20
+
+// gcPercent returns by how much the heap may grow between collections. The default of 100 suits objects that the
+// collector has to trace. Records and pages cost it little, and would double the resident size, so they get a twelfth.
+func gcPercent(live, data int64) int {
+	data = min(data, live)
+	return int(100 * max(live-data+data/12, minHeadroom) / max(live, minHeadroom/4))
+}
+
+// pace sets the GC percentage, unless GOGC is set. That stops the world, so small changes are ignored.
+func (h *heap) pace(data int64) {
+	percent := gcPercent(readHeap().live, data)
+	if os.Getenv("GOGC") == "" && (percent > h.percent*5/4 || percent < h.percent*4/5) {
+		debug.SetGCPercent(percent)
+		h.percent = percent
+	}
 }

@@ -7,9 +7,9 @@ import (
 
 const shrinkInterval = 100 * time.Millisecond
 
-// followShrinking returns memory to the system when the store has lost most of its data, as by FLUSHALL. The runtime
-// would keep it until the next collection, which is far off in a process that has just become idle.
-func (h *heap) followShrinking(data func() int64) {
+// followData paces the collector, and returns memory to the system when the store has lost most of its data, as by
+// FLUSHALL. The runtime would keep it until the next collection, which is far off in a process that has become idle.
+func (h *heap) followData(data func() int64) {
 	ticker := time.NewTicker(shrinkInterval)
 	defer ticker.Stop()
 	var s shrinking
@@ -19,6 +19,7 @@ func (h *heap) followShrinking(data func() int64) {
 			return
 		case <-ticker.C:
 		}
+		h.pace(data())
 		if s.observe(data()) {
 			debug.FreeOSMemory()
 		}
@@ -31,8 +32,8 @@ type shrinking struct {
 	since int   // samples since then, counted from 1; 0 when memory is not being returned
 }
 
-// shrinkSamples is for how many samples memory is returned, at doubling intervals, because the store releases its
-// memtables and tables in the background.
+// shrinkSamples is for how many samples memory is returned, at doubling intervals, because a running checkpoint or
+// snapshot may still refer to the data.
 const shrinkSamples = 64
 
 // observe takes a sample and reports whether to return memory.

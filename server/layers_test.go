@@ -43,22 +43,16 @@ var layers = []string{
 		"cluster/transport/memnet",
 
 	"engine",
-	"engine/view",
-	"engine/apply",
+	"engine/apply engine/legacy",
 	"engine/txn",
-	"engine/batch",
-	"engine/lookup engine/scan",
-	"engine/disk/disktest engine/expiry engine/generation engine/hint engine/ranks engine/runs engine/summary",
-	"engine/disk",
-	"engine/dirty engine/overlay",
-	"engine/row engine/underway",
-	"engine/backlog engine/cache engine/changelog engine/kind engine/merkle engine/quota engine/usage " +
-		"engine/watch",
+	"engine/record",
+	"engine/storage",
+	"engine/btree engine/disk/disktest engine/table",
+	"engine/changelog engine/disk engine/kind engine/merkle engine/usage",
 	"engine/object",
 	"engine/causal",
-	"engine/presence engine/rank engine/text",
 
-	"internal/lua",
+	"internal/lua internal/text",
 	"internal/geo internal/glob internal/hyperloglog internal/mem internal/mutant internal/redisint " +
 		"internal/testkit internal/throttle internal/tlsstream internal/wire",
 }
@@ -67,23 +61,22 @@ var layers = []string{
 var pure = map[string][]string{
 	"cluster/ring":   {"engine/object", "engine/causal"},
 	"cluster/quorum": {},
-	"engine/causal":  {"engine/text"},
-	"engine/text":    {"internal/mem"},
-	"engine/rank":    {},
+	"engine/causal":  {"internal/text"},
+	"internal/text":  {"internal/mem"},
 	"internal/mem":   {},
-	"engine/object":  {"engine/causal", "engine/rank", "internal/mem", "engine/text"},
+	"engine/object":  {"engine/causal", "internal/mem", "internal/text"},
 	"engine/merkle":  {"engine/object", "engine/causal"},
 	"internal/geo":   {},
 	"internal/glob":  {},
 	"engine/kind": {
-		"engine/object", "engine/causal", "internal/hyperloglog", "engine/rank", "internal/mem", "internal/redisint",
+		"engine/object", "engine/causal", "internal/hyperloglog", "internal/mem", "internal/redisint",
 	},
-	"engine/usage":   {"engine/object"},
-	"engine/overlay": {"engine/object", "engine/causal", "engine/kind", "engine/rank", "engine/row"},
-	"engine/row":     {"engine/object", "engine/causal", "engine/merkle", "internal/mutant"},
-	"resp/rdb":       {},
-	"resp/acl":       {"internal/glob"},
-	"resp/tracking":  {},
+	"engine/usage":  {"engine/object"},
+	"engine/btree":  {"internal/mem"},
+	"engine/table":  {"engine/object", "engine/merkle", "internal/mem"},
+	"resp/rdb":      {},
+	"resp/acl":      {"internal/glob"},
+	"resp/tracking": {},
 
 	"internal/hyperloglog": {},
 	"internal/redisint":    {},
@@ -95,7 +88,7 @@ var pure = map[string][]string{
 // importers are the only packages that may import a library, tests included. The benchmark measures Pebble without a
 // store.
 var importers = map[string][]string{
-	"github.com/cockroachdb/pebble/": {"engine/disk", "engine/disk/disktest", "bench"},
+	"github.com/cockroachdb/pebble/": {"engine/disk", "engine/disk/disktest", "engine/legacy", "bench"},
 }
 
 // impure are packages of the standard library that do I/O or imply concurrency.

@@ -189,7 +189,7 @@ func exported() []metric {
 		newMetric("disk_refused_writes_total", "Client and peer writes rejected because the disk was nearly full.",
 			counter,
 			func(n *Node) float64 { return float64(n.store.Stats().DiskRefused) }),
-		newMetric("store_cache_bytes", "Bytes held by the hot cache.", gauge,
+		newMetric("store_cache_bytes", "Bytes of a disk store's data that are in memory.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().CacheBytes) }),
 		newMetric("members_alive", "Members that this node can reach, itself included.", gauge,
 			func(n *Node) float64 { alive, _ := n.members(); return float64(alive) }),

@@ -12,20 +12,22 @@ import (
 // shards returns the number of store shards. More than one per two CPUs would compete with the connections they serve.
 func shards() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
-// Without maxmemory, the hot cache gets 1/8 of the machine's memory. The rest of the process peaks at about as much
-// again.
+// Without maxmemory, a store on disk keeps data in up to a third of the machine's memory.
 const (
-	cacheShare   = 8
+	cacheShare   = 3
 	defaultCache = 256 << 20 // if the machine's memory is unknown
 )
 
-// cacheBytes returns the capacity of the hot cache.
+// dataBytes returns the part of maxmemory that is for data. The rest is headroom for the garbage collector.
+func dataBytes(c *config.Config) int64 { return c.MaxMemory - c.MaxMemory/16 }
+
+// blockCacheBytes returns the size of Pebble's block cache, or 0 for the default.
+func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
+
+// cacheBytes returns how much data a store on disk keeps in memory.
 func cacheBytes(c *config.Config) int64 {
-	switch {
-	case c.MaxMemory > 0 && c.Dir == "":
-		return max(1, c.MaxMemory/memoryCacheShare)
-	case c.MaxMemory > 0:
-		return c.MaxMemory
+	if c.MaxMemory > 0 {
+		return dataBytes(c) - blockCacheBytes(c)
 	}
 	if total := totalMemory(); total > 0 {
 		return total / cacheShare

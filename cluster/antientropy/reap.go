@@ -293,7 +293,7 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 	for _, i := range items {
 		slot := i.key.Slot()
 		changed := r.o.Store.Changed(slot)
-		own, err := r.o.Store.Get(i.key)
+		own, err := r.o.Store.Peek(i.key)
 		s := state{state: agreeDiffers}
 		switch {
 		case err != nil:

@@ -132,11 +132,7 @@ func (m *Snapshot) Held() ([]byte, error) {
 	if m.closed {
 		return nil, ErrGone
 	}
-	hints, err := m.HintTrees()
-	if err != nil {
-		return nil, err
-	}
-	own := m.own()
+	hints, own := m.HintTrees, m.own()
 	var b []byte
 	for slot := range object.Slot(object.Slots) {
 		owned := m.Slots.Has(slot) && own.Has(slot)

@@ -13,7 +13,6 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 )
 
 type body func(*engine.Access)
@@ -110,7 +109,9 @@ func TestSnapshotsAreStable(t *testing.T) {
 		if i%10 == 7 {
 			e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 7, Birth: 1}, Time: causal.Time(i + 1)})
 			kind.Set(e, []byte(value+"hint"), false)
-			do(t, s, key.Slot(), func(access *engine.Access) { access.KeepHint(key, []row.Owner{"away"}, e.Result()) })
+			do(t, s, key.Slot(), func(access *engine.Access) {
+				access.KeepHint(key, []engine.Owner{"away"}, e.Result())
+			})
 			hinted[name] = value + "hint"
 		}
 	}

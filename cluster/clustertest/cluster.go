@@ -34,9 +34,9 @@ type Config struct {
 	// InlineBytes limits the size of the cells stored in an object's own row: 0 keeps the default and -1 inlines
 	// nothing. Any value but 0 also makes stores queue small commits.
 	InlineBytes int
-	// RowBytes limits the length of a row; 0 keeps the default. Any other value also moves commands that scan a few
+	// LongBytes limits the length of a row; 0 keeps the default. Any other value also moves commands that scan a few
 	// rows off the shard, to the background.
-	RowBytes int
+	LongBytes int
 	// MaxWhole limits the size in bytes of an object that is sent in one message; 0 keeps the default.
 	MaxWhole int64
 	// RepairRate is the anti-entropy rate in bytes per second. 0 pauses it, for tests of what must work without it.
@@ -219,10 +219,11 @@ func (n *Node) start() error {
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Sync, o.Logger = "/data", n.disk, 1, 4<<20, c.config.Sync, log
 	o.MaxSiblings, o.HintBytes, o.MaxDrift = c.config.MaxSiblings, c.config.HintBytes, c.config.MaxDrift
 	if c.config.InlineBytes != 0 {
-		o.InlineBytes, o.QueuedRows = c.config.InlineBytes, 1
+		o.InlineBytes = c.config.InlineBytes
+		o.CacheBytes, o.CheckpointBytes = 32<<10, 64<<10 // so that pages are saved, evicted and loaded
 	}
-	if c.config.RowBytes != 0 {
-		o.RowBytes, o.MaxShardScan = c.config.RowBytes, 3
+	if c.config.LongBytes != 0 {
+		o.LongBytes, o.MaxShardScan = c.config.LongBytes, 3
 	}
 	if c.config.MaxWhole != 0 {
 		o.MaxWhole = c.config.MaxWhole
@@ -308,20 +309,20 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 				Weight:     1, State: n.state, Replicas: uint16(c.config.Replicas), Vnodes: 16,
 			},
 			Cluster: "test", Secret: []byte("secret"), Join: seeds, Transport: g,
-			Storage: storage{n.Store, n.state == ring.Joining}, Logger: log,
+			Storage: metaStore{n.Store, n.state == ring.Joining}, Logger: log,
 		},
 	})
 }
 
-// storage keeps the member records in the node's store.
-type storage struct {
+// metaStore keeps the member records in the node's store.
+type metaStore struct {
 	store *engine.Store
 	// joined means that the node has met its peers. This harness starts the initial nodes as members, whereas real
 	// nodes start as joining, so a log that is damaged near its beginning must not turn a node into a one-node cluster.
 	joined bool
 }
 
-func (s storage) Load() ([]byte, error) {
+func (s metaStore) Load() ([]byte, error) {
 	kept, err := s.store.LoadMeta("members")
 	if records, _ := membership.Decode(kept); s.joined && len(records) == 1 && records[0].State == ring.Member {
 		return nil, err
@@ -329,7 +330,7 @@ func (s storage) Load() ([]byte, error) {
 	return kept, err
 }
 
-func (s storage) Save(b []byte) error { return s.store.SaveMeta("members", b) }
+func (s metaStore) Save(b []byte) error { return s.store.SaveMeta("members", b) }
 
 // Stop shuts a node down cleanly.
 func (c *Cluster) Stop(i int) {

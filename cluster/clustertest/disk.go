@@ -123,7 +123,7 @@ func (c *Cluster) FlipBit(i int, rng *rand.Rand) string {
 	}
 	var files []string
 	for _, name := range names {
-		if strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".log") {
+		if strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".wal") {
 			files = append(files, "/data/"+name)
 		}
 	}

@@ -7,28 +7,25 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/storage"
 )
 
 // flipTree flips a bit of a slot's tree on the disk of a node that is not running.
 func (c *clients) flipTree(i int, slot object.Slot) {
 	c.t.Helper()
-	o := engine.DefaultOptions().Options
+	o := storage.Options{
+		Options: engine.DefaultOptions().Options, Partitions: 1, CacheBytes: 1 << 20, CheckpointBytes: 1 << 20,
+	}
 	o.Dir, o.FS = "/data", c.Nodes[i].disk.mem
-	store, err := disk.Open(o, func(*disk.Disk) error { return nil })
+	db, err := storage.Open(o, func(*storage.DB) error { return nil })
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	flipped, err := store.Get(row.SummaryKey(slot))
-	if flipped == nil || err != nil {
-		c.t.Fatal("no summary", err)
-	}
-	flipped[len(flipped)/2] ^= 1 << 5
-	b := store.NewBatch()
-	if err := errors.Join(b.Set(row.SummaryKey(slot), flipped), store.ApplySynced(b), b.Close(),
-		store.Close()); err != nil {
+	b := db.NewBatch()
+	b.RepairSummary(slot, &storage.Summary{Tree: merkle.Tree{7: 1 << 5}})
+	if err := errors.Join(b.Commit(), db.Close()); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -153,7 +153,7 @@ func (rep *replica) serveFetch(request *transport.Request) error {
 
 // appendFetched appends the response for one key. An empty context always gets a whole object.
 func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context) ([]byte, error) {
-	own, err := rep.Store.Get(key)
+	own, err := rep.Store.Peek(key)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package rebalance
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -123,24 +122,13 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 	}
 	cursor := binary.BigEndian.Uint64(rest)
 	page, worker := transfer.NewPage(peers.EndOfKeys), b.pageWorker(change)
-	var failed error
 	err = b.store.Scan(set, peers.PositionOf(cursor), func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		worker.Yield(b.peers.Context())
-		switch {
-		case b.store.InPages(o):
+		if b.store.InPages(o) {
 			o = transfer.TooLarge
-		case o.Cut > 0:
-			o, failed = b.store.Whole(key)
-			switch {
-			case errors.Is(failed, engine.ErrTooLarge): // replaced since the scan saw it
-				o, failed = transfer.TooLarge, nil
-			case failed != nil || o == nil:
-				return failed == nil // just reaped
-			}
 		}
 		return page.Add(peers.CursorAt(p), key, o)
 	})
-	err = errors.Join(err, failed)
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}

@@ -128,7 +128,7 @@ func (p *Planner) bytesPerSlot() float64 {
 	keys, bytes := 0, 0
 	err := p.store.Sample(held, positions, sampleRun, func(key object.Key, o *object.Object) {
 		keys++
-		bytes += len(key.Name) + len(object.Append(nil, o)) + o.Cut
+		bytes += len(key.Name) + len(object.Append(nil, o))
 	})
 	if err != nil || keys == 0 {
 		return 0

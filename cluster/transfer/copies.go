@@ -188,13 +188,13 @@ func (c *Copies) fetch(
 
 // covers reports whether this store has seen all of a context.
 func (c *Copies) covers(key object.Key, context causal.Context) (bool, error) {
-	own, err := c.Store.Get(key)
+	own, err := c.Store.Peek(key)
 	return own != nil && own.Context.CoversAll(context), err
 }
 
 // Push makes a peer cover this store's current version of a key. sent is false if it already did.
 func (c *Copies) Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent bool, err error) {
-	own, err := c.Store.Get(key)
+	own, err := c.Store.Peek(key)
 	if err != nil || own == nil {
 		return false, err
 	}

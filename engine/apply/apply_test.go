@@ -3,24 +3,18 @@ package apply_test
 import (
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/kindredkv/kindred/engine/apply"
-	"github.com/kindredkv/kindred/engine/batch"
-	"github.com/kindredkv/kindred/engine/cache"
-	"github.com/kindredkv/kindred/engine/disk/disktest"
-	"github.com/kindredkv/kindred/engine/expiry"
-	"github.com/kindredkv/kindred/engine/generation"
-	"github.com/kindredkv/kindred/engine/hint"
-	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/presence"
-	"github.com/kindredkv/kindred/engine/quota"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/engine/txn"
-	"github.com/kindredkv/kindred/engine/watch"
 )
 
 type funcOf func(*txn.Access)
@@ -37,26 +31,20 @@ func (b onKey) Keys(yield func(object.Key) bool) { yield(b.key) }
 
 func open(t *testing.T, shards int) (*apply.Shards, *txn.Base) {
 	t.Helper()
-	d := disktest.Open(t, disktest.New(), time.Now)
-	var err error
-	base := &txn.Base{Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, Base: &batch.Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{},
-		Observer: &watch.Observer{},
-		Now:      time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
-	}}
-	base.Generations = generation.New(d, base.Present, base.RowBytes)
-	if base.Hints, err = hint.Open(d, 1000); err != nil {
+	db, err := storage.Open(storage.Options{Partitions: shards, Options: disk.Options{
+		Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+	}}, func(*storage.DB) error { return nil })
+	if err != nil {
 		t.Fatal(err)
 	}
-	if base.Cache, err = cache.New(1 << 20); err != nil {
-		t.Fatal(err)
+	base := &txn.Base{
+		DB: db, Layout: record.Layout{InlineBytes: 200, LongBytes: 1000}, Now: time.Now, Flushed: func() {},
+		Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, MaxShardScan: 100,
 	}
 	all := apply.New(base, shards)
-	base.Keys = lookup.New(d, base.Cache, base.Present, all.Parts())
 	t.Cleanup(func() {
 		all.Close()
-		base.Cache.Close()
-		if err := d.Close(); err != nil {
+		if err := db.Close(); err != nil {
 			t.Error(err)
 		}
 	})
@@ -76,10 +64,12 @@ func appends(key object.Key, letter string) *apply.Task {
 
 func value(t *testing.T, base *txn.Base, key object.Key) string {
 	t.Helper()
-	o, err := base.Keys.Get(key)
+	r, err := record.Load(base.DB, storage.Objects, key)
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer r.Release()
+	o := r.Object
 	if o == nil {
 		return ""
 	}
@@ -121,7 +111,7 @@ func TestTasksOfASlotAreInOrder(t *testing.T) {
 // Tasks submitted while the shards are held form one batch.
 func TestHeldTasksAreOneBatch(t *testing.T) {
 	all, base := open(t, 1)
-	before, ended := base.Sequence.Load(), 0
+	before, ended := base.Commits.Load(), 0
 	all.Hold()
 	for i := range 10 {
 		if all.Do([]*apply.Task{appends(object.Key{Name: fmt.Sprint(i)}, "x")}, func() { ended++ }) {
@@ -129,7 +119,7 @@ func TestHeldTasksAreOneBatch(t *testing.T) {
 		}
 	}
 	all.Release()
-	if batches := base.Sequence.Load() - before; batches != 1 || ended != 10 || all.Held() {
+	if batches := base.Commits.Load() - before; batches != 1 || ended != 10 || all.Held() {
 		t.Errorf("%d batches, %d tasks ended", batches, ended)
 	}
 }
@@ -140,7 +130,7 @@ func TestTxns(t *testing.T) {
 	var keys []object.Key
 	for i := 0; len(keys) < 3; i++ {
 		key := object.Key{Name: fmt.Sprint("k", i)}
-		same := func(other object.Key) bool { return all.Batch(other.Slot()) == all.Batch(key.Slot()) }
+		same := func(other object.Key) bool { return other.Slot()/(object.Slots/4) == key.Slot()/(object.Slots/4) }
 		if !slices.ContainsFunc(keys, same) {
 			keys = append(keys, key)
 		}

@@ -1,22 +1,8 @@
 package apply
 
-// wake makes the shard process readers' cache offers. It uses a new goroutine, because the calling reader may hold
-// something that queued tasks wait for.
-func (sh *shard) wake() {
-	sh.mu.Lock()
-	start := !sh.draining && !sh.dead
-	if start {
-		sh.draining = true
-	}
-	sh.mu.Unlock()
-	if start {
-		go sh.drain(-1)
-	}
-}
-
 // idle reports whether the shard has no work. mu must be held.
 func (sh *shard) idle() bool {
-	return len(sh.queue)+len(sh.controls) == 0 && !sh.batch.Offers.Some() && !sh.batch.Reading.Offered()
+	return len(sh.queue)+len(sh.controls) == 0
 }
 
 // control runs f as the shard's writer, between two batches. It returns false if the shard is dead and f did not run.

@@ -3,8 +3,6 @@ package apply
 import (
 	"slices"
 	"sync"
-
-	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // While a commit group waits on a goroutine for a busy shard, new transactions join that group. Otherwise each would
@@ -44,9 +42,6 @@ func (b *pendingGroup) absorb(from *commitGroup) bool {
 		slices.ContainsFunc(from.shards, func(sh *shard) bool { return !slices.Contains(to.shards, sh) }) {
 		return false
 	}
-	for _, tx := range from.txns {
-		tx.group = to
-	}
 	to.txns = append(to.txns, from.txns...)
 	clear(from.txns)
 	from.txns = from.txns[:0]
@@ -70,12 +65,12 @@ func (g *commitGroup) start() bool {
 			return false
 		}
 	}
-	g.run(txn.ScanLimit)
+	g.run()
 	g.recycle()
 	return true
 }
 
-// acquireAndRun waits for the missing shards and runs the transactions. A single transaction has no scan limit.
+// acquireAndRun waits for the missing shards and runs the transactions.
 func (g *commitGroup) acquireAndRun(missing []*shard) {
 	for _, sh := range missing {
 		if free := sh.acquire(); free != nil {
@@ -84,11 +79,7 @@ func (g *commitGroup) acquireAndRun(missing []*shard) {
 	}
 	all := g.all
 	all.pending.close(g)
-	limit := txn.ScanLimit
-	if len(g.txns) == 1 {
-		limit = txn.NoScanLimit
-	}
-	g.run(limit)
+	g.run()
 	txns := slices.Clone(g.txns)
 	g.recycle()
 	if len(txns) == 1 {

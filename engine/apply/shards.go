@@ -1,9 +1,9 @@
-// Package apply implements a store's shards, the only writers of its keys.
+// Package apply decides where and when txn functions run.
 //
-// Each shard owns a range of slots and runs their tasks in submission order, so an atomic command needs no lock. All
-// queued tasks form one group commit, which is written and then published to readers. Start with shard.go. Package txn
-// is the tasks' interface to keys, and package batch holds their uncommitted changes.
+// Writes run in shards. Each owns a range of slots and runs their tasks in submission order, so an atomic command needs
+// no lock, and all queued tasks share one group commit. Start with shard.go.
 //
+//   - Reads run concurrently, on their caller's goroutine: view.go.
 //   - A task that would delay others runs on the slow path, outside its shard: slowpath.go.
 //   - A transaction over several slots acquires their shards: txn.go, group_commit.go and group_wait.go.
 //   - An object too large for one message is streamed cell by cell: copy.go.
@@ -13,10 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/kindredkv/kindred/engine/batch"
-	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/disk"
-	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
 )
@@ -27,10 +24,8 @@ type Shards struct {
 	// before the first transaction.
 	WhileHeld func(func())
 
-	base         *txn.Base
-	shards       []*shard
-	batches      []*batch.Batch // one per shard
-	keepsBacklog atomic.Bool    // whether deltas of large collections go to the backlog
+	base   *txn.Base
+	shards []*shard
 
 	held      atomic.Int32 // calls of Hold not yet released
 	txns      WaitQueue[*Txn]
@@ -43,19 +38,14 @@ type Shards struct {
 	slowCount  atomic.Int32
 	returned   chan struct{}
 	running    sync.WaitGroup
-
-	changeLog changelog.Log
 }
 
 // New creates the given number of shards. base must be complete before the first task is submitted.
 func New(base *txn.Base, shards int) *Shards {
 	all := &Shards{base: base, slowTokens: make(chan struct{}, maxSlowRuns), returned: make(chan struct{}, 1)}
-	all.groupPool.New = func() any { return &commitGroup{all: all} }
+	all.groupPool.New = func() any { return &commitGroup{all: all, runner: txn.NewRunner(base)} }
 	for i := range shards {
-		// Shard i owns the slots with slot*shards/Slots == i.
-		first, end := (i*object.Slots+shards-1)/shards, ((i+1)*object.Slots+shards-1)/shards
-		b := batch.New(base.Base, i, first, end)
-		all.batches, all.shards = append(all.batches, b), append(all.shards, newShard(all, b))
+		all.shards = append(all.shards, newShard(all, i))
 	}
 	return all
 }
@@ -64,24 +54,6 @@ func (all *Shards) shard(slot object.Slot) *shard { return all.shards[all.index(
 
 func (all *Shards) index(slot object.Slot) int { return int(slot) * len(all.shards) / object.Slots }
 
-// Parts returns the state that each shard shares with readers, in slot order.
-func (all *Shards) Parts() (parts []*lookup.Part) {
-	for _, sh := range all.shards {
-		parts = append(parts, &sh.batch.Part)
-	}
-	return parts
-}
-
-// Batch returns the batch of a slot's shard. Other goroutines may use only the parts with their own locks: the
-// summaries, the backlog and the state shared with readers.
-func (all *Shards) Batch(slot object.Slot) *batch.Batch { return all.shard(slot).batch }
-
-// Batches returns the batches of all shards; see Batch.
-func (all *Shards) Batches() []*batch.Batch { return all.batches }
-
-// EnableBacklog sets whether deltas of large collections are kept in the backlog.
-func (all *Shards) EnableBacklog(on bool) { all.keepsBacklog.Store(on) }
-
 // Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
 // share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.
@@ -89,7 +61,7 @@ func (all *Shards) Do(tasks []*Task, done func()) bool {
 	if len(tasks) == 0 {
 		return true
 	}
-	if all.base.Disk.Failed() {
+	if all.base.DB.Failed() {
 		for _, t := range tasks {
 			t.Err = disk.ErrClosed
 		}
@@ -168,26 +140,18 @@ func (all *Shards) AwaitBatches() bool {
 	return true
 }
 
-// Pause stops every shard between two batches until resume is called. Meanwhile the caller owns their batches.
+// Pause stops every shard between two batches until resume is called.
 func (all *Shards) Pause() (resume func()) {
-	release := make(chan struct{})
-	var held, left sync.WaitGroup
-	held.Add(len(all.shards))
-	for _, sh := range all.shards {
-		left.Go(func() {
-			ran := sh.control(func() {
-				held.Done()
-				<-release
-			})
-			if !ran {
-				held.Done()
-			}
-		})
+	all.AwaitBatches()
+	for _, sh := range all.shards { // in the order of transactions, or the two could deadlock
+		if free := sh.acquire(); free != nil {
+			<-free
+		}
 	}
-	held.Wait()
 	return func() {
-		close(release)
-		left.Wait()
+		for _, sh := range all.shards {
+			sh.relinquish()
+		}
 	}
 }
 
@@ -215,5 +179,13 @@ func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
+	}
+}
+
+// Run is Do, but blocks until the tasks have finished.
+func (all *Shards) Run(tasks ...*Task) {
+	done := make(chan struct{})
+	if finished := all.Do(tasks, func() { close(done) }); !finished {
+		<-done
 	}
 }

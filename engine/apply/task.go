@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
@@ -14,7 +14,7 @@ type Task struct {
 	Func txn.Func
 	// FallbackFor lists the owners for which this node acts as a fallback, or is nil. A fallback task reads and edits
 	// the hints of its keys instead of the objects, and its changes become hints for these owners.
-	FallbackFor []row.Owner
+	FallbackFor []record.Owner
 	// Large means that the task writes megabytes. It runs on its own goroutine, so that its submitter does not block.
 	Large bool
 	// Barrier makes the task wait for all earlier tasks of its slot, including slow ones on other keys.
@@ -51,20 +51,22 @@ func (t *Task) finish() {
 // refuse fails tasks that will not run, or not to completion.
 func refuse(tasks []*Task, why error) {
 	for _, t := range tasks {
-		if b := t.slow; b != nil && !t.deferred {
-			refuse(b.tasks[1:], why) // the tasks that its slow run absorbed
-		}
 		t.Err, t.Changes = why, nil
 		t.finish()
 	}
 }
 
-// changed visits the keys that the task changed. It returns false as soon as visit does.
-func (t *Task) changed(visit func(object.Key) bool) bool {
-	for i := range t.Changes {
-		if !visit(t.Changes[i].Key) {
-			return false
-		}
+func (t *Task) resetChanges() {
+	t.Changes = t.oneChange[:0]
+	if cap(t.ChangeBuf) > len(t.oneChange) {
+		t.Changes = t.ChangeBuf[:0]
 	}
-	return true
+}
+
+// taskScope is the txn.Scope of a task.
+type taskScope Task
+
+// PartOf implements txn.Scope.
+func (t *taskScope) PartOf(object.Key) txn.Part {
+	return txn.Part{Changes: &t.Changes, FallbackFor: t.FallbackFor, Origin: t.Origin}
 }

@@ -1,13 +1,15 @@
 package apply
 
 import (
+	"slices"
+
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// A transaction over several slots acquires their shards, runs one txn function, and writes its changes in one disk
-// batch. It is therefore atomic across crashes, and no task on its keys runs in between. Transactions submitted while
+// A transaction over several slots acquires their shards, runs one txn function, and writes its changes as one log
+// entry. It is therefore atomic across crashes, and no task on its keys runs in between. Transactions submitted while
 // the store is held run one after another and commit together: see group_commit.go.
 //
 // Shards are acquired in ascending order, so transactions cannot deadlock.
@@ -22,20 +24,17 @@ type Txn struct {
 	// key may be inconsistent or incomplete, so the function must then abort: see txn.Access.Abort.
 	Part func(object.Key) int
 
-	done  func()
-	group *commitGroup // set while it runs
-	err   error        // why it changed nothing
-	long  bool         // its function exceeded the scan limit or asked to run optimistically
-
-	wantsOptimistic, ranOptimistic bool        // see optimistic.go
-	optimistic                     *optimistic // the optimistic run, until it is validated
+	done       func()
+	err        error       // why it changed nothing
+	restarted  bool        // see runOptimistically
+	optimistic *txn.Runner // a successful optimistic run, until it is validated
 }
 
 // Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
 // goroutine.
 func (all *Shards) Transact(tx *Txn, done func()) bool {
-	tx.done, tx.ranOptimistic = done, false
-	if all.base.Disk.Failed() {
+	tx.done, tx.restarted = done, false
+	if all.base.DB.Failed() {
 		tx.setErr(disk.ErrClosed)
 		return true
 	}
@@ -47,8 +46,8 @@ func (all *Shards) Transact(tx *Txn, done func()) bool {
 	if !all.newGroup(tx).start() {
 		return false
 	}
-	if tx.long {
-		all.runLongTxn(tx)
+	if tx.err == txn.ErrRestart {
+		all.restart(tx)
 		return false
 	}
 	return true
@@ -70,28 +69,69 @@ func (all *Shards) releaseTxns() {
 // finishTxns notifies the submitters of finished transactions, and restarts the long ones.
 func (all *Shards) finishTxns(txns []*Txn) {
 	for _, tx := range txns {
-		if tx.long {
-			all.runLongTxn(tx)
+		if tx.err == txn.ErrRestart {
+			all.restart(tx)
 		} else {
 			tx.done()
 		}
 	}
 }
 
-// runLongTxn restarts a stopped transaction on its own goroutine.
-func (all *Shards) runLongTxn(tx *Txn) {
-	if tx.wantsOptimistic {
-		go all.runOptimistically(tx)
-		return
+// restart continues a stopped transaction on its own goroutine, which Close waits for.
+func (all *Shards) restart(tx *Txn) {
+	all.slowCount.Add(1)
+	go func() {
+		defer notify(all.returned)
+		defer all.slowCount.Add(-1)
+		all.runOptimistically(tx)
+	}()
+}
+
+// runOptimistically runs a slow transaction without its shards, so that others wait only for its commit. It then
+// acquires them, and commits if the keys that it read are unchanged. Otherwise it runs once more, holding the shards.
+func (all *Shards) runOptimistically(tx *Txn) {
+	tx.restarted = true
+	if opts := tx.options(all.base); len(tx.Tasks) > 0 {
+		r := txn.NewRunner(all.base)
+		opts.Optimistic = true
+		err := r.Run(tx.Func, opts)
+		if err == nil {
+			tx.optimistic = r
+		} else {
+			r.End()
+		}
+		if err != nil && err != txn.ErrNeedsShard {
+			tx.setErr(err)
+			tx.done()
+			return
+		}
 	}
 	g := all.newGroup(tx)
-	go g.acquireAndRun(g.shards)
+	g.acquireAndRun(g.shards)
+}
+
+func (tx *Txn) options(base *txn.Base) txn.Options {
+	return txn.Options{
+		Now: base.Now().UnixMilli(), Scope: (*txnScope)(tx), Transaction: true, MayRestart: !tx.restarted,
+		AnyFallback: slices.ContainsFunc(tx.Tasks, func(t *Task) bool { return t.FallbackFor != nil }),
+	}
+}
+
+// txnScope is the txn.Scope of a transaction.
+type txnScope Txn
+
+// PartOf implements txn.Scope.
+func (tx *txnScope) PartOf(key object.Key) txn.Part {
+	if i := tx.Part(key); i >= 0 {
+		return (*taskScope)(tx.Tasks[i]).PartOf(key)
+	}
+	return txn.Part{}
 }
 
 // setErr sets the error, which may be nil, of the transaction and all its tasks.
-func (st *Txn) setErr(err error) {
-	st.err = err
-	for _, t := range st.Tasks {
+func (tx *Txn) setErr(err error) {
+	tx.err = err
+	for _, t := range tx.Tasks {
 		t.Err = err
 		if err != nil {
 			t.Changes = nil

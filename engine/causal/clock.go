@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,9 +25,8 @@ type Clock struct {
 	wall    func() time.Time
 	reserve func(ceiling Time) error
 
-	mu      sync.Mutex // guards the fields below
-	last    Time
-	ceiling Time
+	last, ceiling atomic.Uint64 // of Time
+	raising       sync.Mutex    // held while the ceiling is raised; readings below it go on
 }
 
 const (
@@ -39,7 +39,10 @@ const (
 // NewClock returns a clock whose first reading is above start, the ceiling that an earlier run made durable (0 for a
 // new store). reserve must not return before ceiling is on disk.
 func NewClock(wall func() time.Time, start Time, reserve func(ceiling Time) error) *Clock {
-	return &Clock{wall: wall, reserve: reserve, last: start, ceiling: start}
+	c := &Clock{wall: wall, reserve: reserve}
+	c.last.Store(uint64(start))
+	c.ceiling.Store(uint64(start))
+	return c
 }
 
 // Now returns the next time: the wall clock's where it has moved on, else the last reading plus one. An error means
@@ -48,16 +51,29 @@ func (c *Clock) Now() (Time, error) { return c.At(c.wall().UnixMilli()) }
 
 // At is Now for a caller that has read the wall clock, once for many events.
 func (c *Clock) At(milliseconds int64) (Time, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	next := max(c.last+1, TimeAt(milliseconds))
-	if next >= c.ceiling {
-		if err := c.raise(next); err != nil {
+	for {
+		last := c.last.Load()
+		next := max(Time(last)+1, TimeAt(milliseconds))
+		if err := c.cover(next, 0); err != nil {
 			return 0, err
 		}
+		if c.last.CompareAndSwap(last, uint64(next)) {
+			return next, nil
+		}
 	}
-	c.last = next
-	return next, nil
+}
+
+// cover raises the ceiling unless it is more than margin above next.
+func (c *Clock) cover(next, margin Time) error {
+	if uint64(next+margin) < c.ceiling.Load() {
+		return nil
+	}
+	c.raising.Lock()
+	defer c.raising.Unlock()
+	if uint64(next+margin) < c.ceiling.Load() {
+		return nil
+	}
+	return c.raise(next)
 }
 
 // raise makes a ceiling above next durable. It never lowers one, though the wall clock may have been set back: peers
@@ -65,45 +81,40 @@ func (c *Clock) At(milliseconds int64) (Time, error) {
 func (c *Clock) raise(next Time) error {
 	wall := c.wall().UnixMilli()
 	ceiling := TimeAt(max(wall+Reserve.Milliseconds(), next.Milliseconds()+step.Milliseconds()))
-	if ceiling <= c.ceiling {
+	if uint64(ceiling) <= c.ceiling.Load() {
 		return nil
 	}
 	if err := c.reserve(ceiling); err != nil {
 		return fmt.Errorf("reserve times up to %d: %w", ceiling, err)
 	}
-	c.ceiling = ceiling
+	c.ceiling.Store(uint64(ceiling))
 	return nil
 }
 
 // Extend raises the ceiling when less than half of Reserve is left, so that Now seldom has to wait for the disk.
 func (c *Clock) Extend() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	next := max(c.last+1, TimeAt(c.wall().UnixMilli()))
-	if next+TimeAt(Reserve.Milliseconds()/2) < c.ceiling {
-		return nil
-	}
-	return c.raise(next)
+	return c.cover(max(Time(c.last.Load())+1, TimeAt(c.wall().UnixMilli())), TimeAt(Reserve.Milliseconds()/2))
 }
 
 // Observe moves the clock past a time that another node issued, so that what is written here after seeing a write
 // is newer than it. A time more than drift ahead of the wall clock is refused with ErrDrift and changes nothing: one
 // wrong clock must not drag the others with it.
 func (c *Clock) Observe(t Time, drift time.Duration) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if t <= c.last {
-		return nil
-	}
-	wall := c.wall().UnixMilli()
-	if ahead := t.Milliseconds() - wall; ahead > drift.Milliseconds() {
-		return fmt.Errorf("%w: %d ms ahead", ErrDrift, ahead)
-	}
-	if t >= c.ceiling {
-		if err := c.raise(t); err != nil {
+	for {
+		last := Time(c.last.Load())
+		if t <= last {
+			return nil
+		}
+		if t.Milliseconds() > last.Milliseconds() { // the wall clock is read once per millisecond
+			if ahead := t.Milliseconds() - c.wall().UnixMilli(); ahead > drift.Milliseconds() {
+				return fmt.Errorf("%w: %d ms ahead", ErrDrift, ahead)
+			}
+		}
+		if err := c.cover(t, 0); err != nil {
 			return err
 		}
+		if c.last.CompareAndSwap(uint64(last), uint64(t)) {
+			return nil
+		}
 	}
-	c.last = t
-	return nil
 }

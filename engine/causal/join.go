@@ -3,7 +3,7 @@ package causal
 import (
 	"slices"
 
-	"github.com/kindredkv/kindred/engine/text"
+	"github.com/kindredkv/kindred/internal/text"
 )
 
 // Version is one value of a cell: what was written, and the write it came from. The payload is immutable.

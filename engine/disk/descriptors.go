@@ -11,20 +11,18 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// patient is a file system that waits while there is no file descriptor left, in the process or on the machine. That
-// says nothing of the disk, and ends when others close theirs. What needs no new file goes on meanwhile. A store that
-// is being opened waits for a while only: its node can do nothing else, and has to say why it does not start.
-type patient struct {
+// descriptorFS waits while the process or the machine is out of file descriptors. That is not a disk failure, and work
+// that needs no new file continues. During Open the wait is limited, so that the node can report why it does not start.
+type descriptorFS struct {
 	vfs.FS
 	opened func() bool
 	log    *slog.Logger
 }
 
 const (
-	longestDescriptorPause = time.Second
-	openingPatience        = 10 * time.Second
-	// descriptorWarnings is the time between warnings.
-	descriptorWarnings = 10 * time.Second
+	maxDescriptorPause     = time.Second
+	descriptorTimeout      = 10 * time.Second
+	descriptorWarnInterval = 10 * time.Second
 )
 
 // lacksDescriptor reports that a file could not be opened because too many are open.
@@ -32,59 +30,57 @@ func lacksDescriptor(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// whenFree opens something, and tries again while there is no descriptor for it.
-func whenFree[T any](p patient, name string, open func() (T, error)) (T, error) {
+// retryOpen calls open until a descriptor is available.
+func retryOpen[T any](d descriptorFS, name string, open func() (T, error)) (T, error) {
 	begun, warned := time.Now(), time.Time{}
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, longestDescriptorPause) {
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, maxDescriptorPause) {
 		opened, err := open()
 		if !lacksDescriptor(err) {
 			return opened, err
 		}
-		if !p.opened() && time.Since(begun) > openingPatience {
+		if !d.opened() && time.Since(begun) > descriptorTimeout {
 			return opened, fmt.Errorf("%w: raise the limit of open files, as by ulimit -n", err)
 		}
-		if time.Since(warned) > descriptorWarnings {
+		if time.Since(warned) > descriptorWarnInterval {
 			warned = time.Now()
-			p.log.Warn("the store waits for a file descriptor: too many files and connections are open",
+			d.log.Warn("the store waits for a file descriptor: too many files and connections are open",
 				"file", name, "error", err)
 		}
 		time.Sleep(pause)
 	}
 }
 
-// Create is vfs.FS's, as are all below.
-func (p patient) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return whenFree(p, name, func() (vfs.File, error) { return p.FS.Create(name, category) })
+func (d descriptorFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	return retryOpen(d, name, func() (vfs.File, error) { return d.FS.Create(name, category) })
 }
 
-func (p patient) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
-	return whenFree(p, name, func() (vfs.File, error) { return p.FS.Open(name, o...) })
+func (d descriptorFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	return retryOpen(d, name, func() (vfs.File, error) { return d.FS.Open(name, o...) })
 }
 
-func (p patient) OpenReadWrite(name string, category vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
-	return whenFree(p, name, func() (vfs.File, error) { return p.FS.OpenReadWrite(name, category, o...) })
+func (d descriptorFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+	return retryOpen(d, name, func() (vfs.File, error) { return d.FS.OpenReadWrite(name, c, o...) })
 }
 
-func (p patient) OpenDir(name string) (vfs.File, error) {
-	return whenFree(p, name, func() (vfs.File, error) { return p.FS.OpenDir(name) })
+func (d descriptorFS) OpenDir(name string) (vfs.File, error) {
+	return retryOpen(d, name, func() (vfs.File, error) { return d.FS.OpenDir(name) })
 }
 
 // ReuseForWrite renames the file before it opens it, so a second attempt only opens.
-func (p patient) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := p.FS.ReuseForWrite(from, to, category)
+func (d descriptorFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := d.FS.ReuseForWrite(from, to, category)
 	if lacksDescriptor(err) {
-		return p.OpenReadWrite(to, category)
+		return d.OpenReadWrite(to, category)
 	}
 	return f, err
 }
 
-func (p patient) Lock(name string) (io.Closer, error) {
-	return whenFree(p, name, func() (io.Closer, error) { return p.FS.Lock(name) })
+func (d descriptorFS) Lock(name string) (io.Closer, error) {
+	return retryOpen(d, name, func() (io.Closer, error) { return d.FS.Lock(name) })
 }
 
-func (p patient) List(dir string) ([]string, error) {
-	return whenFree(p, dir, func() ([]string, error) { return p.FS.List(dir) })
+func (d descriptorFS) List(dir string) ([]string, error) {
+	return retryOpen(d, dir, func() ([]string, error) { return d.FS.List(dir) })
 }
 
-// Unwrap is the file system below.
-func (p patient) Unwrap() vfs.FS { return p.FS }
+func (d descriptorFS) Unwrap() vfs.FS { return d.FS }

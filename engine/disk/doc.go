@@ -1,7 +1,8 @@
-// Package disk keeps the rows of a store, in files or in memory. It is the one package that knows Pebble.
+// Package disk manages the files of a store: a write-ahead log, and sorted rows in Pebble.
 //
-// Rows are read by iterators and changed by batches. A write that the disk refuses ends the node, so that nothing is
-// acknowledged that may be lost: disks that are full, lack file descriptors or have damaged files are each told from
-// that. The package also keeps what a store knows of itself: its number, how often it was opened, and a clock that
-// never issues a time twice.
+// Writes are appended to the [Log]. Rows change only by an [Ingest], which adds whole tables atomically, and are read
+// through a [Reader]. The package interprets neither log entries nor rows.
+//
+// A failed write stops the node, so that nothing is acknowledged that may be lost. A full disk, a shortage of file
+// descriptors and damaged files are each handled differently: see DESIGN.md.
 package disk

@@ -3,38 +3,76 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// format is the store format that this version writes. It reads all earlier ones.
+// format is the store format that this version writes. Package legacy converts formats 1 to 5.
+const format = 6
+
+// formatFile holds the format number and its checksum.
 //
-//  1. The first.
-//  2. Long strings are stored in blocks.
-//  3. A key may be in the expiry index under an earlier deadline than its own.
-//  4. Small rows may be in the write-ahead log only.
-//  5. Values may hold the state of Redis 8's commands. Earlier programs cannot open the directory: see lockOutFormat1.
-const format = 5
+// It also locks out the programs that wrote formats 1 to 5. The only check that all of them make before changing a
+// store is Pebble's, of the comparer in the options file with the highest number. So the file poses as that options
+// file, and their error message quotes its text. pebbleFS hides it from this program's Pebble.
+const (
+	formatFile = "OPTIONS-999999999999"
+	formatText = "[Options]\n  comparer=the store was written by a later version of Kindred: format %d (%08x)\n"
+)
 
-// ErrLater says that a later version has written the store.
-var ErrLater = errors.New("the store was written by a later version")
-
-// checkFormat refuses a store of a later format.
-func (d *Disk) checkFormat() error {
-	written, err := getMetaNumber(d.db, metaFormat)
-	if err == nil && written > format {
-		return fmt.Errorf("%w: its format is %d, and this one knows formats up to %d", ErrLater, written, format)
-	}
-	return err
+func formatContent(number int) string {
+	return fmt.Sprintf(formatText, number, checksum([]byte(strconv.Itoa(number))))
 }
 
-// lockOutFormat1 keeps the release that wrote format 1 from opening the store. That program checks no format number:
-// it would delete log files with rows that are nowhere else, and then take intact rows for corrupt ones.
-//
-// The only check that it makes before it changes anything is Pebble's, which refuses a store whose WALDir differs from
-// its own. So WALDir is the store's directory with a trailing slash. No file moves, which is why the same check
-// can be switched off here for stores of earlier formats.
-func lockOutFormat1(o *pebble.Options) {
-	o.WALDir = pebble.MakeStoreRelativePath(o.FS, "") + "/"
-	o.Unsafe.AllowMissingWALDirs = true
+// checkFormat reports whether the store has the current format, and refuses a later one.
+func (d *Disk) checkFormat() (current bool, err error) {
+	content, err := d.readSmallFile(formatFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	var number int
+	if _, err := fmt.Sscanf(content, formatText, &number, new(uint32)); err != nil || content != formatContent(number) {
+		return false, fmt.Errorf("%w: the file %s is damaged", ErrBroken, formatFile)
+	}
+	if number > format {
+		return false, fmt.Errorf("%w: its format is %d, and this one knows formats up to %d", ErrLater, number, format)
+	}
+	return true, nil
+}
+
+func (d *Disk) writeFormat() error {
+	return d.createAtomically(formatFile, []byte(formatContent(format)))
+}
+
+// LegacyStore is the locked directory of a store of format 1 to 5.
+type LegacyStore struct {
+	Dir string
+	// Pebble has the options to open it with. They may be modified.
+	Pebble *pebble.Options
+	// Verify means that an earlier program marked the store as broken, possibly by mistake. All rows must be checked.
+	Verify bool
+}
+
+// recoverLegacy calls Options.RecoverLegacy, and removes a doubtful mark if the store proves intact.
+func (d *Disk) recoverLegacy(mark brokenMark) error {
+	if mark.present {
+		d.options.Logger.Warn("an earlier version marked the store as broken: checking all rows", "reason", mark.reason)
+	}
+	err := d.options.RecoverLegacy(LegacyStore{Dir: d.options.Dir, Pebble: d.pebbleOptions(), Verify: mark.present})
+	if err == nil {
+		err = d.outcome(nil)
+	}
+	if err != nil || !mark.present {
+		return err
+	}
+	if err := d.options.FS.Remove(d.path(brokenFile)); err != nil {
+		return err
+	}
+	d.options.Logger.Info("the store is intact, and the mark is removed")
+	return syncDir(d.options.FS, d.options.Dir)
 }

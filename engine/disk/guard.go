@@ -3,61 +3,53 @@ package disk
 import (
 	"fmt"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// guarded is the store's file system: the first write that the disk refuses stops the node. A disk that is full gets
-// the reserve first, see space. A compaction may fail for want of room, for storage does without it and tries again.
+// guardedFS fails the store at the first write error. On a full disk it first releases part of the reserve and retries.
+// Only a compaction may fail for lack of space, since Pebble retries it.
 //
-// Pebble takes such errors in many ways. It reports some, and tries again after others. Where it changes to a new log
-// it panics with its mutex unlocked, which nothing can recover from. So it does not get to see them. Fatal ends the
-// process. Where it returns, as in tests, the write counts as made for Pebble, and as failed for all tasks that wait
-// for it: see outcome.
-type guarded struct {
-	vfs.FS        // gives a full disk the reserve, and tries again
+// Write errors are hidden from Pebble, which would panic on some and retry others forever. Fatal normally ends the
+// process. If it returns, as in tests, the write appears to have succeeded, so callers must check Disk.outcome.
+type guardedFS struct {
+	vfs.FS        // uses the reserve
 	plain  vfs.FS // does not
 	disk   *Disk
 }
 
-func (d *Disk) guard(f vfs.FS) guarded {
-	return guarded{FS: vfs.OnDiskFull(f, d.space.release), plain: f, disk: d}
+func (d *Disk) guard(f vfs.FS) guardedFS {
+	return guardedFS{FS: vfs.OnDiskFull(f, func() { d.space.release(0) }), plain: f, disk: d}
 }
 
-func (g guarded) file(f vfs.File, err error) (vfs.File, error) {
+func (g guardedFS) file(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
 	return guardedFile{File: f, disk: g.disk}, nil
 }
 
-// errNoCompaction is what storage gets in place of the disk's error when there is no room for a compaction.
-var errNoCompaction = fmt.Errorf("no room for a compaction: %w", syscall.ENOSPC)
-
-// compactionPause is how long a compaction waits after another that found no room.
+// compactionPause is the delay after a compaction has run out of space. Pebble itself retries immediately.
 const compactionPause = 2 * time.Second
 
-// compacts are the categories of files that storage writes to have fewer.
-var compacts = map[vfs.DiskWriteCategory]bool{"pebble-compaction": true, "pebble-blob-file-rewrite": true}
+// compactionOutput has the categories of files that compactions write.
+var compactionOutput = map[vfs.DiskWriteCategory]bool{"pebble-compaction": true, "pebble-blob-file-rewrite": true}
 
-// Create makes a guarded file. There is nothing to pretend where that fails.
-func (g guarded) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if compacts[category] {
-		if g.disk.space.starved.Swap(false) {
-			// Storage begins again at once with what has failed.
-			select {
-			case <-g.disk.stop:
-			case <-time.After(compactionPause):
-			}
+// Create returns its error even after failing the store, because there is no file to continue with.
+func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if compactionOutput[category] {
+		if g.disk.space.starved.Load() {
+			g.disk.sleep(compactionPause)
+			g.disk.space.starved.Store(false)
 		}
 		f, err := g.plain.Create(name, category)
-		if full(err) {
-			return nil, errNoCompaction
+		if isFull(err) {
+			g.disk.space.starved.Store(true)
+			return nil, ErrNoSpace
 		}
 		if err == nil {
-			return guardedFile{File: f, disk: g.disk, optional: true}, nil
+			return guardedFile{File: f, disk: g.disk, compaction: true}, nil
 		}
 	}
 	f, err := g.FS.Create(name, category)
@@ -67,8 +59,8 @@ func (g guarded) Create(name string, category vfs.DiskWriteCategory) (vfs.File, 
 	return g.file(f, err)
 }
 
-// Remove tells how much room a table gives back.
-func (g guarded) Remove(name string) error {
+// Remove accounts for the space that a table frees.
+func (g guardedFS) Remove(name string) error {
 	size := int64(0)
 	if strings.HasSuffix(name, ".sst") {
 		if info, err := g.FS.Stat(name); err == nil {
@@ -82,32 +74,28 @@ func (g guarded) Remove(name string) error {
 	return err
 }
 
-// OpenDir opens a guarded directory, for it is synced.
-func (g guarded) OpenDir(name string) (vfs.File, error) { return g.file(g.FS.OpenDir(name)) }
+func (g guardedFS) OpenDir(name string) (vfs.File, error) { return g.file(g.FS.OpenDir(name)) }
 
-// OpenReadWrite opens a guarded file.
-func (g guarded) OpenReadWrite(name string, category vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+func (g guardedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	return g.file(g.FS.OpenReadWrite(name, category, o...))
 }
 
-// ReuseForWrite makes a guarded file of an old one.
-func (g guarded) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (g guardedFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return g.file(g.FS.ReuseForWrite(from, to, category))
 }
 
-// Unwrap is the file system below.
-func (g guarded) Unwrap() vfs.FS { return g.FS }
+func (g guardedFS) Unwrap() vfs.FS { return g.FS }
 
 type guardedFile struct {
 	vfs.File
-	disk     *Disk
-	optional bool // it may fail for want of room
+	disk       *Disk
+	compaction bool // it may fail for lack of space
 }
 
 func (f guardedFile) Write(b []byte) (int, error) {
-	if f.optional && f.disk.space.tight() {
+	if f.compaction && f.disk.space.exhausted() {
 		f.disk.space.starved.Store(true)
-		return 0, errNoCompaction
+		return 0, ErrNoSpace
 	}
 	n, err := f.File.Write(b)
 	return f.wrote(n, len(b), err)
@@ -119,29 +107,29 @@ func (f guardedFile) WriteAt(b []byte, at int64) (int, error) {
 }
 
 func (f guardedFile) wrote(n, all int, err error) (int, error) {
-	if f.optional {
+	if f.compaction {
 		f.disk.space.compacted(int64(n))
 	}
 	f.disk.space.wrote(n)
-	if err = f.refused(err); err == nil {
+	if err = f.handle(err); err == nil {
 		n = all
 	}
 	return n, err
 }
 
-func (f guardedFile) Sync() error     { return f.refused(f.File.Sync()) }
-func (f guardedFile) SyncData() error { return f.refused(f.File.SyncData()) }
+func (f guardedFile) Sync() error     { return f.handle(f.File.Sync()) }
+func (f guardedFile) SyncData() error { return f.handle(f.File.SyncData()) }
 
 func (f guardedFile) SyncTo(length int64) (bool, error) {
 	full, err := f.File.SyncTo(length)
-	return full, f.refused(err)
+	return full, f.handle(err)
 }
 
-// refused stops the node if the disk has refused a write. A store that is being opened just does not open.
-func (f guardedFile) refused(err error) error {
-	if f.optional && full(err) {
+// handle fails the store on a write error, and hides the error. During Open it returns the error instead.
+func (f guardedFile) handle(err error) error {
+	if f.compaction && isFull(err) {
 		f.disk.space.starved.Store(true)
-		return errNoCompaction
+		return ErrNoSpace
 	}
 	if err == nil || !f.disk.opened.Load() {
 		return err

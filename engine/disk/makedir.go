@@ -7,10 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// makeDirectory makes a directory with all that is missing above it. When it returns the whole path is on disk: each
-// directory that got a new entry is synced, since a power cut could otherwise take away the store with its directory.
+// makeDirectory creates a directory and its missing parents. It syncs each directory that gains an entry, since a power
+// loss could otherwise remove the whole store.
 func makeDirectory(f vfs.FS, dir string) error {
-	var grown []string
+	var parents []string
 	for at := dir; ; {
 		if _, err := f.Stat(at); err == nil {
 			break
@@ -21,13 +21,13 @@ func makeDirectory(f vfs.FS, dir string) error {
 		if parent == at {
 			break
 		}
-		grown = append(grown, parent)
+		parents = append(parents, parent)
 		at = parent
 	}
 	if err := f.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for _, parent := range grown {
+	for _, parent := range parents {
 		if err := syncDir(f, parent); err != nil {
 			return err
 		}

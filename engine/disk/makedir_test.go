@@ -6,7 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A power cut after the first write leaves the whole way to the store, however much of it the store has made.
+// All directories that Open has created survive a power loss.
 func TestDirectoryOutlivesPowerCut(t *testing.T) {
 	for _, dir := range []string{"/store", "/data/1", "/srv/kindred/data/1"} {
 		t.Run(dir, func(t *testing.T) {

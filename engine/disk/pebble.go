@@ -1,96 +1,63 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
+	"math"
 	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Sizes of Pebble's parts. Keys arrive in no order, so every compaction into the base level rewrites about all of it:
-// the more is gathered before, by memtables and by files of level 0, the less is written again. What bounds them is the
-// processor's cache, for every step through a skip list that does not fit is a miss, and reads of keys that are not in
-// the hot cache, which ask every layer of level 0.
 const (
-	memTableBytes  = 16 << 20
-	memTableLimit  = 4
-	level0Layers   = 16
-	baseLevelBytes = 256 << 20
-	// blockCacheBytes is what is left for blocks when there are as many memtables as there may be: Pebble takes them
-	// from the block cache, and with none left every read reads filter and index from the file.
-	blockCacheBytes = 32 << 20
-	bloomBits       = 10
-	// uncompressedLevels are those whose files do not live long enough to pay for being small.
+	// memTableBytes is small because nothing is written to memtables.
+	memTableBytes = 64 << 10
+	// level0Threshold is Pebble's L0CompactionThreshold. Checkpoints cover the whole key range, so each compaction of
+	// level 0 rewrites the base level. More sublevels mean fewer rewrites, but a cold read consults all of them.
+	level0Threshold = 16
+	// maxSublevels is the depth of level 0 at which ingestions wait for compactions.
+	maxSublevels = 32
+
+	baseLevelBytes         = 256 << 20
+	defaultBlockCacheBytes = 32 << 20
+	bloomBitsPerKey        = 10
+	// indexBlockBytes is enough for an ingested table to have an index of one level.
+	indexBlockBytes = 64 << 10
+	// uncompressedLevels is the number of levels whose tables are too short-lived to be worth compressing.
 	uncompressedLevels = 5
 )
 
-// parts are the sizes in force.
-type parts struct {
-	memTable, blocks, baseLevel int64
-	table                       int64 // a file; 0: as Pebble has them
-	level0, level0Stop          int   // layers
+func (d *Disk) openPebble() (err error) {
+	o := d.pebbleOptions()
+	if d.db, err = pebble.Open(d.options.Dir, o); err != nil {
+		return err
+	}
+	d.pebbleOpen.Store(true)
+	o.EnsureDefaults()
+	d.tableOptions = o.MakeWriterOptions(0, d.db.TableFormat())
+	return nil
 }
 
-// partsOf are the sizes above, but for a store in memory with a bound. There all parts are within the bound, and so is
-// what is not compacted yet: what was replaced or removed is mostly above the lowest level, which is why the others are
-// small. A compaction has its tables twice until it ends.
-func partsOf(o *Options) parts {
-	p := parts{memTableBytes, blockCacheBytes, baseLevelBytes, 0, level0Layers, 64}
-	if o.Dir != "" {
-		return p.withinHeadroom(o)
-	}
-	if o.MemoryBytes == 0 {
-		return p
-	}
-	return parts{
-		memTable:  min(max(o.MemoryBytes/32, 1<<20), p.memTable),
-		blocks:    min(max(o.MemoryBytes/32, 1<<20), p.blocks),
-		baseLevel: min(max(o.MemoryBytes/16, 4<<20), p.baseLevel),
-		table:     min(max(o.MemoryBytes/128, 512<<10), 2<<20),
-		level0:    2, level0Stop: 20,
-	}
-}
-
-// withinHeadroom shrinks level 0 and the base level on a small disk. A compaction of both must fit into the headroom:
-// one that does not is retried for ever, and holds up those that would free space.
-func (p parts) withinHeadroom(o *Options) parts {
-	usage, err := o.FS.GetDiskUsage(o.Dir)
-	if err != nil {
-		return p
-	}
-	if headroom, _ := spaceOf(int64(usage.TotalBytes)); headroom < mostHeadroom {
-		p.level0 = max(2, int(level0Layers*headroom/mostHeadroom))
-		p.baseLevel = max(headroom/4, 4<<20)
-	}
-	return p
-}
-
-func openPebble(d *Disk) (*pebble.DB, error) {
-	p := partsOf(&d.options)
+func (d *Disk) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
-		FS:                          d.options.FS,
-		CacheSize:                   p.blocks + memTableLimit*p.memTable,
-		MemTableSize:                uint64(p.memTable),
-		MemTableStopWritesThreshold: memTableLimit,
-		L0CompactionThreshold:       p.level0,
-		L0StopWritesThreshold:       p.level0Stop,
-		LBaseMaxBytes:               p.baseLevel,
-		WALBytesPerSync:             1 << 20,
-		BytesPerSync:                1 << 20,
-		FormatMajorVersion:          pebble.FormatNewest,
-		MaxOpenFiles:                d.options.OpenFiles,
-		Logger:                      pebbleLogger{d},
+		FS:                    &pebbleFS{d.guarded}, // a pointer, because Pebble compares file systems
+		Lock:                  d.lock,
+		DisableWAL:            true,
+		CacheSize:             cmp.Or(d.options.BlockCacheBytes, defaultBlockCacheBytes),
+		MemTableSize:          memTableBytes,
+		L0CompactionThreshold: level0Threshold,
+		L0StopWritesThreshold: math.MaxInt32, // see maxSublevels
+		LBaseMaxBytes:         baseLevelBytes,
+		BytesPerSync:          1 << 20,
+		FormatMajorVersion:    pebble.FormatNewest,
+		MaxOpenFiles:          d.options.OpenFiles,
+		Logger:                pebbleLogger{d},
 		EventListener: &pebble.EventListener{
 			BackgroundError: d.backgroundError,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
@@ -98,82 +65,73 @@ func openPebble(d *Disk) (*pebble.DB, error) {
 			},
 		},
 	}
+	o.Unsafe.AllowMissingWALDirs = true // format 5 has another spelling of the store's directory as its WALDir
+	o.Experimental.SpanPolicyFunc = splitByPrefix
+	useRowBlocks(o)
 	for i := range o.Levels {
 		profile := sstable.SnappyCompression
 		if i < uncompressedLevels {
 			profile = sstable.NoCompression
 		}
 		o.Levels[i].Compression = func() *sstable.CompressionProfile { return profile }
-		o.TargetFileSizes[i] = p.table
-		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
+		o.Levels[i].IndexBlockSize = indexBlockBytes
+		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)
 	}
-	dir := d.options.Dir
-	if d.InMemory() {
-		o.FS, o.DisableWAL, dir = newMemory(), true, "/"
-	} else {
-		o.Experimental.SpanPolicyFunc = spanOf
-		lockOutFormat1(o)
+	// A compaction of level 0 and the base level must fit into the headroom of a small disk. One that does not is
+	// retried forever, and blocks those that would free space.
+	if headroom := d.Headroom(); headroom > 0 && headroom < maxHeadroom {
+		o.L0CompactionThreshold = max(2, int(level0Threshold*headroom/maxHeadroom))
+		o.LBaseMaxBytes = max(headroom/4, 4<<20)
 	}
-	d.logs = &logs{FS: d.guard(o.FS), kept: map[uint64]string{}, gone: d.InMemory()}
-	if o.FS = d.logs; !d.InMemory() {
-		o.FS = buffered{d.logs}
-	}
-	lock, err := lockDirectory(o.FS, dir)
-	if err != nil {
-		return nil, err
-	}
-	o.Lock, d.lock = lock, lock
-	return pebble.Open(dir, o)
+	return o
 }
 
-// spanOf ends a table where the objects end, and where the cells do. Each commit has a row about the store, so the last
-// table of a flush would else reach over all rows behind its first, and have them compacted with it.
-func spanOf(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
-	for _, next := range [...]string{row.CellsPrefix, row.LocalPrefix} {
-		if string(first) < next {
-			return policy, []byte(next), nil
+// useRowBlocks turns off columnar blocks, which take 2.5 times the CPU to write. The footer of a table then has no
+// checksum, and one flipped bit makes it a columnar table without a schema name. Pebble panics on an unknown schema,
+// but reports corruption if the empty name is known.
+func useRowBlocks(o *pebble.Options) {
+	o.Experimental.EnableColumnarBlocks = fakeTime
+	defaults := pebble.DefaultOptions()
+	o.KeySchema, o.KeySchemas = defaults.KeySchema, defaults.KeySchemas
+	o.KeySchemas[""] = o.KeySchemas[o.KeySchema]
+}
+
+// fakeTime reports whether the caller runs under testing/synctest, whose clock has no monotonic reading. Pebble's
+// writer of row blocks cannot run there, because it shares channels through a global pool.
+func fakeTime() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}
+
+// splitByPrefix makes compactions end a table where the first byte of the key changes, so that a kind of row that
+// changes often does not cause rewrites of its neighbours.
+func splitByPrefix(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	if len(first) > 0 && first[0] < 0xff {
+		end = []byte{first[0] + 1}
+	}
+	return policy, end, nil
+}
+
+// backgroundError handles failed flushes and compactions. Pebble retries them forever, and does not finish opening a
+// legacy store until its log is flushed. So an error at that stage aborts Open, and ends the retrying goroutine.
+func (d *Disk) backgroundError(err error) {
+	switch {
+	case pebble.IsCorruptionError(err):
+		d.Fail(fmt.Errorf("background: %w", err))
+	case errors.Is(err, ErrNoSpace):
+		d.options.Logger.Warn("not enough disk space for a compaction, which will be retried")
+	case errors.Is(err, pebble.ErrCancelledCompaction): // by a concurrent ingestion; Pebble picks another
+	default:
+		d.options.Logger.Error("storage background error", "error", err.Error()) // without its stack trace
+		if !d.pebbleOpen.Load() {
+			d.abortOpening(err)
+			runtime.Goexit()
 		}
 	}
-	return policy, nil, nil
 }
 
-// lockDirectory locks the directory of a store. ErrLocked says that another has it; any other error, that it cannot be
-// locked at all. The two are told apart by where they come from: a lock file that cannot be made is an error with a
-// path, and of locking it only EAGAIN and EACCES mean that it is held.
-func lockDirectory(f vfs.FS, dir string) (*pebble.Lock, error) {
-	lock, err := pebble.LockDirectory(dir, f)
-	var number syscall.Errno
-	switch {
-	case err == nil:
-		return lock, nil
-	case errors.As(err, new(*fs.PathError)),
-		errors.As(err, &number) && number != syscall.EAGAIN && number != syscall.EACCES:
-		return nil, fmt.Errorf("lock the directory: %w", err)
-	}
-	return nil, fmt.Errorf("%w: %w", ErrLocked, err)
-}
-
-// backgroundError is told of flushes and compactions that have failed. Pebble tries them again at once, for ever, and
-// does not open before what was in its log is flushed: on a disk that is full that is never. So the first error ends
-// the opening, and the goroutine that would go on.
-func (d *Disk) backgroundError(err error) {
-	if pebble.IsCorruptionError(err) {
-		d.Fail(fmt.Errorf("background: %w", err))
-		return
-	}
-	if errors.Is(err, errNoCompaction) {
-		d.options.Logger.Warn("no room to compact, it is tried again later", "error", err.Error())
-		return
-	}
-	d.options.Logger.Error("storage background error", "error", err.Error()) // without the stack that comes with it
-	if !d.replayed.Load() {
-		d.endOpening(err)
-		runtime.Goexit()
-	}
-}
-
-// pebbleLogger takes Pebble's log. Its Fatalf must not return, for Pebble would go on with a broken log; nor may it
-// end the process, which holds other nodes in tests: it ends the goroutine after the node was told to stop.
+// pebbleLogger receives Pebble's messages. Fatalf must not return, and must not exit the process either, which in tests
+// holds other nodes. It fails the store and ends the goroutine.
 type pebbleLogger struct{ disk *Disk }
 
 func (l pebbleLogger) Infof(format string, args ...any) {
@@ -188,44 +146,4 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	l.disk.Fail(fmt.Errorf(format, args...))
 	runtime.Goexit()
-}
-
-// mostAhead is how many bytes a large write may be ahead of the log on disk. Pebble queues them without a bound, and no
-// commit goes on while it ends a file of the log: that takes writing the queue, and a sync.
-const mostAhead = 1 << 20
-
-// AwaitFlush is for a large write, between its parts. It has the log catch up, and then the tables.
-func (d *Disk) AwaitFlush() {
-	if d.ahead.Load() >= mostAhead {
-		if err := d.Sync(); err != nil {
-			d.Fail(fmt.Errorf("sync: %w", err))
-		}
-	}
-	d.awaitTables()
-}
-
-// awaitTables waits while Pebble has half as much to flush as makes it stop all writers. A store in memory has a write
-// wait for compactions too, for a while.
-func (d *Disk) awaitTables() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for patience := compactionPatience; !d.failed.Load() && d.pressed(d.db.Metrics(), patience > 0); patience-- {
-		timer.Reset(time.Millisecond)
-		<-timer.C
-	}
-}
-
-// compactionPatience is how many milliseconds a write waits for compactions. Then it goes on, and a little more than
-// the bound may be taken.
-const compactionPatience = 1000
-
-// pressed reports whether a large write should wait. Where the files and memtables of a store in memory take nearly all
-// that it may have, a compaction frees what was removed and is still there.
-func (d *Disk) pressed(m *pebble.Metrics, patient bool) bool {
-	if m.MemTable.Size > memTableLimit*memTableBytes/2 {
-		return true
-	}
-	bound := uint64(d.options.MemoryBytes)
-	return patient && d.InMemory() && bound > 0 && m.Compact.NumInProgress > 0 &&
-		m.DiskSpaceUsage()+m.MemTable.Size > bound/8*7
 }

@@ -1,69 +1,70 @@
 package disk
 
 import (
-	"context"
-	"encoding/binary"
+	"bytes"
+	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/object"
+	"github.com/cockroachdb/pebble/v2"
 )
 
-// What is removed takes room until a compaction has merged the removal with what it removes. Storage is in no hurry
-// about that, so a store that is short of room sees to it as soon as enough was removed to end the shortage. It does so
-// a part of the slots at a time, for each takes room first.
 const (
+	spaceCheckInterval = time.Second
+	// reclaimParts is the number of key ranges that reclaim compacts one by one, since each first takes more space.
 	reclaimParts = 64
-	spacePause   = time.Second
-	// reclaimPause is how long to wait when a compaction has found no room.
-	reclaimPause = 10 * time.Second
+	// reclaimRetry is the pause after a failed reclaim.
+	reclaimRetry = 10 * time.Second
 )
 
-// spaceLoop looks how much room there is, and makes some when the store is short of it.
+// spaceLoop checks the free space periodically. Deleted rows occupy space until they are compacted, which Pebble may
+// put off indefinitely, so the loop compacts as soon as that can end a shortage.
 func (d *Disk) spaceLoop() {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	d.running.Go(func() {
-		<-d.stop
-		cancel()
-	})
-	ticker := time.NewTicker(spacePause)
-	defer ticker.Stop()
-	var after time.Time
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
-		d.space.look()
-		if !d.space.short.Load() || d.space.removed.Load() < d.space.lacking.Load() || time.Now().Before(after) {
+	var retryAt time.Time
+	for d.sleep(spaceCheckInterval) {
+		d.space.check()
+		if !d.NearlyFull() || d.space.removed.Load() < d.space.shortfall.Load() || time.Now().Before(retryAt) {
 			continue
 		}
 		removed := d.space.removed.Swap(0)
-		if err := d.reclaim(ctx); err != nil && ctx.Err() == nil {
-			d.options.Logger.Warn("no room could be made yet of what was removed", "error", err)
-			d.space.removed.Add(removed)
-			after = time.Now().Add(reclaimPause)
+		if err := d.reclaim(); err != nil && d.ctx.Err() == nil {
+			d.options.Logger.Warn("the space of deleted keys could not be reclaimed yet", "error", err.Error())
+			d.NoteRemoved(removed)
+			retryAt = time.Now().Add(reclaimRetry)
 		}
 	}
 }
 
-// reclaim compacts the rows until the store has room, or all have had their turn.
-func (d *Disk) reclaim(ctx context.Context) error {
-	if err := d.queue.catchUp(); err != nil {
+// reclaim compacts until the disk is no longer nearly full, or all rows have been compacted.
+func (d *Disk) reclaim() error {
+	bounds, err := d.tableBounds()
+	if err != nil {
 		return err
 	}
-	for part := range reclaimParts {
-		first, end := uint16(part*object.Slots/reclaimParts), uint16((part+1)*object.Slots/reclaimParts)
-		for _, base := range []uint16{0, object.Slots} { // objects, and cells in rows of their own
-			from, to := binary.BigEndian.AppendUint16(nil, base+first), binary.BigEndian.AppendUint16(nil, base+end)
-			if err := d.db.Compact(ctx, from, to, false); err != nil {
-				return err
-			}
+	step := len(bounds)/reclaimParts + 1
+	for i := 0; i < len(bounds)-1 && d.NearlyFull(); i += step {
+		if err := d.db.Compact(d.ctx, bounds[i], bounds[min(i+step, len(bounds)-1)], false); err != nil {
+			return err
 		}
-		if d.space.look(); !d.space.short.Load() {
-			return nil
-		}
+		d.space.check()
 	}
 	return nil
+}
+
+// Drop durably removes the rows in [first, end), and frees the tables within that range without a compaction. Unlike
+// Ingest.DeleteRange, it also removes the rows from open snapshots.
+func (d *Disk) Drop(first, end []byte) error {
+	if d.Failed() {
+		return ErrFailed
+	}
+	return d.outcome(d.db.Excise(d.ctx, pebble.KeyRange{Start: first, End: end}))
+}
+
+// tableBounds returns the distinct keys at which tables start and end, in order.
+func (d *Disk) tableBounds() (bounds [][]byte, err error) {
+	levels, err := d.db.SSTables()
+	for _, table := range slices.Concat(levels...) {
+		bounds = append(bounds, table.Smallest.UserKey, append(bytes.Clone(table.Largest.UserKey), 0))
+	}
+	slices.SortFunc(bounds, bytes.Compare)
+	return slices.CompactFunc(bounds, bytes.Equal), err
 }

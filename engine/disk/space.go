@@ -7,192 +7,165 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
-	"syscall"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// space is the room on the store's disk. What is free of it is parted in two:
+// space tracks the free space of the store's disk, and sets two parts of it aside:
 //
-//   - The headroom is for compactions: they write what is left of some files before they remove these. When it is
-//     touched the store is short of room, and refuses what adds until there is room again.
-//   - The reserve is files that hold nothing. One of them is removed when the disk refuses a write that cannot wait: of
-//     a log, of a memtable or of what says which files belong together. So a store goes on, and opens, on a disk that
-//     others have filled.
-//
-// A compaction that finds no room is given up and tried again later; it never takes the reserve.
+//   - The headroom is for checkpoints and compactions, which write new files before old ones are deleted. Once data
+//     reaches it the disk is nearly full, and the store refuses writes that add data.
+//   - The reserve consists of placeholder files. One is deleted when the disk refuses a write that cannot wait, of the
+//     log or the manifest. This lets a store run, and open, on a disk that other programs have filled.
 type space struct {
-	fs  vfs.FS
-	dir string
-	log *slog.Logger
+	fs     FS
+	dir    string
+	logger *slog.Logger
 
-	short   atomic.Bool   // what adds is refused
-	free    atomic.Int64  // as of the last look
-	until   atomic.Int64  // bytes that may be written before the next look
-	starved atomic.Bool   // a compaction has just failed for want of room
-	passing atomic.Int64  // what compactions have written whose old files are there still
-	refused atomic.Uint64 // tasks, since the store was opened
-	// removed is about what went while the store was short, and lacking how much more room it takes for that to end.
-	removed, lacking atomic.Int64
-	compacting       atomic.Bool // compactEmptied is at work
+	total, free atomic.Int64 // as of the last check; 0 if unknown
+	nearlyFull  atomic.Bool
+	untilCheck  atomic.Int64  // bytes that may be written before the next check
+	starved     atomic.Bool   // a compaction has just failed for lack of space
+	transient   atomic.Int64  // output of compactions whose inputs still exist
+	refused     atomic.Uint64 // writes, since Open
+	removed     atomic.Int64  // approximate bytes deleted since the disk became nearly full
+	shortfall   atomic.Int64  // bytes to free until it no longer is
 
-	mu   sync.Mutex // guards held and looks
-	held int        // files of the reserve
+	mu       sync.Mutex // guards reserved, and serializes checks
+	reserved int        // the number of reserve files
 }
 
 const (
-	// reserveFiles is of how many files the reserve is.
 	reserveFiles = 8
 	reserveName  = "reserve-%d"
-	// headroomShare and reserveShare are the shares of a small disk, one in so many.
-	headroomShare, reserveShare = 8, 16
-	// mostHeadroom is what the largest compaction writes: level 0 and the base level.
-	mostHeadroom = 512 << 20
-	// mostReserve is what all memtables take when they are flushed, and half as much for logs.
-	mostReserve = (memTableLimit + memTableLimit/2) * memTableBytes
+	// The headroom and the reserve are these fractions of the disk, up to their maximums.
+	headroomDivisor, reserveDivisor = 8, 16
+	maxHeadroom, maxReserve         = 512 << 20, 96 << 20
 )
 
-// spaceOf is how a disk of so many bytes is parted.
-func spaceOf(total int64) (headroom, reserveFile int64) {
-	return min(total/headroomShare, mostHeadroom), min(total/reserveShare, mostReserve) / reserveFiles
-}
-
-// begin finds what an earlier run has reserved. It reports false where nobody can tell how much room there is.
-func (p *space) begin(o *Options) bool {
-	p.fs, p.dir, p.log = o.FS, o.Dir, o.Logger
-	p.until.Store(math.MaxInt64)
-	if _, err := p.fs.GetDiskUsage(p.dir); err != nil {
-		return false
-	}
-	for i := range reserveFiles {
-		if _, err := p.fs.Stat(p.file(i)); err != nil {
+// init finds the reserve of an earlier run. It changes no files.
+func (s *space) init(o *Options) {
+	s.fs, s.dir, s.logger = o.FS, o.Dir, o.Logger
+	for ; s.reserved < reserveFiles; s.reserved++ {
+		if _, err := s.fs.Stat(s.reservePath(s.reserved)); err != nil {
 			break
 		}
-		p.held++
-	}
-	p.look()
-	return true
-}
-
-func (p *space) file(i int) string { return p.fs.PathJoin(p.dir, fmt.Sprintf(reserveName, i+1)) }
-
-// wrote counts what was written, and looks again before that can have filled the disk.
-func (p *space) wrote(n int) {
-	if p.until.Add(-int64(n)) < 0 {
-		p.look()
 	}
 }
 
-// compacted counts what a compaction has written, or removed when negative. It never writes more than it removes in the
-// end.
-func (p *space) compacted(n int64) {
-	if p.passing.Add(n) < 0 {
-		p.passing.Store(0)
+func (s *space) headroom() int64 { return min(s.total.Load()/headroomDivisor, maxHeadroom) }
+
+func (s *space) reserveFileBytes() int64 {
+	return min(s.total.Load()/reserveDivisor, maxReserve) / reserveFiles
+}
+
+func (s *space) reservePath(i int) string { return s.fs.PathJoin(s.dir, fmt.Sprintf(reserveName, i+1)) }
+
+// wrote counts written bytes, and checks the free space before they can have filled the disk.
+func (s *space) wrote(n int) {
+	if s.untilCheck.Add(-int64(n)) < 0 {
+		s.check()
 	}
 }
 
-// look finds out whether the store is short of room. Where there is enough it makes the reserve whole.
-func (p *space) look() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	usage, err := p.fs.GetDiskUsage(p.dir)
+// compacted counts bytes that a compaction has written or, if negative, deleted.
+func (s *space) compacted(n int64) {
+	if s.transient.Add(n) < 0 {
+		s.transient.Store(0)
+	}
+}
+
+// check determines whether the disk is nearly full. If it is not, check restores the reserve.
+func (s *space) check() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	usage, err := s.fs.GetDiskUsage(s.dir)
 	if err != nil {
-		p.until.Store(math.MaxInt64)
+		s.untilCheck.Store(math.MaxInt64)
 		return
 	}
-	headroom, file := spaceOf(int64(usage.TotalBytes))
-	free := int64(usage.AvailBytes)
-	spare := free + p.passing.Load() - int64(reserveFiles-p.held)*file
-	was := p.short.Load()
-	enough := headroom
-	if was {
-		enough += headroom / 4 // so that it does not change with every write
+	s.total.Store(int64(usage.TotalBytes))
+	s.free.Store(int64(usage.AvailBytes))
+	spare := s.free.Load() + s.transient.Load() - int64(reserveFiles-s.reserved)*s.reserveFileBytes()
+	headroom := s.headroom()
+	needed := headroom
+	if s.nearlyFull.Load() {
+		needed += headroom / 4 // hysteresis
 	}
-	short := spare < enough
-	p.short.Store(short)
-	p.free.Store(free)
-	p.lacking.Store(enough - spare)
-	p.until.Store(min(max(spare-headroom, headroom/4), headroom) / 2) // others write too
-	switch {
-	case short && !was:
-		p.removed.Store(0)
-		p.log.Error("the disk is nearly full: what adds to the store is refused until there is room again, what "+
-			"removes is taken",
-			"dir", p.dir, "free", free, "needed", headroom)
-	case !short && was:
-		p.log.Warn("the disk has room again, all writes are taken",
-			"dir", p.dir, "free", free, "refused", p.refused.Load())
-	}
-	for !short && p.held < reserveFiles {
-		if err := p.reserve(p.held, file); err != nil {
-			p.log.Warn("no room could be reserved on the disk", "error", err)
+	s.shortfall.Store(needed - spare)
+	s.untilCheck.Store(min(max(spare-headroom, headroom/4), headroom) / 2) // other programs write too
+	s.setNearlyFull(spare < needed)
+	for ; spare >= needed && s.reserved < reserveFiles; s.reserved++ {
+		if err := s.createReserve(s.reservePath(s.reserved)); err != nil {
+			s.logger.Warn("disk space could not be reserved", "error", err)
 			return
 		}
-		p.held++
 	}
 }
 
-// reserve makes a file of the reserve.
-func (p *space) reserve(i int, size int64) error {
-	f, err := p.fs.Create(p.file(i), vfs.WriteCategoryUnspecified)
+func (s *space) setNearlyFull(now bool) {
+	switch was := s.nearlyFull.Swap(now); {
+	case now && !was:
+		s.removed.Store(0)
+		s.logger.Error("the disk is nearly full: writes that add data are refused, deletes are accepted",
+			"dir", s.dir, "free", s.free.Load(), "needed", s.headroom())
+	case was && !now:
+		s.logger.Warn("the disk has room again: all writes are accepted",
+			"dir", s.dir, "free", s.free.Load(), "refused", s.refused.Load())
+	}
+}
+
+func (s *space) createReserve(path string) error {
+	f, err := Create(s.fs, path)
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(f.Preallocate(0, size), f.Close()); err != nil {
-		return errors.Join(err, p.fs.Remove(p.file(i)))
+	if err = errors.Join(f.Preallocate(0, s.reserveFileBytes()), f.Close()); err != nil {
+		return errors.Join(err, s.fs.Remove(path))
 	}
 	return nil
 }
 
-// release gives a part of the reserve to a write that the disk has refused.
-func (p *space) release() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.held == 0 {
+// release deletes one reserve file if there are more than keep.
+func (s *space) release(keep int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reserved <= keep {
 		return
 	}
-	if err := p.fs.Remove(p.file(p.held - 1)); err != nil {
-		p.log.Error("reserved room could not be given back", "error", err)
+	if err := s.fs.Remove(s.reservePath(s.reserved - 1)); err != nil {
+		s.logger.Error("reserved disk space could not be released", "error", err)
 		return
 	}
-	p.held--
-	p.short.Store(true)
-	p.log.Error("the disk is full: the store takes of its reserve", "dir", p.dir, "left", p.held, "of", reserveFiles)
+	s.reserved--
+	s.setNearlyFull(true)
+	s.logger.Error("the disk is full: the store uses its reserve",
+		"dir", s.dir, "left", s.reserved, "of", reserveFiles)
 }
 
-// tight reports that a compaction must stop, for the rest is for what cannot wait.
-func (p *space) tight() bool {
-	if !p.short.Load() {
+// exhausted reports whether the remaining space must be left to writes that cannot wait.
+func (s *space) exhausted() bool {
+	if !s.nearlyFull.Load() {
 		return false
 	}
-	usage, err := p.fs.GetDiskUsage(p.dir)
-	if err != nil {
-		return false
-	}
-	_, file := spaceOf(int64(usage.TotalBytes))
-	return int64(usage.AvailBytes) < 2*file
+	usage, err := s.fs.GetDiskUsage(s.dir)
+	return err == nil && int64(usage.AvailBytes) < 2*s.reserveFileBytes()
 }
 
-// init begins without a bound, for disks of which nobody can tell how much room they have.
-func (p *space) init() { p.until.Store(math.MaxInt64) }
+// NearlyFull reports whether writes that add data must be refused.
+func (d *Disk) NearlyFull() bool { return d.space.nearlyFull.Load() }
 
-// Short reports that the disk is nearly full: what adds to the store must be refused.
-func (d *Disk) Short() bool { return d.space.short.Load() }
+// CheckSpace updates NearlyFull now. That also happens every second.
+func (d *Disk) CheckSpace() { d.space.check() }
 
-// LookForRoom finds out how much room there is, as the store does each second.
-func (d *Disk) LookForRoom() { d.space.look() }
+// Headroom returns the free space below which the disk is nearly full, or 0 if the size of the disk is unknown.
+func (d *Disk) Headroom() int64 { return d.space.headroom() }
 
-// NoteRefused counts a task that was refused for lack of room.
+// NoteRefused counts a write that was refused because the disk is nearly full.
 func (d *Disk) NoteRefused() { d.space.refused.Add(1) }
 
-// NoteRemoved counts about how many bytes went while the store is short.
-func (d *Disk) NoteRemoved(bytes int64) { d.space.removed.Add(bytes) }
-
-// NoteEmptied says that all rows went.
-func (d *Disk) NoteEmptied() {
-	d.space.removed.Store(math.MaxInt64 / 2)
-	d.compactEmptied()
+// NoteRemoved reports the approximate size of rows whose deletions have been ingested. A nearly full store compacts
+// once that is enough to end the shortage.
+func (d *Disk) NoteRemoved(bytes int64) {
+	if d.space.removed.Add(bytes) > math.MaxInt64/2 {
+		d.space.removed.Store(math.MaxInt64 / 2)
+	}
 }
-
-// full reports whether an error says that a disk has no room.
-func full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

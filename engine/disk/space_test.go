@@ -10,24 +10,23 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// What is written between two looks cannot fill the disk.
-func TestWritesAreCountedAgainstTheRoom(t *testing.T) {
+// The writes between two checks cannot fill the disk.
+func TestWritesTriggerSpaceCheck(t *testing.T) {
 	disk := vfs.NewCrashableMem()
 	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: 1 << 30})
 	s := open(t, testOptions(t, disk))
 	defer closeDisk(t, s)
-	s.space.mu.Lock() // the loop of the store does not look meanwhile
-	left := s.space.until.Load()
+	s.space.mu.Lock() // excludes the periodic check
+	left := s.space.untilCheck.Load()
 	s.space.mu.Unlock()
 	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: 50 << 20})
 	s.space.wrote(int(left) + 1)
-	if !s.Short() {
-		t.Error("nobody has looked again")
+	if !s.NearlyFull() {
+		t.Error("the free space was not checked")
 	}
 }
 
-// A disk that is full gives up the reserve for writes that cannot wait. A compaction gets none of it, and is no reason
-// to stop.
+// A full disk releases the reserve for writes that cannot wait. A compaction gets none of it, and is not fatal.
 func TestReserve(t *testing.T) {
 	disk := vfs.NewCrashableMem()
 	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: 1 << 30})
@@ -59,13 +58,13 @@ func TestReserve(t *testing.T) {
 	if err == nil {
 		_, err = f.Write([]byte("x"))
 	}
-	if !errors.Is(err, errNoCompaction) || reserved() != reserveFiles {
+	if !errors.Is(err, ErrNoSpace) || reserved() != reserveFiles {
 		t.Errorf("a compaction without room: %v, %d files are reserved", err, reserved())
 	}
 	if f, err = s.guard(o.FS).Create("/store/log", "pebble-wal"); err == nil {
 		_, err = f.Write([]byte("x"))
 	}
-	if err != nil || reserved() != reserveFiles-1 || !s.Short() {
+	if err != nil || reserved() != reserveFiles-1 || !s.NearlyFull() {
 		t.Errorf("a log without room: %v, %d files are reserved", err, reserved())
 	}
 }

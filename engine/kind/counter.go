@@ -181,5 +181,5 @@ func (a Addition) Make(e *object.Edit) {
 		i, _ = readIncrement(name, v.Dot.Time, v.Payload)
 	}
 	i.total = i.total.plus(a.delta)
-	e.Put(name, i.payload(make([]byte, 0, 16)))
+	e.Put(name, i.payload(e.Buffer(16)))
 }

@@ -16,12 +16,6 @@ const (
 	window = 32
 )
 
-// Drawer are rows that have parts of a collection in memory, to draw from.
-type Drawer interface {
-	// Draw is the cell of a random element of a type, nil when none was found so. of is what is known of the rows.
-	Draw(kind object.Kind, of *object.Outline) *object.Cell
-}
-
 // Draw yields n random elements, fewer when there are no more. With again one may come more than once, and there are n.
 func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
 	total := o.Count(kind)
@@ -44,16 +38,10 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 	}
 }
 
-// drawOne draws an element from what the rows have in memory. It is false when they have nothing, or there are changes
-// that they do not know of.
+// drawOne draws an element by its rank. It reports false if ranks are not known: see cellAt.
 func drawOne(o *object.Object, kind object.Kind) (el Element, ok bool) {
-	if o.Outline == nil || len(o.Outline.Changed) > 0 {
-		return el, false
-	}
-	if rows, ok := o.Outline.Rows.(Drawer); ok {
-		if c := rows.Draw(kind, o.Outline); c != nil {
-			return elementOf(c)
-		}
+	if c := cellAt(o, kind, rand.Int64N(o.Count(kind))); c != nil {
+		return elementOf(c)
 	}
 	return el, false
 }
@@ -93,7 +81,10 @@ func drawFromWindows(o *object.Object, kind object.Kind, n int64, again bool) it
 	return func(yield func(Element) bool) {
 		drawn := map[string]bool{}
 		for left := n; left > 0; {
-			el, ok := drawNear(o, kind, ElementHash(rand.Uint32()))
+			el, ok := drawOne(o, kind)
+			if !ok {
+				el, ok = drawNear(o, kind, ElementHash(rand.Uint32()))
+			}
 			if !ok {
 				return
 			}

@@ -30,6 +30,11 @@ func elementName(kind object.Kind, element []byte) object.CellName {
 	return ElementNameIn(make([]byte, 0, elementAt+len(element)), kind, element)
 }
 
+// editedName is elementName in the memory of an edit.
+func editedName(e *object.Edit, kind object.Kind, element []byte) object.CellName {
+	return ElementNameIn(e.Buffer(elementAt+len(element)), kind, element)
+}
+
 // ElementNameIn is the name of the cell of a member or field. It is valid for as long as room, which is empty, stays as
 // it is.
 func ElementNameIn(room []byte, kind object.Kind, element []byte) object.CellName {

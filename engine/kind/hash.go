@@ -105,26 +105,30 @@ func incrementCell(v *causal.Version) object.Cell {
 }
 
 func fieldPayload(value []byte) []byte {
-	return append(append(make([]byte, 0, 1+len(value)), fieldValue), value...)
+	return appendFieldPayload(make([]byte, 0, 1+len(value)), value)
+}
+
+func appendFieldPayload(b, value []byte) []byte {
+	return append(append(b, fieldValue), value...)
 }
 
 // SetField gives a field a value over all that the node holds of it, its deadline too, and reports whether the field is
 // new.
 func SetField(e *object.Edit, field, value []byte) bool {
-	name := elementName(object.Hash, field)
+	name := editedName(e, object.Hash, field)
 	c := e.Cell(name)
 	if c == nil {
 		noteInserted(e, object.Hash, field)
 	}
 	settleField(e, c, field)
 	dropFieldDeadline(e, field)
-	e.Put(name, fieldPayload(value))
+	e.Put(name, appendFieldPayload(e.Buffer(1+len(value)), value))
 	return c == nil
 }
 
 // RemoveField removes a field and reports whether it was there.
 func RemoveField(e *object.Edit, field []byte) bool {
-	name := elementName(object.Hash, field)
+	name := editedName(e, object.Hash, field)
 	c := e.Cell(name)
 	if c == nil {
 		return false
@@ -189,7 +193,7 @@ func tallyOfField(o *object.Object, field []byte) tally {
 
 // MakeInField makes the addition to the field that it was computed for.
 func (a Addition) MakeInField(e *object.Edit, field []byte) {
-	name := elementName(object.Hash, field)
+	name := editedName(e, object.Hash, field)
 	actor := e.Dot().Actor
 	i := increment{name: incrementName(a.counts, actor), epoch: e.Dot().Time}
 	own := func(v *causal.Version) bool {

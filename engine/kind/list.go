@@ -44,68 +44,36 @@ func Items(o *object.Object, from Side, spot SortKey) iter.Seq[Item] {
 	}
 }
 
-// nearEnd is how far from an end an element is found by walking there.
-const nearEnd = 128
-
-// ItemAt is the element of an index, which counts from 0 at the left or from -1 downwards at the right.
+// ItemAt returns the element at an index, which counts from 0 at the left or from -1 at the right.
 func ItemAt(o *object.Object, index int64) (Item, bool) {
 	if o == nil {
 		return Item{}, false
 	}
-	side, skip := Left, index
+	n := o.Count(object.List)
 	if index < 0 {
-		side, skip = Right, -1-index
-	} else if n := o.Count(object.List); index >= n {
-		return Item{}, false
-	} else if n-1-index < index {
-		side, skip, index = Right, n-1-index, index-n
+		index += n
 	}
-	if skip < nearEnd {
-		for it := range Items(o, side, "") {
-			if skip--; skip < 0 {
-				return it.clone(), true
-			}
-		}
+	if index < 0 || index >= n {
 		return Item{}, false
 	}
-	spot, ok := SpotAt(o, object.List, index)
-	if !ok {
+	c := cellAt(o, object.List, index)
+	if c == nil {
+		spot, _ := SpotAt(o, object.List, index)
+		c = o.Cell(listName(spot))
+	}
+	if c == nil {
 		return Item{}, false
 	}
-	return itemOf(o, spot)
+	return Item{SortKey(c.Name[1:]), c}, true
 }
 
 // ItemsFrom yields the elements of a list from an index on, which is not negative.
 func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
-	var from SortKey
-	if index >= nearEnd {
-		it, ok := ItemAt(o, index)
-		if !ok {
-			return func(func(Item) bool) {}
-		}
-		from, index = it.SortKey.clone(), 0
+	it, ok := ItemAt(o, index)
+	if !ok {
+		return func(func(Item) bool) {}
 	}
-	return func(yield func(Item) bool) {
-		skip := index
-		for it := range Items(o, Left, from) {
-			if skip--; skip < 0 && !yield(it) {
-				return
-			}
-		}
-	}
-}
-
-// clone is the item to be kept.
-func (it Item) clone() Item {
-	c := it.cell.Clone()
-	return Item{SortKey(c.Name[1:]), &c}
-}
-
-func itemOf(o *object.Object, spot SortKey) (Item, bool) {
-	if c := o.Cell(listName(spot)); c != nil {
-		return Item{spot, c}, true
-	}
-	return Item{}, false
+	return Items(o, Left, it.SortKey)
 }
 
 // Push adds values at an end of a list, one after the other, and returns the spot of the last.
@@ -113,7 +81,7 @@ func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	n := pushedBefore(e, side)
 	for _, v := range values {
 		name := pushedName(e.Dot(), side, n)
-		e.Put(name, bytes.Clone(v))
+		e.Put(name, append(e.Buffer(len(v)), v...))
 		last = SortKey(name[1:])
 		n++
 	}
@@ -124,7 +92,7 @@ func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 // numbers go from 0 on without a gap.
 func pushedBefore(e *object.Edit, side Side) int64 {
 	isNumber := func(n int64) bool { return e.Touched(pushedName(e.Dot(), side, n)) }
-	if !isNumber(0) {
+	if !e.Changed() || !isNumber(0) {
 		return 0
 	}
 	low, high := int64(0), int64(1) // low is one
@@ -145,13 +113,16 @@ func pushedBefore(e *object.Edit, side Side) int64 {
 // there. It looks at up to most elements, 0 for all. A nil object is a key that does not exist.
 func Search(o *object.Object, from Side, value []byte, most int64) iter.Seq2[int64, Item] {
 	return func(yield func(int64, Item) bool) {
-		if o == nil {
-			return
+		passed := int64(0)
+		for it := range Items(o, from, "") {
+			if bytes.Equal(it.Value(), value) && !yield(passed, it) {
+				return
+			}
+			passed++
+			if passed == most {
+				return
+			}
 		}
-		o.Sift(object.Sieve{Kind: object.List, Payload: value, Back: from == Right, Most: most},
-			func(before int64, c *object.Cell) bool {
-				return yield(before, Item{SortKey(c.Name[1:]), c})
-			})
 	}
 }
 
@@ -208,37 +179,23 @@ func RemoveItem(e *object.Edit, spot SortKey) bool {
 	return true
 }
 
-// Pop removes up to n elements from an end of a list, and returns their values in the order in which they go.
+// Pop removes up to n elements from an end of a list, and returns their values in that order. They are valid as long as
+// the edit's base.
 func Pop(e *object.Edit, side Side, n int64) (values [][]byte) {
-	if n == 1 {
-		if it, name, ok := knownEnd(e.Object(), side); ok {
-			values = [][]byte{bytes.Clone(it.Value())}
-			e.Remove(name)
-			return values
-		}
+	if n != 1 {
+		take(e, side, n, func(it Item) { values = append(values, it.Value()) })
+		return values
 	}
-	take(e, side, n, func(it Item) { values = append(values, bytes.Clone(it.Value())) })
-	return values
-}
-
-// knownEnd is the element at an end of a list of several in rows, where the header tells its name.
-func knownEnd(o *object.Object, side Side) (it Item, name object.CellName, ok bool) {
-	if o == nil || o.Outline == nil || len(o.Outline.Changed) > 0 {
-		return Item{}, "", false
-	}
-	known := o.Outline.Known(object.List)
-	if known == nil || known.Elements < 2 || known.Low == "" || known.High == "" {
-		return Item{}, "", false
-	}
-	spot := SortKey(known.Low)
+	index := int64(0)
 	if side == Right {
-		if spot = SortKey(known.High[:len(known.High)-1]); !isBehind(known.High, spot) {
-			return Item{}, "", false
-		}
+		index = -1
 	}
-	name = listName(spot)
-	c := o.Cell(name)
-	return Item{spot, c}, name, c != nil
+	it, ok := ItemAt(e.Object(), index)
+	if !ok {
+		return nil
+	}
+	e.Remove(it.cell.Name)
+	return [][]byte{it.Value()}
 }
 
 // take removes up to n elements from an end of a list, after a look at each.
@@ -249,9 +206,9 @@ func take(e *object.Edit, side Side, n int64, look func(Item)) {
 	o := e.Object()
 	var names []object.CellName
 	for it := range Items(o, side, "") {
-		names = append(names, object.CellName(strings.Clone(string(it.cell.Name))))
+		names = append(names, it.cell.Name)
 		look(it)
-		if int64(len(names)) == n { // a step to one more reads a row in vain
+		if int64(len(names)) == n {
 			break
 		}
 	}

@@ -26,10 +26,10 @@ func TestLookup(t *testing.T) {
 		}
 		steps := rapid.SampledFrom([]int{1, 2, 3, 100})
 		o, _ := there(rapid.IntRange(0, 3000).Draw(t, "held"), steps.Draw(t, "step"))
-		if rapid.Bool().Draw(t, "in rows") {
+		if rapid.Bool().Draw(t, "in a tree") {
 			o = &object.Object{
 				Context: o.Context, Outline: &object.Outline{
-					Rows: memoryRows{o: o}, Counts: []object.KindCount{{Kind: object.Set, Elements: 1}},
+					Tree: memoryTree{o: o}, Counts: []object.KindCount{{Kind: object.Set, Elements: 1}},
 				},
 			}
 		}
@@ -51,20 +51,20 @@ func TestLookup(t *testing.T) {
 	})
 }
 
-// memoryRows are the cells of an object as rows.
-type memoryRows struct {
-	object.Rows
+// memoryTree is the cells of an object as a tree.
+type memoryTree struct {
+	object.Tree
 	o *object.Object
 }
 
-func (r memoryRows) Versions(name object.CellName) []causal.Version {
+func (r memoryTree) Versions(name object.CellName) []causal.Version {
 	if c := r.o.Cell(name); c != nil {
 		return c.Versions
 	}
 	return nil
 }
 
-func (r memoryRows) Each(from object.CellName, visit func(*object.Cell) bool) {
+func (r memoryTree) Each(from object.CellName, visit func(*object.Cell) bool) {
 	for c := range r.o.From(from) {
 		if !visit(c) {
 			return

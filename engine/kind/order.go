@@ -55,10 +55,7 @@ func orderOf(o *object.Object, kind object.Kind) *order {
 	if o == nil || o.Outline == nil {
 		return nil
 	}
-	x := &order{index: index{o.Outline.Rows, kind}, total: o.Count(kind)}
-	if known := o.Outline.Known(kind); known != nil {
-		x.low, x.high = SortKey(known.Low), SortKey(known.High)
-	}
+	x := &order{index: index{o.Outline.Tree, kind}}
 	for i := range o.Outline.Changed {
 		c := &o.Outline.Changed[i]
 		if c.Name.Kind() != kind {
@@ -84,8 +81,6 @@ func orderOf(o *object.Object, kind object.Kind) *order {
 // order is an index with changes that are not in the store.
 type order struct {
 	index
-	total       int64
-	low, high   SortKey   // of what is in the store, empty when not known
 	gone, added []SortKey // in order
 }
 
@@ -98,7 +93,7 @@ func (x *order) ascend(from SortKey, visit func(SortKey) bool) {
 			stopped = !visit(x.added[next])
 		}
 	}
-	x.walk(max(from, x.low), func(s SortKey) bool {
+	x.walk(from, func(s SortKey) bool {
 		if _, gone := slices.BinarySearch(x.gone, s); gone {
 			return true
 		}
@@ -118,9 +113,6 @@ func (x *order) descend(before SortKey, visit func(SortKey) bool) {
 			stopped = !visit(x.added[next-1])
 		}
 	}
-	if x.high != "" {
-		before = min(before, x.high)
-	}
 	x.back(before, func(s SortKey) bool {
 		if _, gone := slices.BinarySearch(x.gone, s); gone {
 			return true
@@ -132,36 +124,8 @@ func (x *order) descend(before SortKey, visit func(SortKey) bool) {
 	addedAbove("")
 }
 
-// storedRank is the number of elements in the store below a spot.
-func (x *order) storedRank(spot SortKey) int64 {
-	widths, rows, done := x.rows.Ranks(x.kind)
-	defer done()
-	return widths.Rank(string(spot), func(from string, visit func(string) bool) {
-		index{rows, x.kind}.walk(max(SortKey(from), x.low), func(s SortKey) bool { return visit(string(s)) })
-	})
-}
-
-// storedAt is the spot of a rank in the store.
-func (x *order) storedAt(rank int64) (found SortKey, ok bool) {
-	widths, rows, done := x.rows.Ranks(x.kind)
-	defer done()
-	landmark, at := widths.Before(rank)
-	index{rows, x.kind}.walk(max(SortKey(landmark), x.low), func(s SortKey) bool {
-		found, ok = s, at == rank
-		at++
-		return !ok
-	})
-	return found, ok
-}
-
 // at is the spot of a rank, which is not negative and below the total.
 func (x *order) at(rank int64) (found SortKey, ok bool) {
-	if rank < nearEnd {
-		return nth(rank, func(visit func(SortKey) bool) { x.ascend("", visit) })
-	}
-	if rank >= x.total-nearEnd {
-		return nth(x.total-1-rank, func(visit func(SortKey) bool) { x.descend(MaxSortKey, visit) })
-	}
 	if len(x.gone)+len(x.added) == 0 {
 		return x.storedAt(rank)
 	}
@@ -177,17 +141,6 @@ func (x *order) at(rank int64) (found SortKey, ok bool) {
 		return !ok
 	})
 	return found, ok
-}
-
-// nth is what a walk comes to behind n others.
-func nth(n int64, walk iter.Seq[SortKey]) (found SortKey, ok bool) {
-	for s := range walk {
-		if n == 0 {
-			return s, true
-		}
-		n--
-	}
-	return "", false
 }
 
 // rank is the number of elements below a spot.
@@ -226,23 +179,22 @@ func Descend(o *object.Object, kind object.Kind, before SortKey) iter.Seq[SortKe
 // SpotAt is the spot with so many others below it, false when there are no more than that. A negative rank counts from
 // the end, -1 being the last.
 func SpotAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
-	if x := orderOf(o, kind); x != nil {
-		if rank < 0 {
-			rank += x.total
-		}
-		if rank < 0 || rank >= x.total {
-			return "", false
-		}
-		return x.at(rank)
-	}
-	all := spots(o, kind)
-	if rank < 0 {
-		rank += int64(len(all))
-	}
-	if rank < 0 || rank >= int64(len(all)) {
+	if o == nil {
 		return "", false
 	}
-	return all[rank], true
+	total := o.Count(kind)
+	if rank < 0 {
+		rank += total
+	}
+	switch {
+	case rank < 0 || rank >= total:
+		return "", false
+	case o.Outline == nil:
+		return spots(o, kind)[rank], true
+	case len(o.Outline.Changed) == 0:
+		return index{o.Outline.Tree, kind}.storedAt(rank)
+	}
+	return orderOf(o, kind).at(rank)
 }
 
 // RankOf is the number of elements below a spot, whether or not an element stands there.
@@ -252,21 +204,4 @@ func RankOf(o *object.Object, kind object.Kind, spot SortKey) int64 {
 	}
 	i, _ := slices.BinarySearch(spots(o, kind), spot)
 	return int64(i)
-}
-
-// ranked are rows that may know the rank of an element that is there without a walk.
-type ranked interface {
-	Rank(kind object.Kind, element string) (rank int64, known bool)
-}
-
-// RankOfElement is RankOf for a spot at which an element stands.
-func RankOfElement(o *object.Object, kind object.Kind, spot SortKey) int64 {
-	if x := orderOf(o, kind); x != nil && len(x.gone)+len(x.added) == 0 {
-		if rows, ok := x.rows.(ranked); ok {
-			if rank, known := rows.Rank(kind, string(spot)); known {
-				return rank
-			}
-		}
-	}
-	return RankOf(o, kind, spot)
 }

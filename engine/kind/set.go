@@ -12,7 +12,7 @@ func HasMember(o *object.Object, member []byte) bool { return has(o, object.Set,
 // AddMember adds a member to a set, and reports whether it was not there. A present member is written again: an
 // addition wins over a removal that does not know of it.
 func AddMember(e *object.Edit, member []byte) bool {
-	name := elementName(object.Set, member)
+	name := editedName(e, object.Set, member)
 	added := e.Cell(name) == nil
 	if added {
 		noteInserted(e, object.Set, member)
@@ -51,7 +51,7 @@ func MemberCell(member string) object.CellName { return elementName(object.Set, 
 
 // RemoveMember removes a member from a set and reports whether it was there.
 func RemoveMember(e *object.Edit, member []byte) bool {
-	name := elementName(object.Set, member)
+	name := editedName(e, object.Set, member)
 	if e.Cell(name) == nil {
 		return false
 	}

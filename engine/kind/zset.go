@@ -27,7 +27,7 @@ func Score(o *object.Object, member []byte) (float64, bool) {
 
 // ScoreIn is Score as an edit has left it so far.
 func ScoreIn(e *object.Edit, member []byte) (float64, bool) {
-	c := e.Cell(elementName(object.ZSet, member))
+	c := e.Cell(editedName(e, object.ZSet, member))
 	if c == nil {
 		return 0, false
 	}
@@ -56,7 +56,7 @@ func isScoreSet(v *causal.Version) bool { return len(v.Payload) > 0 && v.Payload
 // SetScore gives a member a score, over all that the node holds of it, and reports whether the member is new. The score
 // must be a number; -0 is 0.
 func SetScore(e *object.Edit, member []byte, score float64) bool {
-	name := elementName(object.ZSet, member)
+	name := editedName(e, object.ZSet, member)
 	s, own, there := standingIn(e, name)
 	score += 0
 	s = s.set(score, e.Dot(), own)
@@ -67,7 +67,7 @@ func SetScore(e *object.Edit, member []byte, score float64) bool {
 // AddToScore adds to the score of a member, 0 when it is not there, and returns what it shows then and whether it is
 // new. The sum must be a number. An infinity is set rather than counted, and so is a score that too many have counted.
 func AddToScore(e *object.Edit, member []byte, delta float64) (score float64, added bool) {
-	name := elementName(object.ZSet, member)
+	name := editedName(e, object.ZSet, member)
 	s, own, there := standingIn(e, name)
 	score = s.score() + delta
 	next := s.count(score, e.Dot(), own)
@@ -92,7 +92,7 @@ func HasScored(o *object.Object, member []byte) bool { return has(o, object.ZSet
 
 // RemoveScored removes a member from a sorted set and reports whether it was there.
 func RemoveScored(e *object.Edit, member []byte) bool {
-	name := elementName(object.ZSet, member)
+	name := editedName(e, object.ZSet, member)
 	if e.Cell(name) == nil {
 		return false
 	}
@@ -114,9 +114,11 @@ func scoreKey(score float64) uint64 {
 
 // ScoreSortKey is where the member of a score stands. An empty member is below all others of the score.
 func ScoreSortKey(score float64, member string) SortKey {
-	b := make([]byte, 0, spotScoreSize+len(member))
-	b = binary.BigEndian.AppendUint64(b, scoreKey(score))
-	return SortKey(text(append(b, member...)))
+	return SortKey(text(appendScoreSortKey(make([]byte, 0, spotScoreSize+len(member)), score, member)))
+}
+
+func appendScoreSortKey(b []byte, score float64, member string) []byte {
+	return append(binary.BigEndian.AppendUint64(b, scoreKey(score)), member...)
 }
 
 // Score is the score at a spot of a sorted set.

@@ -5,18 +5,21 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Arena is where the objects of a batch or a view live, with their cells and versions, for as long as that does. Names
-// and payloads are never in it. A nil arena is the heap.
+// Arena is the memory of the objects that one txn function reads and makes. A nil arena is the heap.
 type Arena struct {
 	rooms    mem.Arena[Room]
 	outlines mem.Arena[OutlineRoom]
 	objects  mem.Arena[Object]
 	cells    mem.Arena[Cell]
+	bytes    mem.Arena[byte]
 	versions mem.Arena[causal.Version]
 }
 
 // Room is room for one object. What does not fit into it is in the arena, too.
 func (a *Arena) Room() *Room {
+	if a == nil {
+		return &Room{}
+	}
 	room := a.rooms.New()
 	room.arena = a
 	return room
@@ -32,6 +35,7 @@ func (a *Arena) Clear() {
 	a.objects.Clear()
 	a.cells.Clear()
 	a.versions.Clear()
+	a.bytes.Clear()
 }
 
 func (a *Arena) newObject() *Object {
@@ -41,18 +45,26 @@ func (a *Arena) newObject() *Object {
 	return a.objects.New()
 }
 
-// forCells is an empty slice with room for n.
-func (a *Arena) forCells(n int) []Cell {
+// Cells returns an empty slice with capacity n.
+func (a *Arena) Cells(n int) []Cell {
 	if a == nil {
 		return make([]Cell, 0, n)
 	}
 	return a.cells.Take(n)[:0]
 }
 
-// forVersions is an empty slice with room for n.
-func (a *Arena) forVersions(n int) []causal.Version {
+// Versions returns an empty slice with capacity n.
+func (a *Arena) Versions(n int) []causal.Version {
 	if a == nil {
 		return make([]causal.Version, 0, n)
 	}
 	return a.versions.Take(n)[:0]
+}
+
+// Bytes returns an empty slice with capacity n.
+func (a *Arena) Bytes(n int) []byte {
+	if a == nil {
+		return make([]byte, 0, n)
+	}
+	return a.bytes.Take(n)[:0]
 }

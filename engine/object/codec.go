@@ -154,57 +154,6 @@ func (d *decoder) dotted(room []causal.Version) []causal.Version {
 	return out
 }
 
-// AppendOutline appends what a store notes of the cells that it keeps in rows: generation (8 bytes), bytes, the number
-// of types and of each the type, elements, attributes, newest dot, inexact, low and high. Numbers and lengths are
-// uvarints.
-func AppendOutline(b []byte, k *Outline) []byte {
-	b = binary.BigEndian.AppendUint64(b, uint64(k.Generation))
-	b = binary.AppendUvarint(b, uint64(k.Bytes))
-	b = binary.AppendUvarint(b, uint64(len(k.Counts)))
-	for _, c := range k.Counts {
-		b = append(b, byte(c.Kind))
-		b = binary.AppendUvarint(b, uint64(c.Elements))
-		b = binary.AppendUvarint(b, uint64(c.Attributes))
-		b = appendDot(b, c.Newest)
-		inexact := byte(0)
-		if c.Inexact {
-			inexact = 1
-		}
-		b = append(b, inexact)
-		b = append(binary.AppendUvarint(b, uint64(len(c.Low))), c.Low...)
-		b = append(binary.AppendUvarint(b, uint64(len(c.High))), c.High...)
-	}
-	return b
-}
-
-// DecodeOutline reads what AppendOutline has written from the front of b, and returns what is behind it.
-func DecodeOutline(b []byte) (*Outline, []byte, error) {
-	if len(b) < 8 {
-		return nil, nil, ErrCorrupt
-	}
-	k := &Outline{Generation: causal.Time(binary.BigEndian.Uint64(b))}
-	d := decoder{b: b[8:]}
-	k.Bytes = int64(d.uvarint())
-	k.Counts = make([]KindCount, d.count(dotSize+6))
-	for i := range k.Counts {
-		c := &k.Counts[i]
-		if len(d.b) > 0 {
-			c.Kind, d.b = Kind(d.b[0]), d.b[1:]
-		}
-		c.Elements, c.Attributes = int64(d.uvarint()), int64(d.uvarint())
-		if len(d.b) < dotSize+1 {
-			return nil, nil, ErrCorrupt
-		}
-		c.Newest, c.Inexact = dotOf(d.b), d.b[dotSize] != 0
-		d.b = d.b[dotSize+1:]
-		c.Low, c.High = string(d.bytes()), string(d.bytes())
-	}
-	if d.failed {
-		return nil, nil, ErrCorrupt
-	}
-	return k, d.b, nil
-}
-
 func actorIndex(context causal.Context, actor causal.Actor) int {
 	for i := range context {
 		if context[i].Actor == actor {
@@ -356,10 +305,10 @@ const (
 func (d *decoder) cells(dst []Cell, minVersions int) []Cell {
 	n := d.count(minCell)
 	if n > cap(dst) {
-		dst = d.arena.forCells(n)
+		dst = d.arena.Cells(n)
 	}
 	if n > cap(d.versions) {
-		d.versions = d.arena.forVersions(n) // most cells have one
+		d.versions = d.arena.Versions(n) // most cells have one
 	}
 	for range n {
 		name := CellName(view(d.bytes()))
@@ -385,7 +334,7 @@ func (d *decoder) cellVersions() []causal.Version {
 	}
 	out := d.versions[:0:min(n, cap(d.versions))]
 	if n > cap(out) {
-		out = d.arena.forVersions(n)
+		out = d.arena.Versions(n)
 	} else {
 		d.versions = d.versions[n:cap(d.versions)]
 	}

@@ -50,11 +50,11 @@ func Apply(o *Object, d *Delta) (*Object, bool) {
 		cells := joinCells(o.Cells, o.Context, merged(o.Cells, touched), context)
 		return &Object{Context: o.Context.Merge(context), Cells: cells, Birth: o.Birth}, true
 	}
-	inline, inRows := Part(touched)
+	inline, inTree := Part(touched)
 	out := &Object{Context: o.Context.Merge(context), Birth: o.Birth}
 	out.Cells = joinCells(o.Cells, o.Context, merged(o.Cells, inline), context)
 	var changed []Cell
-	for _, their := range inRows {
+	for _, their := range inTree {
 		var own []causal.Version
 		if c := o.Outline.cell(their.Name); c != nil {
 			own = c.Versions

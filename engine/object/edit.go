@@ -65,6 +65,9 @@ func (e *Edit) Reset(base *Object, dot causal.Dot) {
 // In has all that the edit makes live in an arena, until Reset.
 func (e *Edit) In(a *Arena) { e.arena = a }
 
+// Buffer returns an empty slice with capacity n, for a name or payload. It is valid as long as the edit's results.
+func (e *Edit) Buffer(n int) []byte { return e.arena.Bytes(n) }
+
 // Dot is the name of this change.
 func (e *Edit) Dot() causal.Dot { return e.dot }
 
@@ -159,7 +162,7 @@ func (e *Edit) Object() *Object {
 func (e *Edit) Put(name CellName, payload []byte) {
 	version := causal.Version{Dot: e.dot, Payload: payload}
 	if e.inRoom {
-		e.set(name, append(e.arena.forVersions(1), version))
+		e.set(name, append(e.arena.Versions(1), version))
 		return
 	}
 	e.inRoom = true
@@ -299,7 +302,7 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 		return
 	}
 	if i == cap(e.changed) && i < manyChanges {
-		e.changed = append(e.arena.forCells(manyChanges), e.changed...)
+		e.changed = append(e.arena.Cells(manyChanges), e.changed...)
 	}
 	e.changed = append(e.changed, Cell{Name: name, Versions: versions})
 	if name.Kind() == None {
@@ -318,7 +321,7 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 
 // sorted is a copy of the touched cells in the order of their names, which shares nothing with the edit.
 func (e *Edit) sorted() []Cell {
-	return e.arranged(append(e.arena.forCells(len(e.changed)), e.changed...))
+	return e.arranged(append(e.arena.Cells(len(e.changed)), e.changed...))
 }
 
 // arranged puts copies of touched cells in order, and has them share nothing with the edit.
@@ -326,7 +329,7 @@ func (e *Edit) arranged(out []Cell) []Cell {
 	slices.SortFunc(out, func(a, b Cell) int { return strings.Compare(string(a.Name), string(b.Name)) })
 	for i := range out {
 		if v := out[i].Versions; e.inRoom && len(v) == 1 && &v[0] == &e.versionRoom[0] {
-			out[i].Versions = append(e.arena.forVersions(1), v[0])
+			out[i].Versions = append(e.arena.Versions(1), v[0])
 			break
 		}
 	}
@@ -340,12 +343,12 @@ func (e *Edit) cells() ([]Cell, *Outline) {
 	case e.cleared:
 		return live(changed), nil
 	case e.base.Outline == nil:
-		return live(appendMerged(e.arena.forCells(len(e.base.Cells)+len(changed)), e.base.Cells, changed)), nil
-	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InRow() }):
+		return live(appendMerged(e.arena.Cells(len(e.base.Cells)+len(changed)), e.base.Cells, changed)), nil
+	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InTree() }):
 		return e.base.Cells, e.base.Outline.with(changed)
 	default:
-		inline, inRows := Part(changed)
-		return overlay(e.base.Cells, inline), e.base.Outline.with(inRows)
+		inline, inTree := Part(changed)
+		return overlay(e.base.Cells, inline), e.base.Outline.with(inTree)
 	}
 }
 
@@ -390,21 +393,20 @@ type OutlineRoom struct {
 	object   Object
 	kept     Outline
 	context  [2]causal.Entry
-	counts   [1]KindCount
 	changed  [1]Cell
 	versions [1]causal.Version
 }
 
-// InRows reports whether the cells of the result that can be in rows are there.
-func (e *Edit) InRows() bool { return !e.cleared && e.base.Outline != nil }
+// InTree reports whether the cells of the result that can be in rows are there.
+func (e *Edit) InTree() bool { return !e.cleared && e.base.Outline != nil }
 
-// ResultInRows is Result in a room, for an edit that is InRows. What does not fit is allocated.
-func (e *Edit) ResultInRows(room *OutlineRoom) *Object {
+// ResultInTree is Result in a room, for an edit that is InTree. What does not fit is allocated.
+func (e *Edit) ResultInTree(room *OutlineRoom) *Object {
 	base := e.base.Context.Merge(e.context)
 	room.object = Object{
 		Context: base.AppendWith(room.context[:0], e.dot), Cells: e.base.Cells, Outline: &room.kept, Birth: e.dot.Birth,
 	}
-	if len(e.changed) != 1 || !e.changed[0].Name.InRow() || len(e.base.Outline.Changed) > 0 {
+	if len(e.changed) != 1 || !e.changed[0].Name.InTree() || len(e.base.Outline.Changed) > 0 {
 		room.object.Cells, room.object.Outline = e.cells()
 		return &room.object
 	}
@@ -415,15 +417,6 @@ func (e *Edit) ResultInRows(room *OutlineRoom) *Object {
 	}
 	room.kept.Changed = room.changed[:]
 	return &room.object
-}
-
-// Begin makes in the room what becomes of o when its changed cells have gone into rows: o with counts of its own, which
-// are those of k yet, and without changes. Where o is in the room itself it is no more; its changes stay.
-func (room *OutlineRoom) Begin(o *Object, k *Outline, rows Rows) (*Object, *Outline) {
-	counts := append(room.counts[:0], k.Counts...)
-	room.kept = Outline{Generation: k.Generation, Counts: counts, Bytes: k.Bytes, Rows: rows}
-	room.object = Object{Context: o.Context, Cells: o.Cells, Birth: o.Birth}
-	return &room.object, &room.kept
 }
 
 // Delta returns the change alone. o is the result of the edit.

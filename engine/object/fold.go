@@ -41,8 +41,8 @@ func (o *Object) With(changed []Cell) *Object {
 		out.Cells = overlay(o.Cells, changed)
 		return out
 	}
-	inline, inRows := Part(changed)
-	out.Cells, out.Outline = o.Cells, o.Outline.with(inRows)
+	inline, inTree := Part(changed)
+	out.Cells, out.Outline = o.Cells, o.Outline.with(inTree)
 	if len(inline) > 0 {
 		out.Cells = overlay(o.Cells, inline)
 	}

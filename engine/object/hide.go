@@ -21,7 +21,7 @@ func (o *Object) Without(names []CellName) *Object {
 	}
 	var gone []Cell
 	for _, name := range names {
-		if name.InRow() {
+		if name.InTree() {
 			gone = append(gone, Cell{Name: name})
 		}
 	}

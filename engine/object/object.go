@@ -30,13 +30,12 @@ type Object struct {
 	// Cells are the cells with live versions, in the order of their names, those in Outline aside. An object without
 	// cells of any type is a tombstone: it remembers what was removed.
 	Cells []Cell
-	// Outline is nil when all cells are in Cells. Else those of CellName.InRow are not.
+	// Outline is nil when all cells are in Cells. Else those of CellName.InTree are not.
 	Outline *Outline
 	// Birth is the birth under which this store writes the key, 0 when its next own write must start a new one. It is
 	// knowledge of this store about itself: it is kept in the row and never sent to another node.
 	Birth causal.Time
-	// Cut is about how many bytes of long payloads are missing. It is 0 but for objects that a store shows while it
-	// visits many: those are only to be looked at.
+	// Cut is the length of a long string that was left out, in an object that is read only for its context and size.
 	Cut int
 }
 
@@ -59,7 +58,7 @@ func (o *Object) OrNone() *Object {
 
 // Cell returns the cell of that name, nil when it has no live version.
 func (o *Object) Cell(name CellName) *Cell {
-	if o.Outline != nil && name.InRow() {
+	if o.Outline != nil && name.InTree() {
 		return o.Outline.cell(name)
 	}
 	i, ok := o.find(name)

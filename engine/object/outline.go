@@ -5,51 +5,44 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/rank"
 )
 
-// Rows are the cells of an object that a store keeps in rows of their own, for there are many. What cannot be read
-// counts as not there; the provider of the rows tells that this happened.
-type Rows interface {
-	// Versions are the live versions of a cell, none when it is not there.
+// Tree is the cells of a large collection, which a store keeps apart from their object, in name order. The names and
+// payloads that it returns are immutable.
+type Tree interface {
+	// Versions returns the live versions of a cell, or none.
 	Versions(name CellName) []causal.Version
-	// Each visits the cells from a name on, in the order of their names, until visit returns false. A cell is valid
-	// during its visit. From a local name on it visits local rows, else it ends before them.
+	// Each visits the cells from a name on, until visit returns false. A cell is valid during its visit. From a local
+	// name it visits local cells, and otherwise it ends before them.
 	Each(from CellName, visit func(*Cell) bool)
-	// Back visits the cells below a name in falling order, or the local rows below a local name.
+	// Back is Each for the cells below a name, in descending order.
 	Back(before CellName, visit func(*Cell) bool)
-	// Ranks are counts of a type's elements in their order, and the rows of the moment that they are from. done must be
-	// called after use.
-	Ranks(kind Kind) (widths *rank.Widths, rows Rows, done func())
+	// Rank returns the number of cells below a name.
+	Rank(name CellName) int64
+	// At returns the cell with a rank, or nil.
+	At(rank int64) *Cell
 }
 
-// CellsEnd is above the names of all cells. What is above it is local: rows that a store derives from the cells, such
-// as the order of a sorted set, and that are not part of the object. Their versions are one, without a payload and a
-// dot.
+// CellsEnd is above the names of an object's cells. Cells above it are local: a store derives them, as the index of a
+// sorted set by score, and they are not part of the object. They have no versions.
 const CellsEnd CellName = "\xf0"
-
-// The names of local rows are from LocalBegin on, below LocalEnd.
-const (
-	LocalBegin CellName = "\xf1"
-	LocalEnd   CellName = "\xff"
-)
 
 // Local reports whether the name is that of a row which a store has derived.
 func (n CellName) Local() bool { return n != "" && n[0] > CellsEnd[0] }
 
-// Outline is what an object knows of its cells that are in rows of their own. It is this store's own affair: replicas
-// of one object may keep their cells differently.
+// Outline describes the cells that an object has in a tree. It is local to a store: replicas may lay out one object
+// differently.
 type Outline struct {
-	// Generation tells the rows of this object from those that the key had before it was last cleared.
-	Generation causal.Time
-	// Counts tell of the rows, for each type that has any, in the order of the types.
+	// Counts has an entry for each type with cells in the tree, in the order of the types.
 	Counts []KindCount
-	// Bytes is about what the cells in rows take.
+	// Bytes is the sum of the cells' Size.
 	Bytes int64
-	// Rows are the rows as the counts describe them.
-	Rows Rows
-	// Changed are the cells that are different from Rows, in the order of their names; one without versions is gone.
+	// Tree is the cells as Counts describes them.
+	Tree Tree
+	// Changed are the cells that differ from Tree, in name order. One without versions is deleted.
 	Changed []Cell
+	// Arena holds the cells that are looked up.
+	Arena *Arena
 }
 
 // KindCount is what is known of the rows of one type.
@@ -61,17 +54,11 @@ type KindCount struct {
 	// gone.
 	Newest  causal.Dot
 	Inexact bool
-	// Of an ordered type the first element stands at Low, the last right below High. Where many elements have been
-	// removed from an end, a walk would pass what is left of their rows.
-	Low, High string
 }
 
-// InRow reports whether a store may keep the cell in a row of its own. Strings, and what belongs to no type, are always
-// with the object.
-func (n CellName) InRow() bool { return n.Owner() > String }
-
-// Placed reports whether the cell is an element that is named by where it stands. Such elements are come to by walks.
-func (n CellName) Placed() bool { return n.Kind() == List || n.Kind() == Stream && len(n) > 1 }
+// InTree reports whether a store may keep the cell in a row of its own. Strings, and what belongs to no type, are
+// always with the object.
+func (n CellName) InTree() bool { return n.Owner() > String }
 
 // Owner is the type whose values the cell is part of: its kind, or of an attribute the type that it belongs to.
 func (n CellName) Owner() Kind {
@@ -141,7 +128,7 @@ func (k *Outline) Settle(others bool) {
 			continue
 		}
 		c.Newest, c.Inexact = causal.Dot{}, false
-		k.Rows.Each(CellName([]byte{byte(c.Kind)}), func(cell *Cell) bool {
+		k.Each(CellName([]byte{byte(c.Kind)}), func(cell *Cell) bool {
 			if cell.Name.Kind() != c.Kind {
 				return false
 			}
@@ -153,19 +140,12 @@ func (k *Outline) Settle(others bool) {
 	}
 }
 
-// Stored are the versions of a cell in the rows, changes aside. What cannot be there is not looked for: a cell of a
-// type that has none, or beyond the ends of a type whose names are in the order of the elements.
+// Stored returns the versions of a cell in the tree, ignoring Changed.
 func (k *Outline) Stored(name CellName) []causal.Version {
-	if of := name.Kind(); of != None {
-		c := k.Known(of)
-		if c == nil {
-			return nil
-		}
-		if name.Placed() && c.High != "" && (name[1:] < CellName(c.Low) || name[1:] >= CellName(c.High)) {
-			return nil
-		}
+	if k.Known(name.Owner()) == nil {
+		return nil
 	}
-	return k.Rows.Versions(name)
+	return k.Tree.Versions(name)
 }
 
 // cell is a cell of the rows as the changes leave it, nil when it is not there.
@@ -177,7 +157,7 @@ func (k *Outline) cell(name CellName) *Cell {
 		return &k.Changed[i]
 	}
 	if v := k.Stored(name); len(v) > 0 {
-		return &Cell{Name: name, Versions: v}
+		return &append(k.Arena.Cells(1), Cell{Name: name, Versions: v})[0]
 	}
 	return nil
 }
@@ -196,6 +176,18 @@ func (k *Outline) Count(kind Kind) KindCount {
 		}
 	}
 	return out
+}
+
+// sizes returns the numbers of Count.
+func (k *Outline) sizes(kind Kind) (elements, attributes int64) {
+	if len(k.Changed) > 0 {
+		c := k.Count(kind)
+		return c.Elements, c.Attributes
+	}
+	if c := k.Known(kind); c != nil {
+		return c.Elements, c.Attributes
+	}
+	return 0, 0
 }
 
 // Replace takes into account that a cell has other versions than before; either may be none.
@@ -264,36 +256,6 @@ func (k *Outline) Known(kind Kind) *KindCount {
 	return nil
 }
 
-// raised is where a walk upwards from a name can begin as well.
-func (k *Outline) raised(from CellName) CellName {
-	c := k.Known(from.Kind())
-	if c != nil && c.Low != "" && c.Named() && len(from) > 0 && from[1:] < CellName(c.Low) && !c.hasBare(from) {
-		return from[:1] + CellName(c.Low)
-	}
-	return from
-}
-
-// Named reports whether elements are named by where they stand. Members of a sorted set are not.
-func (c *KindCount) Named() bool { return c.Kind != ZSet }
-
-// hasBare reports whether a walk from a name may find a cell that is named by its type alone and stands nowhere.
-func (c *KindCount) hasBare(from CellName) bool { return c.Kind == Stream && len(from) == 1 }
-
-// lowered is where a walk downwards from a name can begin as well.
-func (k *Outline) lowered(before CellName) CellName {
-	if len(before) == 0 {
-		return before
-	}
-	of := before.Kind()
-	if len(before) == 1 {
-		of-- // all of the type below
-	}
-	if c := k.Known(of); c != nil && c.High != "" && c.Named() {
-		return min(before, CellName([]byte{byte(of)})+CellName(c.High))
-	}
-	return before
-}
-
 // Each visits the cells of the rows from a name on, changes included.
 func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
 	next, _ := findCell(k.Changed, from)
@@ -305,7 +267,7 @@ func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
 			}
 		}
 	}
-	k.Rows.Each(k.raised(from), func(c *Cell) bool {
+	k.Tree.Each(from, func(c *Cell) bool {
 		changesBefore(c.Name, false)
 		if !stopped && (next == len(k.Changed) || k.Changed[next].Name != c.Name) {
 			stopped = !visit(c)
@@ -326,7 +288,7 @@ func (k *Outline) Back(before CellName, visit func(*Cell) bool) {
 			}
 		}
 	}
-	k.Rows.Back(k.lowered(before), func(c *Cell) bool {
+	k.Tree.Back(before, func(c *Cell) bool {
 		changesAbove(c.Name)
 		if !stopped && (next == 0 || k.Changed[next-1].Name != c.Name) {
 			stopped = !visit(c)
@@ -381,7 +343,8 @@ func (o *Object) Back(before CellName) iter.Seq[*Cell] {
 // Count is the number of elements of a type: of its cells, attributes aside.
 func (o *Object) Count(kind Kind) int64 {
 	if o.Outline != nil && kind > String {
-		return o.Outline.Count(kind).Elements
+		elements, _ := o.Outline.sizes(kind)
+		return elements
 	}
 	from, _ := o.find(CellName([]byte{byte(kind)}))
 	to, _ := o.find(CellName([]byte{byte(kind) + 1}))
@@ -399,7 +362,8 @@ func (o *Object) NumCells() int {
 // HasAttributes reports whether there are cells that belong to a type and do not make the key exist.
 func (o *Object) HasAttributes(kind Kind) bool {
 	if o.Outline != nil {
-		return o.Outline.Count(kind).Attributes > 0
+		_, attributes := o.Outline.sizes(kind)
+		return attributes > 0
 	}
 	at, _ := o.find(CellName([]byte{byte(None), byte(kind)}))
 	return at < len(o.Cells) && o.Cells[at].Name.Kind() == None && o.Cells[at].Name.Owner() == kind
@@ -418,15 +382,15 @@ func (o *Object) Whole() *Object {
 }
 
 // Part divides cells into those that are with the object and those that are in rows, each in order.
-func Part(cells []Cell) (inline, inRows []Cell) {
+func Part(cells []Cell) (inline, inTree []Cell) {
 	for _, c := range cells {
-		if c.Name.InRow() {
-			inRows = append(inRows, c)
+		if c.Name.InTree() {
+			inTree = append(inTree, c)
 		} else {
 			inline = append(inline, c)
 		}
 	}
-	return inline, inRows
+	return inline, inTree
 }
 
 // overlay is merged without the cells that are gone.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/text"
+	"github.com/kindredkv/kindred/internal/text"
 )
 
 // LongString is from how many bytes on a string that is changed in parts is a text.

@@ -5,16 +5,35 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/batch"
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Base is the state shared by all txn functions of a store.
 type Base struct {
-	*batch.Base
+	DB *storage.DB
+	record.Layout
+	Now func() time.Time
+	// Flushed is called after each group commit that wrote something.
+	Flushed func()
+
+	Hints     Ledger
+	Watched   Watched
+	Observer  Observer
+	ChangeLog changelog.Log
+	// Backlog gets the deltas of large collections while KeepsBacklog is set.
+	Backlog      *Backlog
+	KeepsBacklog atomic.Bool
+	// Commits counts group commits. Changes counts the writes and merges that changed a key for clients.
+	Commits, Changes atomic.Uint64
+
+	// MaxShardScan is how many cells a function that allows long scans may read in its shard.
+	MaxShardScan int
 
 	Logger *slog.Logger
 	// MaxTaken is the maximum bytes of cells of an object that a function loads into memory whole.
@@ -31,8 +50,7 @@ type Base struct {
 	MaxSiblings     atomic.Int64
 	SiblingsDropped atomic.Uint64
 
-	standalone atomic.Bool   // see Standalone
-	removals   atomic.Uint64 // counts the functions that removed keys without a tombstone
+	standalone atomic.Bool // see Standalone
 	removed    absences
 
 	noRevisions atomic.Bool // see SetRevisions
@@ -47,12 +65,12 @@ func (b *Base) SetStandalone(standalone bool) (before bool) { return b.standalon
 // NewDot returns the dot for a change to an object, under its actor epoch (Birth) if it has one, and otherwise under a
 // new one. at is the task's time in Unix milliseconds.
 func (b *Base) NewDot(of *object.Object, at int64) (causal.Dot, error) {
-	now, err := b.Disk.Clock().At(at)
+	now, err := b.DB.Clock().At(at)
 	if err != nil {
-		b.Disk.Fail(err)
+		b.DB.Fail(err)
 		return causal.Dot{}, err
 	}
-	dot := causal.Dot{Actor: causal.Actor{Node: b.Disk.Node(), Birth: now}, Time: now}
+	dot := causal.Dot{Actor: causal.Actor{Node: b.DB.Node(), Birth: now}, Time: now}
 	if of != nil && of.Birth != 0 {
 		dot.Birth = of.Birth
 	} else if mutant.ReusesForgottenEpochs && of == nil {
@@ -63,13 +81,15 @@ func (b *Base) NewDot(of *object.Object, at int64) (causal.Dot, error) {
 
 // Observe advances the clock past a time from another node.
 func (b *Base) Observe(t causal.Time) error {
-	return b.Disk.Clock().Observe(t, b.MaxDrift+time.Duration(b.ClockLag.Load()))
+	return b.DB.Clock().Observe(t, b.MaxDrift+time.Duration(b.ClockLag.Load()))
 }
 
 // limitSiblings drops the oldest excess siblings of the cells that an edit touched.
 func (b *Base) limitSiblings(e *object.Edit) {
 	if limit := int(b.MaxSiblings.Load()); limit > 0 {
-		b.SiblingsDropped.Add(uint64(e.KeepNewest(limit, kind.IsValue)))
+		if dropped := e.KeepNewest(limit, kind.IsValue); dropped > 0 {
+			b.SiblingsDropped.Add(uint64(dropped))
+		}
 	}
 }
 

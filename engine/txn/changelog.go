@@ -1,90 +1,82 @@
 package txn
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
 )
 
-// DoLogged is Do for a function that may write. While the log is on, it returns a record of the writes. The record is
-// built under the function's own options, so a long scan for it also moves to the slow path.
-func (r *Runner) DoLogged(fn Func, log *changelog.Log) (*changelog.Record, error) {
-	err := r.Do(fn)
-	describe := log.Describer()
-	if err != nil || describe == nil || r.access.failed != nil {
-		return nil, err
+// describeWrites returns the change log's record of the function's own writes, or nil if there are none or the log is
+// off. The function's limits apply, so a long scan for it also restarts the function.
+func (access *Access) describeWrites() *changelog.Record {
+	describe := access.base.ChangeLog.Describer()
+	if describe == nil {
+		return nil
 	}
-	last := &recorder{describe: describe}
-	err = r.Do(last)
-	return last.record, err
-}
-
-// recorder is a txn function that describes the writes of the previous one.
-type recorder struct {
-	describe changelog.Describer
-	record   *changelog.Record
-}
-
-func (r *recorder) Run(access *Access) {
-	out, describe := &access.out, r.describe
-	changes := access.replacements(describe)
-	for i := range out.Edits {
-		e := &out.Edits[i]
-		before, after := e.Edit.Base(), e.Result(access.base, access.source.Batch(e.Key))
-		c := changelog.Change{Key: e.Key, After: changelog.VersionOf(after), Large: changelog.IsLarge(after)}
-		c.Source = access.sourceOf(e.Key)
-		if c.Source == nil {
-			c.Effect, c.Partial = describe(e.Key.Name, before, after, e.Edit.Delta(after))
-		}
-		if access.isRemoved(e.Key) {
-			before = access.stored(e.Key)
-		}
-		c.Before = changelog.VersionOf(before).Digest
-		changes = append(changes, c)
-	}
-	if len(changes) == 0 {
-		return
-	}
-	// Use the earliest time: a write that depends on one of the changes has seen only that change's time.
-	r.record = &changelog.Record{Kind: changelog.Write, Time: changes[0].After.Time, Changes: changes}
-	for i := range changes {
-		r.record.Time = min(r.record.Time, changes[i].After.Time)
-	}
-}
-
-// replacements returns the writes that a standalone store makes without an edit: forgotten keys, and objects moved as
-// they are.
-func (access *Access) replacements(describe changelog.Describer) (changes []changelog.Change) {
-	var all []Merged
-	if access.base.Standalone() {
-		all = slices.Clip(access.out.Merged)
-	}
-	for _, removed := range access.removed.keys {
-		all = append(all, Merged{Key: removed.key.Key, Object: &object.Object{}})
-	}
-	for _, m := range all {
-		c := changelog.Change{Key: m.Key, After: changelog.VersionOf(m.Object), Large: changelog.IsLarge(m.Object)}
-		c.Before = changelog.VersionOf(access.stored(m.Key)).Digest
-		if c.Before == c.After.Digest || access.find(m.Key) != nil {
+	r := &changelog.Record{Kind: changelog.Write}
+	for _, e := range access.writes {
+		if !access.isOwnWrite(e) {
 			continue
 		}
+		name, after := e.Key.Name, e.result
+		c := changelog.Change{
+			Key: e.Key.Key, Before: record.Digest(e.Object), After: changelog.VersionOf(after),
+			Large: changelog.IsLarge(after), Source: e.copySource(),
+		}
+		if e.edit != nil && e.origin == merged {
+			c.Before = record.Digest(e.current)
+		}
+		switch {
+		case c.Source != nil:
+		case e.edit != nil:
+			c.Effect, c.Partial = describe(name, e.edit.Base(), after, e.edit.Delta(after))
+		case after.Outline == nil:
+			c.Effect, _ = describe(name, nil, after, nil)
+		}
 		if c.After.Time == 0 {
-			dot, err := access.base.NewDot(nil, access.out.Now)
-			if err != nil {
-				access.fail(err)
-			}
-			c.After.Time = dot.Time
+			c.After.Time = access.newDot(nil).Time
 		}
-		c.Source = access.sourceOf(m.Key)
-		// Rows that come with an object cannot be read before the commit.
-		if c.Source == nil && m.Object.Outline == nil {
-			c.Effect, _ = describe(m.Key.Name, nil, m.Object, nil)
-		}
-		changes = append(changes, c)
+		// Use the earliest time: a write that depends on one of the changes has seen only that change's time.
+		r.Time, r.Changes = min(cmp.Or(r.Time, c.After.Time), c.After.Time), append(r.Changes, c)
 	}
-	return changes
+	if len(r.Changes) == 0 {
+		return nil
+	}
+	return r
+}
+
+// isOwnWrite reports whether a change originates here. A standalone store also writes by forgetting and moving objects.
+func (access *Access) isOwnWrite(e *entry) bool {
+	return e.edit != nil || (access.standalone && !e.isHint() && record.Digest(e.Object) != record.Digest(e.result))
+}
+
+// appendLogged appends the encoding of writes, which may be nil, and a record for each other change.
+func (access *Access) appendLogged(records [][]byte, writes *changelog.Record) [][]byte {
+	add := func(kind changelog.Kind, key object.Key, o *object.Object) {
+		v := changelog.VersionOf(o)
+		r := changelog.Record{Kind: kind, Time: v.Time, Changes: []changelog.Change{{Key: key, After: v}}}
+		records = append(records, r.Encode())
+	}
+	if writes != nil {
+		records = append(records, writes.Encode())
+	}
+	for _, e := range access.writes {
+		switch {
+		case e.isHint():
+			if e.size > 0 {
+				add(changelog.Merge, e.Key.Key, e.hint.Object)
+			}
+		case !e.visible() || (writes != nil && access.isOwnWrite(e)):
+		case e.Object != nil && !e.result.Context.CoversAll(e.Object.Context):
+			add(changelog.Revert, e.Key.Key, e.Object)
+		default:
+			add(changelog.Merge, e.Key.Key, e.result)
+		}
+	}
+	return records
 }
 
 // copied records that a key is a copy of another. It holds while the key's edit has this number of touches.
@@ -105,45 +97,23 @@ func (access *Access) Copied(from, to object.Key, o *object.Object) {
 }
 
 func (access *Access) noteCopy(from, to object.Key, o *object.Object) {
-	if !changelog.IsLarge(o) {
-		return
+	if changelog.IsLarge(o) {
+		e := access.entry(to)
+		e.source = &copied{changelog.Source{Key: from, Digest: o.Context.Digest()}, e.touches()}
 	}
-	if access.copies == nil {
-		access.copies = map[object.Key]copied{}
-	}
-	access.copies[to] = copied{changelog.Source{Key: from, Digest: o.Context.Digest()}, access.touches(to)}
 }
 
-// sourceOf returns the source of a key if its last change was a noted copy, and otherwise nil.
-func (access *Access) sourceOf(key object.Key) *changelog.Source {
-	if c, ok := access.copies[key]; ok && c.touches == access.touches(key) {
-		return &c.source
+// copySource returns the source of a key if its last change was a noted copy, and otherwise nil.
+func (e *entry) copySource() *changelog.Source {
+	if e.source != nil && e.source.touches == e.touches() {
+		return &e.source.source
 	}
 	return nil
 }
 
-func (access *Access) touches(key object.Key) int {
-	if e := access.find(key); e != nil {
-		return e.Touches()
+func (e *entry) touches() int {
+	if e.edit == nil {
+		return 0
 	}
-	return 0
-}
-
-// stored returns a key as it was before the function.
-func (access *Access) stored(key object.Key) *object.Object {
-	o, err := access.source.Load(key)
-	if err != nil {
-		access.fail(err)
-	}
-	return o
-}
-
-// RawSnapshot is Raw with context and rows from one snapshot. A view provides that only to long reads, so the function
-// restarts as one.
-func (access *Access) RawSnapshot(key object.Key) *object.Object {
-	o := access.Raw(key)
-	if access.opts.ReadOnly && inRows(o) && !(*Reader)(access).MayWalk() {
-		return nil
-	}
-	return o
+	return e.edit.Touches()
 }

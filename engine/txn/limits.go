@@ -2,88 +2,80 @@ package txn
 
 import (
 	"errors"
-	"math"
-
-	"github.com/kindredkv/kindred/engine/lookup"
-	"github.com/kindredkv/kindred/engine/runs"
 )
 
 // Expensive work must not run where others wait for it: in a shard, or on a client's event loop. A txn function that
 // exceeds the limits in this file is stopped, and restarted on another goroutine.
 
+var (
+	// ErrRestart stops a function that must run again where nobody waits for it.
+	ErrRestart = errors.New("the function restarts in the background")
+	// ErrNeedsShard stops an optimistic function that must run again in its shards.
+	ErrNeedsShard = errors.New("the function needs its shards")
+)
+
+// ScanLimit is how many cells a read may scan on its caller's goroutine.
+const ScanLimit = 4096
+
 // MayAllocate reports whether the function may build a value of the given size here. If not, it must return, and is
-// restarted on the slow path.
+// restarted.
 func (access *Access) MayAllocate(bytes int64) bool {
-	return access.mayContinue(bytes > int64(access.base.RowBytes))
+	return access.mayContinue(bytes > int64(access.base.LongBytes))
 }
 
-// mayTouch reports whether the function may touch the given number of rows here.
-func (access *Access) mayTouch(rows int) bool {
-	return access.mayContinue(rows > access.base.MaxShardScan)
+// mayTouch is MayAllocate for a number of cells to change.
+func (access *Access) mayTouch(cells int) bool {
+	return access.mayContinue(cells > access.base.MaxShardScan)
 }
 
-// mayContinue reports whether the function may continue here. In a shard, expensive work moves it to the slow path.
 func (access *Access) mayContinue(expensive bool) bool {
-	if in := access.opts.Batch; in != nil {
-		if err := in.CheckSlowPath(expensive); err != nil {
-			access.fail(err)
-		}
+	if expensive && access.opts.MayRestart {
+		access.fail(ErrRestart)
 	}
 	return access.failed == nil
 }
 
-// AllowLongScan declares that the function may scan many rows and change many cells, which lets it move to the slow
-// path. It must be called before the first key is read.
-func (access *Access) AllowLongScan() {
-	access.longScan = true
-	if in := access.opts.Batch; in != nil {
-		in.AllowLongScan()
-	}
+// AllowLongScan declares that a write may scan many cells, and can be restarted if it does.
+func (access *Access) AllowLongScan() { access.longScan = true }
+
+// RunOptimistically declares that a transaction is slow, and asks to run it without holding its shards. If it reports
+// false, the function must return, and is restarted that way.
+func (access *Access) RunOptimistically() bool {
+	return !access.opts.Transaction || !access.opts.MayRestart || access.mayContinue(true)
 }
 
-const (
-	// ScanLimit is how many rows a function may scan on its caller's goroutine: a few milliseconds' worth.
-	ScanLimit = runs.MostRows
-	// NoScanLimit lets a function scan any number of rows.
-	NoScanLimit = math.MaxInt
-)
-
-// Reader is the Access as package lookup sees it when rows are read outside a shard. A function that exceeds its scan
-// limit fails with lookup.ErrAgain.
-type Reader Access
-
-// Reader returns the Reader of the current function.
-func (r *Runner) Reader() *Reader { return (*Reader)(&r.access) }
-
-// Fail records the error of an unreadable row.
-func (r *Reader) Fail(err error) { (*Access)(r).fail(err) }
-
-// Ended reports whether the function has failed.
-func (r *Reader) Ended() bool { return r.failed != nil }
-
-// Step counts a scanned row, and reports whether the scan may continue.
-func (r *Reader) Step() bool {
-	r.scanned++
-	if r.scanned > r.opts.ScanLimit {
-		r.Fail(lookup.ErrAgain)
+// RequireShards declares that the function depends on more than its keys, or has side effects, so it must hold its
+// shards. If it reports false, the function must return, and is restarted that way.
+func (access *Access) RequireShards() bool {
+	if access.opts.Optimistic {
+		access.fail(ErrNeedsShard)
+	} else if access.opts.Transaction {
+		access.opts.MayRestart = false
 	}
-	return r.scanned <= r.opts.ScanLimit
+	return !access.opts.Optimistic && !access.Stopped()
 }
 
-// MayRepeat reports whether the function can be restarted with a higher scan limit.
-func (r *Reader) MayRepeat() bool { return r.opts.ScanLimit < NoScanLimit }
+// Stopped reports whether the function is going to run again. Its scans end early from then on, so it must not loop
+// on their results.
+func (access *Access) Stopped() bool { return access.failed == ErrRestart || access.failed == ErrNeedsShard }
 
-// MayWalk reports whether the function may scan a whole collection. If not, it fails with lookup.ErrAgain.
-func (r *Reader) MayWalk() bool {
-	if r.MayRepeat() {
-		r.Fail(lookup.ErrAgain)
-		return false
+// limit is the record.Limit of a function.
+type limit Access
+
+// Scan implements record.Limit.
+func (l *limit) Scan() bool {
+	l.scanned++
+	access := (*Access)(l)
+	if l.longScan && !l.opts.ReadOnly {
+		return access.mayTouch(l.scanned)
 	}
-	return true
+	return access.mayContinue(l.scanned > ScanLimit && (l.opts.ReadOnly || l.opts.Transaction))
 }
 
-// MayRead reports whether the function may read the given number of bytes of a long string.
-func (r *Reader) MayRead(bytes int) bool { return bytes <= r.base.RowBytes || r.MayWalk() }
+// MayRead implements record.Limit.
+func (l *limit) MayRead(bytes int) bool {
+	return bytes <= l.base.LongBytes || (*Access)(l).mayContinue(true)
+}
 
 // Background holds the hooks of a function that runs on its own goroutine. Such a function may finish its task early,
 // so that its first results are sent while it produces more.

@@ -1,9 +1,9 @@
 package txn
 
 import (
-	"github.com/kindredkv/kindred/engine/backlog"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
@@ -34,7 +34,7 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 	if access.failed != nil {
 		return true
 	}
-	if inRows(own) {
+	if own != nil && own.Outline != nil {
 		if ok := access.mayTouch(len(d.Touched)); !ok {
 			return true
 		}
@@ -61,7 +61,7 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 	if d.Patch != nil {
 		encoded = nil // the backlog is for collections
 	}
-	access.out.Applied = append(access.out.Applied, backlog.Entry{Key: key, Dot: d.Dot, Delta: encoded})
+	access.deltas = append(access.deltas, BacklogEntry{Key: key, Dot: d.Dot, Delta: encoded})
 	return true
 }
 
@@ -75,17 +75,11 @@ func (access *Access) Forget(key object.Key) {
 }
 
 func (access *Access) addMerged(key object.Key, o *object.Object) {
-	for i := range access.out.Merged {
-		if access.out.Merged[i].Key == key {
-			access.out.Merged[i].Object = o
-			return
-		}
-	}
-	access.out.Merged = append(access.out.Merged, Merged{Key: key, Object: o})
+	access.replace(access.entry(key), o, merged)
 }
 
 // Pruned returns o with a pruned context. Age is measured against the context's newest time rather than a clock,
-// because replicas prune at different times. Collections are not pruned: with cells in rows, finding the live actors
+// because replicas prune at different times. Collections are not pruned: with a tree, finding the live actors
 // needs a full scan, and the local choice of layout must not make replicas differ.
 func Pruned(o *object.Object) *object.Object {
 	if len(o.Context) <= causal.PruneAbove || o.Outline != nil {
@@ -93,7 +87,7 @@ func Pruned(o *object.Object) *object.Object {
 	}
 	alive := map[causal.Actor]bool{}
 	for i := range o.Cells {
-		if o.Cells[i].Name.InRow() {
+		if o.Cells[i].Name.InTree() {
 			return o
 		}
 		for j := range o.Cells[i].Versions {
@@ -132,6 +126,21 @@ func (access *Access) RollBack(key object.Key, o *object.Object, self causal.Nod
 	}
 	access.addMerged(key, &object.Object{Context: o.Context, Cells: o.Cells})
 	// the backlog must not serve what was rolled back
-	access.out.Applied = append(access.out.Applied, backlog.Entry{Key: key})
+	access.deltas = append(access.deltas, BacklogEntry{Key: key})
 	return true
+}
+
+// Adopt replaces a key's object with one whose tree, if it has any, is that of a builder. The builder is closed when
+// the function has ended.
+func (access *Access) Adopt(key object.Key, o *object.Object, from *record.Builder) {
+	access.writer.Own(from)
+	access.addMerged(key, o)
+	access.adopts = true
+}
+
+// Reindex moves a key whose deadline was extended to its place in the expiry index.
+func (access *Access) Reindex(key object.Key) {
+	if e := access.entry(key); e.current != nil && e.Header.Due != record.Due(e.current) {
+		access.replace(e, e.current, reindexed)
+	}
 }

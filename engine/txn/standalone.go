@@ -1,13 +1,11 @@
 package txn
 
 import (
-	"errors"
-	"fmt"
 	"iter"
 
-	"github.com/kindredkv/kindred/engine/batch"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
 )
 
 // A store is standalone when no other store holds any of its data, as on a node without peers. Deletes then need no
@@ -17,111 +15,89 @@ import (
 // Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks, and in
 // functions with several commands, where the next command might change an object that one has moved.
 func (access *Access) Standalone() bool {
-	return access.opts.Batch != nil && !access.opts.MultiCommand && access.base.Standalone()
+	return access.standalone && !access.opts.ReadOnly && !access.opts.AnyFallback && !access.multiCommand
 }
 
-// Rename moves an object to another key, replacing what was there, and forgets the source. Cells in rows stay in place,
-// so it takes constant time. It reports false and does nothing if the store is not standalone or the task has already
-// changed something.
+// Rename moves an object to another key of its slot, replacing what was there, and forgets the source. A tree stays in
+// place, so it takes constant time. It reports false and does nothing if the store is not standalone or the task has
+// already changed something.
 func (access *Access) Rename(from, to object.Key) bool {
 	o := access.movable(from, to)
 	if o == nil {
 		return false
 	}
-	access.base.Keys.Rename()
-	if access.assign(to, o, access.opts.Batch.Of(from).Rows) {
-		access.out.Merged = append(access.out.Merged, Merged{Key: from, Object: &object.Object{}, RowsMoved: true})
-		access.noteCopy(from, to, o)
-	}
+	access.assign(to, o)
+	source := access.entry(from)
+	access.replace(source, nil, merged)
+	source.Header.Tree = 0 // so that it is not dropped
+	access.noteCopy(from, to, o)
 	return true
 }
 
 // movable returns the object of from if it can move to another key as it is, and otherwise nil.
 func (access *Access) movable(from, to object.Key) *object.Object {
-	if !access.Standalone() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 || from == to {
+	if !access.Standalone() || len(access.writes) > 0 || from == to || from.Slot() != to.Slot() {
 		return nil
 	}
-	o := access.Raw(from)
-	access.Raw(to)
-	if access.failed != nil || o.Text() != nil { // the blocks of a long string belong to one key
-		return nil
+	if o := access.Raw(from); access.failed == nil && o.Text() == nil {
+		return o
 	}
-	return o
+	return nil
 }
 
-// assign gives a key an object and its rows. A store that joins later and receives only this change detects that it
+// assign gives a key an object and its tree. A store that joins later and receives only this change detects that it
 // misses the earlier ones.
-func (access *Access) assign(to object.Key, o *object.Object, rows *batch.Rows) bool {
-	dot, err := access.base.NewDot(o, access.out.Now)
-	if err != nil {
-		access.fail(err)
-		return false
-	}
+func (access *Access) assign(to object.Key, o *object.Object) {
+	dot, e := access.newDot(o), access.entry(to)
 	given := &object.Object{Context: o.Context.With(dot), Cells: o.Cells, Outline: o.Outline, Birth: dot.Birth}
-	m := Merged{Key: to, Object: given, Rows: batch.Given(rows)}
-	if rows != nil {
-		m.Delta = object.AppendDelta(nil, &object.Delta{Base: o.Context, Dot: dot})
+	access.replace(e, given, merged)
+	access.adopts = true
+	if o.Outline != nil {
+		e.delta = object.AppendDelta(nil, &object.Delta{Base: o.Context, Dot: dot})
 	}
-	access.out.Merged = append(access.out.Merged, m)
-	return true
 }
 
-// Duplicate copies an object with cells in rows to another key, without decoding the rows. It reports false and does
-// nothing if the store is not standalone, the object has no rows, or this batch has changed them.
+// Duplicate copies an object with a tree to another key, without decoding the cells. It reports false and does nothing
+// if the object has no tree, and where Rename does.
 func (access *Access) Duplicate(from, to object.Key) bool {
 	o := access.movable(from, to)
 	if o == nil || o.Outline == nil {
 		return false
 	}
-	in := access.opts.Batch
-	rows := in.Of(from).Rows
-	if !rows.Stored() {
-		return false
+	if access.mayTouch(o.NumCells()) {
+		access.build(to, o.Context, func(b *record.Builder) { b.CopyOf(o) })
+		access.noteCopy(from, to, o)
 	}
-	f, err := access.base.Generations.Clone(rows.Generation)
-	if f != nil {
-		in.TrackGeneration(f)
-	}
-	if err != nil {
-		in.Unreadable(fmt.Errorf("copy rows: %w", err))
-		return false
-	}
-	in.CloseRows() // open iterators do not see the new rows
-	kept := *o.Outline
-	kept.Generation = f.At
-	access.assign(to, &object.Object{Context: o.Context, Cells: o.Cells, Outline: &kept}, in.RowsOf(f.Generation))
-	access.noteCopy(from, to, o)
 	return true
 }
 
-// BulkLoad replaces a key with an object of many cells in rows, without holding them in memory. The cell names must be
+// BulkLoad replaces a key with a large collection, without holding its cells in memory. The cell names must be
 // distinct. It reports false and does nothing if the store is not standalone.
 func (access *Access) BulkLoad(key object.Key, cells iter.Seq2[object.CellName, []byte]) bool {
-	if !access.Standalone() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 {
+	if !access.Standalone() || len(access.writes) > 0 {
 		return false
 	}
-	dot, err := access.base.NewDot(nil, access.out.Now)
-	access.Raw(key)
-	if err != nil || access.failed != nil {
-		access.fail(err)
-		return false
-	}
-	in := access.opts.Batch
-	w, err := access.base.Generations.NewWriter(key.Slot())
-	if err == nil {
-		in.TrackGeneration(w.Filling)
-		for name, payload := range cells {
-			if err = w.Put(name, []causal.Version{{Dot: dot, Payload: payload}}); err != nil {
-				break
+	dot := access.newDot(nil)
+	access.build(key, causal.Context{}.With(dot), func(b *record.Builder) {
+		cell := object.Cell{Versions: []causal.Version{{Dot: dot}}}
+		for cell.Name, cell.Versions[0].Payload = range cells {
+			if err := b.Put(&cell); err != nil {
+				return
 			}
 		}
-		err = errors.Join(err, w.Flush(), w.Close())
-	}
+	})
+	return true
+}
+
+// build assigns a new tree to a key.
+func (access *Access) build(key object.Key, context causal.Context, fill func(*record.Builder)) {
+	b := record.NewBuilder(access.base.DB, key.Slot())
+	access.writer.Own(b)
+	fill(b)
+	o, err := b.Object(context)
 	if err != nil {
-		in.Unreadable(fmt.Errorf("fill rows: %w", err))
-		return false
+		access.fail(err)
+		return
 	}
-	in.CloseRows() // open iterators do not see the new rows
-	o := &object.Object{Context: causal.Context{}.With(dot), Cells: w.Inline, Outline: &w.Kept, Birth: dot.Birth}
-	return access.assign(key, o, in.RowsOf(w.Generation))
+	access.assign(key, o)
 }

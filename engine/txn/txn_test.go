@@ -2,24 +2,19 @@ package txn
 
 import (
 	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/batch"
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/disk/disktest"
-	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 )
-
-// keys is an in-memory Source. The test stores the outcomes in it.
-type keys map[object.Key]*object.Object
-
-func (k keys) Load(key object.Key) (*object.Object, error)  { return k[key], nil }
-func (k keys) Whole(key object.Key) (*object.Object, error) { return k[key], nil }
-func (k keys) Hint(object.Key) (*row.Hint, error)           { return nil, nil }
-func (k keys) Batch(object.Key) *batch.Batch                { return nil }
 
 type funcOf func(*Access)
 
@@ -28,41 +23,53 @@ func (f funcOf) Run(access *Access) { f(access) }
 type harness struct {
 	t    *testing.T
 	base *Base
-	keys keys
-	run  Runner
+	run  *Runner
 	now  int64
 }
 
 func open(t *testing.T) *harness {
 	t.Helper()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	d := disktest.Open(t, disktest.New(), func() time.Time { return now })
+	clock := func() time.Time { return now }
+	db, err := storage.Open(storage.Options{Partitions: 1, Options: disk.Options{
+		Now: clock, Random: rand.New(rand.NewPCG(1, 2)), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+	}}, func(*storage.DB) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
-		if err := d.Close(); err != nil {
+		if err := db.Close(); err != nil {
 			t.Error(err)
 		}
 	})
-	base := &Base{Base: &batch.Base{Disk: d, RowBytes: 1000, MaxShardScan: 10}, WholeCells: 2, MaxDrift: time.Second}
-	return &harness{t: t, base: base, keys: keys{}, now: now.UnixMilli()}
+	base := &Base{
+		DB: db, Layout: record.Layout{LongBytes: 1000}, Flushed: func() {}, Logger: slog.New(slog.DiscardHandler),
+		MaxShardScan: 10, WholeCells: 2, MaxDrift: time.Second,
+	}
+	return &harness{t: t, base: base, run: NewRunner(base), now: now.UnixMilli()}
 }
 
-// do runs a txn function, and stores its outcome unless it was refused.
+// PartOf implements Scope.
+func (*harness) PartOf(object.Key) Part { return Part{Changes: new([]Change)} }
+
+// do runs a txn function, and commits it unless it was refused.
 func (w *harness) do(fn funcOf) error {
-	w.run.Begin(w.base, w.keys, Options{Now: w.now})
-	if err := w.run.Do(fn); err != nil {
+	defer w.run.End()
+	if err := w.run.Run(fn, Options{Now: w.now, Scope: w}); err != nil {
 		return err
 	}
-	if err := w.run.Refused(); err != nil {
-		return err
+	var g GroupCommit
+	return errors.Join(w.run.Commit(&g), g.Flush(w.base))
+}
+
+func (w *harness) stored(key object.Key) *object.Object {
+	w.t.Helper()
+	r, err := record.Load(w.base.DB, storage.Objects, key)
+	if err != nil {
+		w.t.Fatal(err)
 	}
-	out := w.run.Outcome()
-	for i := range out.Edits {
-		w.keys[out.Edits[i].Key] = out.Edits[i].Result(w.base, nil)
-	}
-	for _, m := range out.Merged {
-		w.keys[m.Key] = m.Object
-	}
-	return nil
+	defer r.Release()
+	return record.Detach(r.Object)
 }
 
 func value(o *object.Object) string {
@@ -97,11 +104,11 @@ func TestAllOrNothing(t *testing.T) {
 	if err := w.do(fn(func(*Access) { panic("oops") })); !errors.Is(err, ErrPanic) {
 		t.Errorf("panicked: %v", err)
 	}
-	if len(w.keys) != 0 {
-		t.Errorf("what was refused is kept: %v", w.keys)
+	if w.stored(a) != nil || w.stored(b) != nil {
+		t.Errorf("what was refused is kept: %v, %v", w.stored(a), w.stored(b))
 	}
-	if err := w.do(fn(func(*Access) {})); err != nil || value(w.keys[b]) != "12" {
-		t.Errorf("b is %q, %v", value(w.keys[b]), err)
+	if err := w.do(fn(func(*Access) {})); err != nil || value(w.stored(b)) != "12" {
+		t.Errorf("b is %q, %v", value(w.stored(b)), err)
 	}
 }
 
@@ -122,9 +129,9 @@ func TestSeveralCommands(t *testing.T) {
 		put(access, key, "2")
 		dots = append(dots, access.Edit(key).Dot())
 	})
-	if err != nil || value(w.keys[key]) != "2" || dots[1].Time <= dots[0].Time ||
-		w.keys[key].Deadline() != object.NoDeadline {
-		t.Errorf("the key is %v, the dots %v, %v", w.keys[key], dots, err)
+	if err != nil || value(w.stored(key)) != "2" || dots[1].Time <= dots[0].Time ||
+		w.stored(key).Deadline() != object.NoDeadline {
+		t.Errorf("the key is %v, the dots %v, %v", w.stored(key), dots, err)
 	}
 }
 
@@ -138,8 +145,8 @@ func TestMerge(t *testing.T) {
 		return e.Result()
 	}
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now)) }); err != nil ||
-		value(w.keys[key]) != "theirs" {
-		t.Errorf("merged: %v, %v", w.keys[key], err)
+		value(w.stored(key)) != "theirs" {
+		t.Errorf("merged: %v, %v", w.stored(key), err)
 	}
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); !errors.Is(err, causal.ErrDrift) {
 		t.Errorf("a time from the future: %v", err)
@@ -148,30 +155,34 @@ func TestMerge(t *testing.T) {
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); err != nil {
 		t.Errorf("the wall clock is known to be behind: %v", err)
 	}
-	if err := w.do(func(access *Access) { access.Forget(key) }); err != nil || w.keys[key].OrNone() != nil {
-		t.Errorf("forgotten: %v, %v", w.keys[key], err)
+	if err := w.do(func(access *Access) { access.Forget(key) }); err != nil || w.stored(key).OrNone() != nil {
+		t.Errorf("forgotten: %v, %v", w.stored(key), err)
 	}
 }
 
 // A read outside the shards is stopped at its scan limit, and may continue as a long read.
 func TestScanLimit(t *testing.T) {
 	w := open(t)
-	walk := funcOf(func(access *Access) {
-		for range 5 {
-			if !(*Reader)(access).Step() {
-				return
-			}
+	key, seen := object.Key{Name: "set"}, 0
+	if err := w.do(func(access *Access) {
+		for i := range ScanLimit + 2 {
+			kind.AddMember(access.Edit(key), fmt.Append(nil, i))
 		}
-	})
-	w.run.Begin(w.base, w.keys, Options{Now: w.now, ReadOnly: true, ScanLimit: 3})
-	if err := w.run.Read(walk); !errors.Is(err, lookup.ErrAgain) {
-		t.Errorf("a long scan ended with %v", err)
+	}); err != nil {
+		t.Fatal(err)
 	}
-	w.run.SetScanLimit(NoScanLimit)
-	if err := w.run.Read(walk); err != nil {
-		t.Errorf("a scan without a limit ended with %v", err)
+	read := func(mayRestart bool, fn funcOf) error {
+		defer w.run.End()
+		return w.run.Run(fn, Options{Now: w.now, ReadOnly: true, MayRestart: mayRestart})
 	}
-	if err := w.run.Read(funcOf(func(access *Access) { put(access, object.Key{}, "") })); !errors.Is(err, ErrPanic) {
+	scan := func(access *Access) { seen = len(access.Object(key).Whole().Cells) }
+	if err := read(true, scan); !errors.Is(err, ErrRestart) || seen > ScanLimit {
+		t.Errorf("a long scan ended with %v after %d cells", err, seen)
+	}
+	if err := read(false, scan); err != nil || seen != ScanLimit+2 {
+		t.Errorf("a scan without a limit ended with %v after %d cells", err, seen)
+	}
+	if err := read(false, func(access *Access) { put(access, key, "") }); !errors.Is(err, ErrPanic) {
 		t.Errorf("a txn function that only reads has made a change: %v", err)
 	}
 }

@@ -51,10 +51,18 @@ func (a *Arena[T]) grow(n, size int) bool {
 }
 
 // New returns one zero value that is valid until Clear.
-func (a *Arena[T]) New() *T { return &a.Take(1)[0] }
+func (a *Arena[T]) New() *T {
+	if a.used == len(a.chunk) {
+		return &a.Take(1)[0]
+	}
+	a.used++
+	return &a.chunk[a.used-1]
+}
 
 // Clear frees all values.
 func (a *Arena[T]) Clear() {
-	clear(a.chunk[:a.used])
-	a.used = 0
+	if a.used > 0 {
+		clear(a.chunk[:a.used])
+		a.used = 0
+	}
 }

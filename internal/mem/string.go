@@ -32,3 +32,6 @@ func Grow(b []byte, size int) []byte {
 	}
 	return Append(Uninitialized(size)[:0:size], b)
 }
+
+// AsString returns b as a string without copying it. b must not change while the string is in use.
+func AsString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

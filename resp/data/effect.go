@@ -213,7 +213,7 @@ func (e *effect) members(of object.Kind, touched []kind.TouchedElement) {
 // kindred.replicate key → five strings: the digest and the time of the key's version, 1 if it is large, its deadline,
 // and its value as DUMP gives it, empty for none. What has expired and is not removed yet is included.
 func replicate(c *command.Call) {
-	o := c.Access.RawSnapshot(c.Key(1))
+	o := c.Access.Raw(c.Key(1))
 	version := changelog.VersionOf(o)
 	large, at, payload := 0, object.NoDeadline, []byte(nil)
 	if o != nil && !o.Tombstone() {

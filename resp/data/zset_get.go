@@ -90,7 +90,7 @@ func zRank(reverse bool) func(*command.Call) {
 			c.Reply.Null()
 			return
 		}
-		rank := kind.RankOfElement(o, object.ZSet, kind.ScoreSortKey(score, string(c.Args[2])))
+		rank := kind.RankOf(o, object.ZSet, kind.ScoreSortKey(score, string(c.Args[2])))
 		if reverse {
 			rank = o.Count(object.ZSet) - 1 - rank
 		}

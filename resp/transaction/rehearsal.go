@@ -79,6 +79,9 @@ func (s *Txn) fetch(spec *command.Spec, args [][]byte, proto uint8) (reply []byt
 	}
 	// A standalone node needs no cache, except for RANDOMKEY, which would lead each run to a different key.
 	if s.h.Cluster.Standalone() && spec.FullName() != "randomkey" {
+		if readsKeyspace(spec) && !s.Access.RequireShards() {
+			return nil, false
+		}
 		return get(s).reply, true
 	}
 	a, ok := s.cachedQuery(fmt.Sprintf("%d %d %d %q", db, mapping.Stored(db), proto, args), get)

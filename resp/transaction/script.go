@@ -89,7 +89,7 @@ func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bo
 	if s.interruptible && bytes.HasPrefix(w.Buf, []byte("-"+command.ErrReplyTooLong)) {
 		s.Abort(ErrSlowScript) // an optimistic run has a higher memory limit
 	}
-	if s.ended {
+	if s.ended || s.Access.Stopped() {
 		return false
 	}
 	// A command that the store refused has no reply, and the whole script has no effect.

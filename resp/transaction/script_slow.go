@@ -236,6 +236,7 @@ func tryOptimistic(
 		return last, errUnrecorded
 	}
 	err = Atomically(r, record.keys, readOnly, func(s *Txn) {
+		last = deferred{} // of an optimistic run that was not valid
 		counts = record.leave(s) && precondition(s)
 		if !counts {
 			return

@@ -100,7 +100,7 @@ type Config struct {
 	Dir string
 	// AppendFsync selects when the WAL is synced.
 	AppendFsync Fsync
-	// MaxMemory limits the hot cache, or all data if Dir is empty, in bytes. 0: no explicit limit.
+	// MaxMemory limits the data in memory, or all data if Dir is empty, in bytes. 0: no explicit limit.
 	MaxMemory int64
 	// MaxMemoryPolicy is the eviction policy of an in-memory store.
 	MaxMemoryPolicy string

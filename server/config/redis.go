@@ -51,7 +51,7 @@ func redisRows() []Directive {
 			"When the write-ahead log is synced. always: before the reply. everysec: within a second. no: when the "+
 				"operating system decides, or after some megabytes.")),
 		mutable(row("maxmemory", "0", memory(0, math.MaxInt64), func(c *Config) *int64 { return &c.MaxMemory },
-			"With a store on disk: the size of the hot cache; 0 is an eighth of the machine's memory or of its "+
+			"With a store on disk: the limit on data in memory; 0 is a third of the machine's memory or of its "+
 				"cgroup limit. With an in-memory store (dir \"\"): the limit for all data; 0 is no limit.")),
 		mutable(row("maxmemory-policy", "noeviction", policy, func(c *Config) *string { return &c.MaxMemoryPolicy },
 			"Eviction policy of an in-memory store, as in Redis. noeviction rejects writes. A store on disk evicts "+

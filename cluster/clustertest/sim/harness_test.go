@@ -111,7 +111,7 @@ func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Replicas, config.Seed, config.Sync, config.MaxSiblings = p.nodes, replicas, p.seed, p.sync, 0
 	config.RepairRate, config.ReapPause, config.InlineBytes = p.repairRate, p.reapPause, p.inline
-	config.Backlog, config.RowBytes = p.backlog, p.long
+	config.Backlog, config.LongBytes = p.backlog, p.long
 	config.Settings = coordinator.Settings{
 		Quorum: quorum.Choice{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,
 	}

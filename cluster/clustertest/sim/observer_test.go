@@ -164,7 +164,7 @@ func (c *change) compare(before *object.Object, edit *object.Edit) {
 	for cell := range after.From("") {
 		for _, v := range cell.Versions {
 			if v.Dot == c.dot {
-				c.wrote[version{cell.Name, v.Dot}] = xxh3.Hash(v.Value())
+				c.wrote[version{cell.Clone().Name, v.Dot}] = xxh3.Hash(v.Value())
 			}
 		}
 	}
@@ -182,7 +182,7 @@ func versionsOf(o *object.Object) []version {
 	var out []version
 	for cell := range o.From("") {
 		for _, v := range cell.Versions {
-			out = append(out, version{cell.Name, v.Dot})
+			out = append(out, version{cell.Clone().Name, v.Dot})
 		}
 	}
 	return out

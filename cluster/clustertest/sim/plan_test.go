@@ -26,7 +26,7 @@ type plan struct {
 	repairRate   int64         // bytes per second
 	reapPause    time.Duration
 	inline       int      // Config.InlineBytes
-	long         int      // Config.RowBytes
+	long         int      // Config.LongBytes
 	backlog      int64    // Config.Backlog
 	classes      []string // of the keys that clients use
 	clients      int

@@ -1,5 +1,4 @@
-// Package disktest has disks for tests. They are in memory, and can lose what was not synced, refuse what is asked of
-// them, and be full.
+// Package disktest provides in-memory file systems for tests. They can lose unsynced data, return errors and be full.
 package disktest
 
 import (
@@ -14,13 +13,13 @@ import (
 	"github.com/kindredkv/kindred/engine/disk"
 )
 
-// Mem is a disk in memory.
+// Mem is an in-memory disk.
 type Mem = vfs.MemFS
 
 // New returns an empty disk.
 func New() *Mem { return vfs.NewMem() }
 
-// Open opens a store on a disk, with some clock. The test fails when the store does.
+// Open opens a Disk without a log. The test fails if the store does.
 func Open(t testing.TB, fs disk.FS, now func() time.Time) *disk.Disk {
 	t.Helper()
 	d, err := disk.Open(disk.Options{
@@ -36,23 +35,23 @@ func Open(t testing.TB, fs disk.FS, now func() time.Time) *disk.Disk {
 // NewCrashable returns an empty disk for Crash.
 func NewCrashable() *Mem { return vfs.NewCrashableMem() }
 
-// Crash is a copy of the disk as the loss of power leaves it: with all that was synced, and so many percent of the
-// rest. rng may be nil for 0.
+// Crash returns a copy of the disk after a power loss: all synced data, and a percentage of the rest. rng may be nil if
+// that is 0.
 func Crash(m *Mem, percent int, rng *rand.Rand) *Mem {
 	return m.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng})
 }
 
-// SetFree has the disk be of a gigabyte, and say how much of it is free.
+// SetFree makes the disk report a size of 1 GiB and the given free space.
 func SetFree(m *Mem, free uint64) {
 	m.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: free, UsedBytes: 1<<30 - free})
 }
 
-// OpenFile opens a file of the disk, to read and to write.
+// OpenFile opens a file for reading and writing.
 func OpenFile(m *Mem, name string) (disk.File, error) {
 	return m.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 }
 
-// Op is what is asked of a disk.
+// Op is a file system operation.
 type Op = errorfs.Op
 
 // Writes reports whether an operation changes the content of a file, or syncs it.
@@ -73,7 +72,7 @@ func Opens(op Op) bool {
 	return false
 }
 
-// Refusing is a disk that asks before each operation, and refuses it with the error.
+// Refusing returns a disk that calls refuse before each operation, and fails the operation if it returns an error.
 func Refusing(fs disk.FS, refuse func(Op) error) disk.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(refuse))
 }

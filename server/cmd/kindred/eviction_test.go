@@ -9,10 +9,10 @@ import (
 
 const errOOM = "-OOM command not allowed when used memory > 'maxmemory'."
 
-// fill pipelines writes of 100-byte values to keys named by format, and returns the error replies.
+// fill pipelines writes of 280-byte values to keys named by format, and returns the error replies.
 func (c *client) fill(format string, from, to int, options ...string) (errors []string) {
 	c.t.Helper()
-	value := strings.Repeat("x", 100)
+	value := strings.Repeat("x", 280)
 	for from < to {
 		end := min(to, from+500)
 		var pipeline strings.Builder
@@ -63,7 +63,7 @@ func TestNoEviction(t *testing.T) {
 	}
 	stored := 20_000 - len(errors)
 	if stored < 4<<20/600 || stored > 4<<20/150 {
-		t.Errorf("%d keys of 100 bytes fit into 4 MB", stored)
+		t.Errorf("%d keys of 280 bytes fit into 4 MB", stored)
 	}
 	c.want(strconv.Itoa(stored), "DBSIZE")
 	c.want("0", "EXISTS", "new")
@@ -73,7 +73,7 @@ func TestNoEviction(t *testing.T) {
 	} {
 		c.want(errOOM, command...)
 	}
-	c.want(strings.Repeat("x", 100), "GET", "k1")
+	c.want(strings.Repeat("x", 280), "GET", "k1")
 	c.want("1", "EXPIRE", "k1", "100")
 	if got := c.info("evicted_keys"); got != 0 {
 		t.Errorf("%d keys were evicted", got)

@@ -3,6 +3,7 @@ package main
 import (
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -17,46 +18,61 @@ func TestStoresOfEarlierVersions(t *testing.T) {
 	}
 	for _, store := range stores {
 		t.Run(filepath.Base(store), func(t *testing.T) {
-			dir := t.TempDir()
-			if out, err := exec.Command("tar", "-C", dir, "-xzf", store).CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
-			n := serve(t, dir)
-			c := n.client()
-			for _, is := range []struct{ reply, command string }{
-				{"11", "DBSIZE"},
-				{"hello", "GET greeting"},
-				{"(nil)", "GET gone"},
-				{"42", "GET count"},
-				{"1", "GETBIT bits 100"},
-				{"3", "PFCOUNT visitors"},
-				{"300", "HLEN fields"},
-				{"changed", "HGET fields f7"},
-				{"value-300", "HGET fields f300"},
-				{"0", "ZRANK scores m300"},
-				{"299", "ZRANK scores m299"},
-				{"2", "LLEN queue"},
-				{"b", "LINDEX queue 0"},
-				{"1", "SISMEMBER colours green"},
-				{"2", "XLEN events"},
-				{"3-1", "XADD events 3-1 kind more"},
-				{"4102444800", "EXPIRETIME expires"},
-				{"1500000", "STRLEN long"},
-				{"43", "INCR count"},
-			} {
-				c.want(is.reply, strings.Fields(is.command)...)
-			}
-			if filepath.Base(store) != "1.tgz" { // strings in blocks
-				c.want("1", "GETBIT", "bits", "1000000")
-				c.want("changed", "GETRANGE", "long", "700000", "700006")
-			}
-			if filepath.Base(store) == "5.tgz" { // insertion order, and an entry that XNACK has released
-				c.want("[red green zinc amber]", "SMEMBERS", "colours")
-				c.want("0", "XACK", "events", "g", "1-1")
-				c.want("1", "XACK", "events", "g", "2-1")
-			}
-			c.want("OK", "SELECT", "3")
-			c.want("x", "GET", "elsewhere")
+			checkStore(serve(t, unpackStore(t, store)).client(), store)
+		})
+		t.Run(filepath.Base(store)+" killed while starting", func(t *testing.T) {
+			dir, port := unpackStore(t, store), freePort(t)
+			n := launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
+			await(t, "the conversion begins", func() bool { return n.logged("converting") || n.logged("ready for") })
+			n.kill()
+			checkStore(serve(t, dir).client(), store)
 		})
 	}
+}
+
+func unpackStore(t *testing.T, store string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if out, err := exec.Command("tar", "-C", dir, "-xzf", store).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return dir
+}
+
+// checkStore checks the keys of an archive in testdata/stores.
+func checkStore(c *client, store string) {
+	for _, is := range []struct{ reply, command string }{
+		{"11", "DBSIZE"},
+		{"hello", "GET greeting"},
+		{"(nil)", "GET gone"},
+		{"42", "GET count"},
+		{"1", "GETBIT bits 100"},
+		{"3", "PFCOUNT visitors"},
+		{"300", "HLEN fields"},
+		{"changed", "HGET fields f7"},
+		{"value-300", "HGET fields f300"},
+		{"0", "ZRANK scores m300"},
+		{"299", "ZRANK scores m299"},
+		{"2", "LLEN queue"},
+		{"b", "LINDEX queue 0"},
+		{"1", "SISMEMBER colours green"},
+		{"2", "XLEN events"},
+		{"3-1", "XADD events 3-1 kind more"},
+		{"4102444800", "EXPIRETIME expires"},
+		{"1500000", "STRLEN long"},
+		{"43", "INCR count"},
+	} {
+		c.want(is.reply, strings.Fields(is.command)...)
+	}
+	if filepath.Base(store) != "1.tgz" { // strings in blocks
+		c.want("1", "GETBIT", "bits", "1000000")
+		c.want("changed", "GETRANGE", "long", "700000", "700006")
+	}
+	if filepath.Base(store) == "5.tgz" { // insertion order, and an entry that XNACK has released
+		c.want("[red green zinc amber]", "SMEMBERS", "colours")
+		c.want("0", "XACK", "events", "g", "1-1")
+		c.want("1", "XACK", "events", "g", "2-1")
+	}
+	c.want("OK", "SELECT", "3")
+	c.want("x", "GET", "elsewhere")
 }

@@ -1,0 +1,90 @@
+package btree
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
+
+// Checkpoint is the difference between one version of a file and what is on disk. It must be written atomically. A file
+// has one at a time.
+type Checkpoint struct {
+	// Readers are the pinned versions that have pages which the checkpoint overwrites.
+	Readers []*Tree
+
+	retired []*node
+	tree    *Tree
+	freed   []PageID
+	nodes   []*node // unsaved
+}
+
+// Dirty reports whether the file has unsaved changes.
+func (f *File) Dirty() bool { return !f.current.root.saved.Load() }
+
+// Checkpoint takes the current version in constant time. It must be followed by EndCheckpoint.
+func (f *File) Checkpoint() *Checkpoint {
+	f.taken = f.current.version
+	f.forgetUnpinned()
+	f.lastStored.Store(f.lastID.Load())
+	c := &Checkpoint{tree: f.Pin(), freed: f.freed, retired: f.retired}
+	if len(f.retired) > 0 {
+		c.Readers, f.retired = slices.Clone(f.old), nil
+	}
+	return c
+}
+
+// Archive frees the pages that only Readers need, so that a slow reader costs disk space instead of memory. from must
+// keep the rows as they were before the checkpoint, while any of Readers is pinned.
+func (c *Checkpoint) Archive(from Source) {
+	placeholder := &page{archive: from}
+	for _, n := range c.retired {
+		if n.saved.Load() {
+			n.page.Store(placeholder)
+		}
+	}
+	c.retired = nil
+}
+
+// Write calls write with each changed page in order of id, and with nil for a deleted one. It needs no lock.
+func (c *Checkpoint) Write(write func(id PageID, page []byte)) {
+	c.collect(c.tree.root)
+	slices.SortFunc(c.nodes, func(a, b *node) int { return cmp.Compare(a.id, b.id) })
+	freed := slices.Sorted(slices.Values(c.freed))
+	var buf []byte
+	for _, n := range c.nodes {
+		for ; len(freed) > 0 && freed[0] < n.id; freed = freed[1:] {
+			write(freed[0], nil)
+		}
+		buf = buf[:0]
+		if n.id == rootID {
+			buf = binary.LittleEndian.AppendUint64(buf, c.tree.file.lastStored.Load())
+		}
+		buf = appendPage(buf, n.page.Load())
+		write(n.id, buf)
+	}
+	for _, id := range freed {
+		write(id, nil)
+	}
+}
+
+func (c *Checkpoint) collect(n *node) {
+	if n.saved.Load() {
+		return
+	}
+	c.nodes = append(c.nodes, n)
+	for _, child := range n.page.Load().children {
+		c.collect(child.node)
+	}
+}
+
+// EndCheckpoint ends a checkpoint. Unless it was saved, the next one includes its pages.
+func (f *File) EndCheckpoint(c *Checkpoint, saved bool) {
+	if saved && f.current != nil {
+		for _, n := range c.nodes {
+			n.saved.Store(true)
+		}
+		f.freed = slices.Clone(f.freed[len(c.freed):])
+	}
+	c.tree.Unpin()
+	f.forgetUnpinned()
+}

@@ -1,0 +1,253 @@
+package btree
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// A page splits beyond either limit. maxBytes is a size class of Go's allocator.
+const (
+	maxEntries = 128
+	maxBytes   = 6528
+)
+
+// page is the content of a node: sorted entries, packed into one buffer. The entries of an inner page are the
+// separators between its children, and have no values.
+//
+// Bytes of data are written once and never change. A new entry is appended, a deleted one only loses its slot, and a
+// full buffer is replaced by a compacted one. Keys and values therefore stay valid for as long as anybody holds them.
+type page struct {
+	slots     []slot // in key order
+	prefixLen uint8
+	prefix    [31]byte // shared by all keys
+	data      []byte   // entries: the lengths of key and value as uvarints, key, value
+	children  []child  // nil in a leaf
+	archive   Source   // set in a placeholder: see Checkpoint.Archive
+	live      int      // bytes of data that slots refer to
+	inserted  int      // 1 + the index of the latest insertion; 0 if there was none since the page was split
+}
+
+// slot locates an entry. head is the first bytes of its key after the prefix, so that a search rarely reads data.
+type slot struct{ head, offset uint32 }
+
+// child is a subtree and the number of its entries.
+type child struct {
+	*node
+	count int64
+}
+
+func (p *page) leaf() bool { return p.children == nil }
+
+// size returns the bytes of memory that the page takes, with the nodes of its children.
+func (p *page) size() int64 {
+	const childSize = int(unsafe.Sizeof(child{}) + unsafe.Sizeof(node{}))
+	return int64(int(unsafe.Sizeof(*p)) + cap(p.data) + 8*cap(p.slots) + childSize*len(p.children))
+}
+
+// count returns the number of entries in the page's subtree.
+func (p *page) count() int64 {
+	if p.leaf() {
+		return int64(len(p.slots))
+	}
+	return sum(p.children)
+}
+
+func sum(children []child) (n int64) {
+	for i := range children {
+		n += children[i].count
+	}
+	return n
+}
+
+// entry returns entry i and the size of its encoding.
+func (p *page) entry(i int) (key string, value []byte, size int) {
+	b := p.data[p.slots[i].offset:]
+	keyLen, valueLen, at := uint64(b[0]), uint64(b[1]), 2
+	if keyLen|valueLen >= 0x80 {
+		var n int
+		keyLen, at = binary.Uvarint(b)
+		valueLen, n = binary.Uvarint(b[at:])
+		at += n
+	}
+	middle := at + int(keyLen)
+	size = middle + int(valueLen)
+	return mem.AsString(b[at:middle]), b[middle:size:size], size
+}
+
+func (p *page) key(i int) string {
+	key, _, _ := p.entry(i)
+	return key
+}
+
+func entrySize(key string, value []byte) int {
+	return uvarintLen(len(key)) + uvarintLen(len(value)) + len(key) + len(value)
+}
+
+func uvarintLen(x int) (n int) {
+	for n = 1; x >= 0x80; x >>= 7 {
+		n++
+	}
+	return n
+}
+
+func headOf(s string) uint32 {
+	if len(s) >= 4 {
+		return uint32(s[0])<<24 | uint32(s[1])<<16 | uint32(s[2])<<8 | uint32(s[3])
+	}
+	var b [4]byte
+	copy(b[:], s)
+	return binary.BigEndian.Uint32(b[:])
+}
+
+func (p *page) sharedPrefix() string { return mem.AsString(p.prefix[:p.prefixLen]) }
+
+// search returns the index of the first entry that is not below key, and whether it has that key.
+func (p *page) search(key string) (i int, found bool) {
+	prefix := p.sharedPrefix()
+	if !strings.HasPrefix(key, prefix) {
+		if key < prefix {
+			return 0, false
+		}
+		return len(p.slots), false
+	}
+	head := headOf(key[len(prefix):])
+	low := p.firstWithHead(head)
+	high := low
+	for high < len(p.slots) && p.slots[high].head == head {
+		high++
+	}
+	for low < high {
+		middle := int(uint(low+high) >> 1)
+		switch order := strings.Compare(p.key(middle), key); {
+		case order == 0:
+			return middle, true
+		case order < 0:
+			low = middle + 1
+		default:
+			high = middle
+		}
+	}
+	return low, false
+}
+
+// firstWithHead returns the index of the first slot whose head is not below head. The search has no branches, which
+// hashed keys would mispredict.
+func (p *page) firstWithHead(head uint32) (i int) {
+	for n := len(p.slots); n > 0; n /= 2 {
+		below := (int64(p.slots[i+n/2].head) - int64(head)) >> 63
+		i += (n - n/2) & int(below)
+	}
+	return i
+}
+
+// childFor returns the index of the child whose range includes key.
+func (p *page) childFor(key string) int {
+	i, found := p.search(key)
+	if found {
+		i++
+	}
+	return i
+}
+
+// fits reports whether an entry can be added without a split. An entry of any size fits into an empty page.
+func (p *page) fits(size int) bool {
+	return len(p.slots) == 0 || (len(p.slots) < maxEntries && p.live+size <= maxBytes)
+}
+
+// insert adds an entry at index i.
+func (p *page) insert(i int, key string, value []byte) {
+	size := entrySize(key, value)
+	if len(p.data)+size > cap(p.data) {
+		p.compact(size + min(p.live, maxBytes)/4)
+	}
+	if n := len(p.slots); n == cap(p.slots) {
+		p.slots = append(make([]slot, 0, n+16-n%16), p.slots...)
+	}
+	p.slots = p.slots[:len(p.slots)+1]
+	copy(p.slots[i+1:], p.slots[i:])
+	p.slots[i].offset = uint32(len(p.data))
+	b := binary.AppendUvarint(binary.AppendUvarint(p.data, uint64(len(key))), uint64(len(value)))
+	p.data = mem.Append(mem.AppendString(b, key), value)
+	p.live += size
+	p.inserted = i + 1
+	if rest, ok := strings.CutPrefix(key, p.sharedPrefix()); ok && len(p.slots) > 1 {
+		p.slots[i].head = headOf(rest)
+	} else {
+		p.index()
+	}
+}
+
+// remove deletes entry i.
+func (p *page) remove(i int) {
+	_, _, size := p.entry(i)
+	p.live -= size
+	p.slots = append(p.slots[:i], p.slots[i+1:]...)
+	if cap(p.data) > 2*maxBytes && p.live < cap(p.data)/2 {
+		p.compact(0)
+	}
+}
+
+// compact moves the entries to a new buffer with at least spare free bytes.
+func (p *page) compact(spare int) {
+	data := mem.Uninitialized(p.live + spare)
+	if p.live == len(p.data) {
+		p.data = mem.Append(data, p.data)
+		return
+	}
+	mem.PrefetchSlice(p.data[:min(len(p.data), 2*maxBytes)])
+	for i := range p.slots {
+		encoded := p.encoded(i)
+		p.slots[i].offset = uint32(len(data))
+		data = mem.Append(data, encoded)
+	}
+	p.data = data
+}
+
+// encoded returns the encoding of entry i.
+func (p *page) encoded(i int) []byte {
+	_, _, size := p.entry(i)
+	return p.data[p.slots[i].offset:][:size]
+}
+
+// index computes the prefix and the heads.
+func (p *page) index() {
+	p.prefixLen = 0
+	if len(p.slots) == 0 {
+		return
+	}
+	first := p.key(0)
+	first = first[:min(len(first), len(p.prefix))]
+	p.prefixLen = uint8(copy(p.prefix[:], first[:commonPrefix(first, p.key(len(p.slots)-1))]))
+	for i := range p.slots {
+		p.slots[i].head = headOf(p.key(i)[p.prefixLen:])
+	}
+}
+
+func commonPrefix(a, b string) (n int) {
+	for n < len(a) && n < len(b) && a[n] == b[n] {
+		n++
+	}
+	return n
+}
+
+// part returns a new leaf with the entries in [from, to).
+func (p *page) part(from, to int) *page {
+	out := &page{slots: slices.Clone(p.slots[from:to]), data: p.data}
+	for i := range out.slots {
+		out.live += len(out.encoded(i))
+	}
+	out.compact(min(out.live, maxBytes) / 8)
+	out.index()
+	return out
+}
+
+// clone returns a copy that shares the entries, and appends to a buffer of its own.
+func (p *page) clone() *page {
+	out := *p
+	out.slots, out.children, out.data = slices.Clone(p.slots), slices.Clone(p.children), slices.Clip(p.data)
+	return &out
+}

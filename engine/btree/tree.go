@@ -1,0 +1,185 @@
+// Package btree is a counted, copy-on-write B+tree of packed pages, any of which may be on disk only.
+//
+// A Tree is one version of a sorted map from strings to bytes. Inner pages count the entries of their subtrees, which
+// gives ranks and random entries in logarithmic time. A File is a tree over time: it hands out pinned versions to
+// readers, a writable one to the writer and changed pages to checkpoints, and it evicts pages.
+//
+// Invariants:
+//
+//  1. A version changes only nodes that it created, and only while nobody else can see them. It copies all others.
+//  2. A copy keeps the id of the original, so a checkpoint overwrites its row. Older versions keep the original in
+//     memory until then, and afterwards read it from a snapshot of the disk.
+//  3. The ancestors of an unsaved node are unsaved, and only saved nodes are evicted.
+//
+// Slotted pages with prefixes and heads follow Leis et al., LeanStore (2018). Inner pages are not merged: see Sen and
+// Tarjan, Deletion Without Rebalancing in Multiway Search Trees (2014).
+package btree
+
+import (
+	"sync/atomic"
+
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// PageID names a page within its file.
+type PageID uint64
+
+// rootID is the id of every root, so that a file can be opened without reading anything.
+const rootID PageID = 0
+
+// node is the identity of a page, which remains when the page is evicted.
+type node struct {
+	page  atomic.Pointer[page] // nil while evicted
+	id    PageID
+	owner uint64      // the version that created it
+	saved atomic.Bool // the disk has this content
+	used  atomic.Bool // read since eviction last passed it
+}
+
+func storedNode(id PageID) *node {
+	n := &node{id: id}
+	n.saved.Store(true)
+	return n
+}
+
+// versions numbers the versions of all trees.
+var versions atomic.Uint64
+
+// Tree is a version of a sorted map. It may be read concurrently unless it is being changed. The keys and values that
+// it returns are immutable.
+type Tree struct {
+	root    *node
+	file    *File // nil for a tree that exists only in memory
+	version uint64
+	pins    atomic.Int32
+
+	// What File.Commit has yet to account for.
+	grown    int64
+	freed    []PageID
+	replaced []original
+}
+
+// original is a node that was copied, with the content that it had.
+type original struct {
+	node *node
+	page *page
+}
+
+// New returns an empty tree that belongs to no file.
+func New() *Tree {
+	t := &Tree{version: versions.Add(1)}
+	t.root = t.newNode(rootID, &page{})
+	return t
+}
+
+// Fork returns a writable copy in constant time. t must not change while the fork is in use.
+func (t *Tree) Fork() *Tree { return &Tree{root: t.root, file: t.file, version: versions.Add(1)} }
+
+func (t *Tree) load(n *node) *page {
+	p := n.page.Load()
+	if p == nil {
+		p = t.file.load(n)
+	} else if !n.used.Load() {
+		n.used.Store(true)
+	}
+	if p.archive != nil {
+		return t.file.loadArchived(p.archive, n.id)
+	}
+	return p
+}
+
+// Len returns the number of entries.
+func (t *Tree) Len() int64 { return t.load(t.root).count() }
+
+// Get returns the value of a key.
+func (t *Tree) Get(key string) (value []byte, ok bool) {
+	p := t.load(t.root)
+	for !p.leaf() {
+		p = t.load(p.children[p.childFor(key)].node)
+	}
+	mem.PrefetchSlice(p.slots)
+	i, ok := p.search(key)
+	if ok {
+		_, value, _ = p.entry(i)
+	}
+	return value, ok
+}
+
+// Rank returns the number of entries below a key.
+func (t *Tree) Rank(key string) (rank int64) {
+	p := t.load(t.root)
+	for !p.leaf() {
+		i := p.childFor(key)
+		rank += sum(p.children[:i])
+		p = t.load(p.children[i].node)
+	}
+	i, _ := p.search(key)
+	return rank + int64(i)
+}
+
+// At returns the entry with a rank.
+func (t *Tree) At(rank int64) (key string, value []byte, ok bool) {
+	p := t.load(t.root)
+	for !p.leaf() {
+		i := 0
+		for ; i < len(p.slots) && rank >= p.children[i].count; i++ {
+			rank -= p.children[i].count
+		}
+		p = t.load(p.children[i].node)
+	}
+	if rank < 0 || rank >= int64(len(p.slots)) {
+		return "", nil, false
+	}
+	for _, s := range p.slots[max(rank-1, 0):min(int(rank)+2, len(p.slots))] {
+		mem.Prefetch(&p.data[s.offset]) // the next pop takes a neighbor
+	}
+	key, value, _ = p.entry(int(rank))
+	return key, value, true
+}
+
+// Ascend visits the entries from a key on in ascending order, until visit returns false.
+func (t *Tree) Ascend(from string, visit func(key string, value []byte) bool) {
+	t.ascend(t.root, from, visit)
+}
+
+func (t *Tree) ascend(n *node, from string, visit func(string, []byte) bool) bool {
+	p := t.load(n)
+	if p.leaf() {
+		for i, _ := p.search(from); i < len(p.slots); i++ {
+			if key, value, _ := p.entry(i); !visit(key, value) {
+				return false
+			}
+		}
+		return true
+	}
+	for _, c := range p.children[p.childFor(from):] {
+		if !t.ascend(c.node, from, visit) {
+			return false
+		}
+	}
+	return true
+}
+
+// Descend visits the entries below a key in descending order, until visit returns false.
+func (t *Tree) Descend(before string, visit func(key string, value []byte) bool) {
+	t.descend(t.root, before, visit)
+}
+
+func (t *Tree) descend(n *node, before string, visit func(string, []byte) bool) bool {
+	p := t.load(n)
+	end, _ := p.search(before)
+	if p.leaf() {
+		for i := end - 1; i >= 0; i-- {
+			if key, value, _ := p.entry(i); !visit(key, value) {
+				return false
+			}
+		}
+		return true
+	}
+	for i := end; i >= 0; i-- {
+		if !t.descend(p.children[i].node, before, visit) {
+			return false
+		}
+	}
+	return true
+}

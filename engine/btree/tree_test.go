@@ -1,0 +1,215 @@
+package btree
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// version is a tree and what it should hold.
+type version struct {
+	tree *Tree
+	want map[string]string
+}
+
+func (v version) check(t *testing.T, rng *rand.Rand) {
+	t.Helper()
+	keys := slices.Sorted(maps.Keys(v.want))
+	if got := v.tree.Len(); got != int64(len(keys)) {
+		t.Fatalf("%d entries, want %d", got, len(keys))
+	}
+	from := fmt.Sprint(rng.IntN(10_000))
+	var got []string
+	visit := func(key string, value []byte) bool {
+		got = append(got, key)
+		return string(value) == v.want[key]
+	}
+	v.tree.Descend(from, visit)
+	slices.Reverse(got)
+	if rank := v.tree.Rank(from); rank != int64(len(got)) {
+		t.Fatalf("rank %d, but %d entries below", rank, len(got))
+	}
+	v.tree.Ascend(from, visit)
+	if !slices.Equal(got, keys) {
+		t.Fatalf("scans found %d of %d entries", len(got), len(keys))
+	}
+	for i := 0; i < len(keys); i += 1 + rng.IntN(50) {
+		key, _, _ := v.tree.At(int64(i))
+		if value, ok := v.tree.Get(key); key != keys[i] || !ok || string(value) != v.want[key] {
+			t.Fatalf("rank %d has %.20q, want %.20q", i, key, keys[i])
+		}
+	}
+}
+
+// change writes or deletes a random or sequential run of keys, some with long names or values.
+func (v version) change(rng *rand.Rand) {
+	if rng.IntN(5) == 0 {
+		keys := slices.Sorted(maps.Keys(v.want))
+		keep := rng.IntN(3)
+		for _, key := range keys[rng.IntN(len(keys)+1)*min(keep, 1):] {
+			if rng.IntN(10) >= keep {
+				v.tree.Delete(key)
+				delete(v.want, key)
+			}
+		}
+		return
+	}
+	n, stride := rng.IntN(10_000), []int{1, -1, 7919}[rng.IntN(3)]
+	padding := strings.Repeat("5", []int{0, 0, 50, 1500}[rng.IntN(4)])
+	for range rng.IntN(300) {
+		n = (n + stride + 10_000) % 10_000
+		key, value := fmt.Sprintf("%s%04d", padding, n), strings.Repeat("v", rng.IntN(40))
+		if rng.IntN(100) == 0 {
+			value = strings.Repeat("w", rng.IntN(3*maxBytes))
+		}
+		v.tree.Set(key, []byte(value))
+		v.want[key] = value
+	}
+}
+
+// measure returns the number and the size of a subtree's resident pages.
+func measure(n *node) (pages int, size int64) {
+	p := n.page.Load()
+	if p == nil {
+		return 0, 0
+	}
+	for _, c := range p.children {
+		n, bytes := measure(c.node)
+		pages, size = pages+n, size+bytes
+	}
+	return pages + 1, size + p.size()
+}
+
+// Pinned versions and saved ones hold what they held, whatever is written, forked, saved and evicted meanwhile.
+func TestFileIsLikeAMap(t *testing.T) {
+	for seed := range uint64(12) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		rows := map[PageID][]byte{}
+		newPool := func(admit func() bool) *Pool {
+			read := func(_ uint64, id PageID) ([]byte, error) { return bytes.Clone(rows[id]), nil }
+			return &Pool{Read: read, Fail: func(err error) { t.Fatal(err) }, Admit: admit}
+		}
+		pool := newPool(func() bool { return rng.IntN(3) > 0 })
+		f, want := pool.Open(1), map[string]string{}
+		write := func() {
+			w := f.Writable()
+			version{w, want}.change(rng)
+			f.Commit(w)
+		}
+		var pinned []version
+		for range 150 {
+			switch rng.IntN(8) {
+			case 0:
+				pinned = append(pinned, version{f.Pin(), maps.Clone(want)})
+			case 1:
+				for _, v := range pinned {
+					v.check(t, rng)
+					v.tree.Unpin()
+				}
+				pinned = nil
+			case 2:
+				for range 5 {
+					f.Evict(1 + rng.IntN(300))
+				}
+			case 3:
+				base := f.Pin()
+				fork := base.Fork()
+				pinned = append(pinned, version{base, maps.Clone(want)})
+				version{fork, want}.change(rng)
+				f.Evict(1000)
+				f.Evict(1000)
+				f.Commit(fork)
+			case 4:
+				c, then, saved := f.Checkpoint(), maps.Clone(want), rng.IntN(4) > 0
+				if rng.IntN(2) == 0 {
+					write()
+				}
+				before := maps.Clone(rows)
+				c.Archive(func(_ uint64, id PageID) ([]byte, error) { return bytes.Clone(before[id]), nil })
+				if saved {
+					c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) })
+					maps.DeleteFunc(rows, func(_ PageID, page []byte) bool { return page == nil })
+					stored := newPool(func() bool { return true }).Open(1).Pin()
+					version{stored, then}.check(t, rng)
+					if pages, _ := measure(stored.root); pages != max(len(rows), 1) {
+						t.Fatalf("seed %d: %d rows for %d pages", seed, len(rows), pages)
+					}
+				}
+				f.EndCheckpoint(c, saved)
+			default:
+				write()
+			}
+			if _, size := measure(f.current.root); size != pool.Resident.Load() {
+				t.Fatalf("seed %d: %d bytes are resident, %d accounted for", seed, size, pool.Resident.Load())
+			}
+		}
+		version{f.Pin(), want}.check(t, rng)
+	}
+}
+
+func TestSlowReaderKeepsNoSavedPages(t *testing.T) {
+	rows := map[PageID][]byte{}
+	source := func(rows map[PageID][]byte) Source {
+		return func(_ uint64, id PageID) ([]byte, error) { return rows[id], nil }
+	}
+	f := (&Pool{Read: source(rows), Admit: func() bool { return true }}).Open(1)
+	rewrite := func(value string) {
+		w := f.Writable()
+		for i := range 1000 {
+			w.Set(fmt.Sprint(i), bytes.Repeat([]byte(value), 500))
+		}
+		f.Commit(w)
+		c := f.Checkpoint()
+		c.Archive(source(maps.Clone(rows)))
+		c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) })
+		f.EndCheckpoint(c, true)
+	}
+	rewrite("a")
+	reader := f.Pin()
+	rewrite("b")
+	value, _ := reader.Get("7")
+	if _, size := measure(reader.root); size > 1000*500/10 || value[0] != 'a' {
+		t.Errorf("the reader holds %d bytes, and reads %.1s", size, value)
+	}
+}
+
+func TestPagesAreDense(t *testing.T) {
+	const entries, size = 50_000, 2 + 10 + 20 + 8
+	for name, stride := range map[string]uint32{"ascending": 1, "descending": 1<<32 - 1, "scattered": 2654435761} {
+		tree := New()
+		for i := range uint32(entries) {
+			tree.Set(fmt.Sprintf("%010d", (i+1)*stride), make([]byte, 20))
+		}
+		if _, bytes := measure(tree.root); bytes > entries*size*13/10 {
+			t.Errorf("%s: %d bytes for an entry of %d", name, bytes/entries, size)
+		}
+	}
+}
+
+func FuzzDecodePage(f *testing.F) {
+	tree := New()
+	for i := range 200 {
+		if i%99 == 0 {
+			f.Add(appendPage(nil, tree.root.page.Load()))
+		}
+		tree.Set(fmt.Sprint(i), []byte("v"))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		p, err := decodePage(b)
+		if err != nil {
+			return
+		}
+		if !bytes.Equal(appendPage(nil, p), b) {
+			t.Fatal("the page encodes differently")
+		}
+		for i := range p.slots {
+			if at, found := p.search(p.key(i)); !found || at != i {
+				t.Fatalf("entry %d is not found", i)
+			}
+		}
+	})
+}

@@ -1,0 +1,46 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+var (
+	// ErrClosed means that the store was closed or had failed before the operation began.
+	ErrClosed = errors.New("the store is closed")
+	// ErrFailed means that the store has failed. The write may or may not be present after a restart.
+	ErrFailed = errors.New("the store has failed, the write may be kept")
+	// ErrLocked means that another process, or another store in this one, has the directory open.
+	ErrLocked = errors.New("the store is in use")
+	// ErrBroken means that files of the store are damaged or missing.
+	ErrBroken = errors.New("the store is broken")
+	// ErrCorrupt means that a row or a log entry cannot be decoded. Open and Fail treat it as ErrBroken.
+	ErrCorrupt = errors.New("corrupt row")
+	// ErrLater means that the store has a format that this version does not know.
+	ErrLater = errors.New("the store was written by a later version")
+	// ErrNoSpace means that tables did not fit on the disk. Nothing was changed, and the store keeps running.
+	ErrNoSpace = errors.New("not enough disk space")
+)
+
+// asBroken wraps err in ErrBroken if it reports damaged or missing files. I/O errors, missing permissions and later
+// formats do not count, since the data may be intact. Pebble reports a missing version marker as ErrDBNotPristine.
+func asBroken(err error) error {
+	if err == nil || errors.Is(err, ErrBroken) {
+		return err
+	}
+	if pebble.IsCorruptionError(err) || errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) ||
+		errors.Is(err, pebble.ErrDBNotPristine) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+		return fmt.Errorf("%w: %w", ErrBroken, err)
+	}
+	return err
+}
+
+// isFull reports whether err is due to a lack of disk space.
+func isFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, ErrNoSpace)
+}

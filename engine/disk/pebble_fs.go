@@ -1,0 +1,36 @@
+package disk
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// pebbleFS is the file system that Pebble sees.
+type pebbleFS struct{ FS }
+
+// Create buffers writes to tables, for which Pebble would make one system call per 4 KB.
+//
+// It also makes the name of a new manifest durable. Pebble syncs the directory only after it has created the marker
+// that points to the manifest, so a power loss could leave the marker alone.
+func (p pebbleFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.HasPrefix(p.PathBase(name), manifestMarker) {
+		if err := syncDir(p.FS, p.PathDir(name)); err != nil {
+			return nil, err
+		}
+	}
+	f, err := p.FS.Create(name, category)
+	if err != nil || !strings.HasSuffix(name, ".sst") {
+		return f, err
+	}
+	return newBufferedFile(f), nil
+}
+
+// List omits formatFile.
+func (p pebbleFS) List(dir string) ([]string, error) {
+	names, err := p.FS.List(dir)
+	return slices.DeleteFunc(names, func(name string) bool { return name == formatFile }), err
+}
+
+func (p pebbleFS) Unwrap() vfs.FS { return p.FS }

@@ -1,0 +1,59 @@
+package disk
+
+import "time"
+
+// stallThreshold is the duration above which a flush without a sync counts as a stall.
+const stallThreshold = 20 * time.Millisecond
+
+// Stats describe the files of a store. Counters start at Open.
+type Stats struct {
+	// Bytes is the size of the tables and the log, without the reserve and quarantined files.
+	Bytes int64
+	// Free is the free disk space, or 0 if it is unknown.
+	Free int64
+	// Short means that the disk is nearly full. Refused counts the writes refused for that reason.
+	Short   bool
+	Refused uint64
+	// Stalls counts the log flushes without a sync that took more than 20 ms. LongestCommit is the longest such flush.
+	Stalls        uint64
+	LongestCommit time.Duration
+	// Logged is the number of bytes appended to the log.
+	Logged uint64
+	// LastSync is when the log was last synced, or zero before the first time.
+	LastSync time.Time
+	// Flushes counts ingestions, and Compactions Pebble's compactions.
+	Flushes, Compactions int64
+	// ReadAmplification is the number of tables that a read may have to consult.
+	ReadAmplification int
+}
+
+// Stats returns the current figures.
+func (d *Disk) Stats() Stats {
+	m := d.db.Metrics()
+	s := Stats{
+		Bytes:             int64(m.DiskSpaceUsage()),
+		Free:              d.space.free.Load(),
+		Short:             d.NearlyFull(),
+		Refused:           d.space.refused.Load(),
+		Flushes:           d.ingestions.Load(),
+		Compactions:       m.Compact.Count,
+		ReadAmplification: m.ReadAmp(),
+	}
+	if l := d.log.Load(); l != nil {
+		s.Bytes += l.fileBytes.Load()
+		s.Stalls, s.LongestCommit = l.stalls.Load(), time.Duration(l.longestFlush.Load())
+		s.Logged = uint64(l.End() - l.recovered)
+		if at := l.lastSync.Load(); at != 0 {
+			s.LastSync = time.UnixMilli(at)
+		}
+	}
+	return s
+}
+
+// noteFlush records the duration of a flush without a sync.
+func (l *Log) noteFlush(took time.Duration) {
+	if took > stallThreshold {
+		l.stalls.Add(1)
+	}
+	raise(&l.longestFlush, uint64(took))
+}

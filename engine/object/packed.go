@@ -1,0 +1,155 @@
+package object
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// The packed encoding is how a store keeps an object's context and inline cells. Unlike the encoding of Append it is
+// never sent, so it can leave out the store's own id. Numbers are uvarints unless a size is given.
+//
+//	context  the number of entries, and for each: tags (1), node (8) unless tagSelf, birth (8), time (8)
+//	cells    with tagValue, only the value; otherwise their number, and for each: twice the length of the name, plus 1
+//	         if the number of versions follows the name; the name; the versions
+//	version  the index of its actor unless there is only one, its age relative to that entry, length, payload
+const (
+	tagSelf  = 1 << iota // the entry's node is this store
+	tagBirth             // its birth is Object.Birth
+	tagValue             // it is the dot of the object's only cell, a string value
+)
+
+// AppendPacked appends the packed encoding of o, for the store self.
+func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
+	var value *causal.Version
+	if len(o.Cells) == 1 && o.Cells[0].Name == ValueCell && len(o.Cells[0].Versions) == 1 {
+		value = &o.Cells[0].Versions[0]
+	}
+	plain := false
+	b = binary.AppendUvarint(b, uint64(len(o.Context)))
+	for _, e := range o.Context {
+		var tags byte
+		if value != nil && value.Text == nil && value.Dot == causal.Dot(e) {
+			tags, plain = tagValue, true
+		}
+		switch {
+		case e.Node != self:
+			b = binary.LittleEndian.AppendUint64(append(b, tags), uint64(e.Node))
+		case e.Birth == o.Birth:
+			b = append(b, tags|tagSelf|tagBirth)
+		default:
+			b = append(b, tags|tagSelf)
+		}
+		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(e.Birth)), uint64(e.Time))
+	}
+	if plain {
+		return mem.Append(b, value.Payload)
+	}
+	b = binary.AppendUvarint(b, uint64(len(o.Cells)))
+	for i := range o.Cells {
+		b = appendPackedCell(b, &o.Cells[i], o.Context)
+	}
+	return b
+}
+
+func appendPackedCell(b []byte, c *Cell, context causal.Context) []byte {
+	siblings := min(len(c.Versions)-1, 1)
+	b = append(binary.AppendUvarint(b, uint64(2*len(c.Name)+siblings)), c.Name...)
+	if siblings > 0 {
+		b = binary.AppendUvarint(b, uint64(len(c.Versions)))
+	}
+	for i := range c.Versions {
+		v := &c.Versions[i]
+		actor := actorIndex(context, v.Dot.Actor)
+		if len(context) > 1 {
+			b = binary.AppendUvarint(b, uint64(actor))
+		}
+		b = appendPayload(binary.AppendUvarint(b, uint64(context[actor].Time-v.Dot.Time)), v)
+	}
+	return b
+}
+
+// DecodePacked is the inverse of AppendPacked. The object is in the arena, and shares names and payloads with b.
+func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
+	room, d := arena.Room(), decoder{b: b, arena: arena}
+	o, plain := &room.object, false
+	n := d.count(1 + 2*8)
+	o.Context = slices.Grow(room.context[:0], n)[:n]
+	for i := range o.Context {
+		if len(d.b) == 0 {
+			return nil, ErrCorrupt
+		}
+		e, tags := &o.Context[i], d.b[0]
+		e.Node, d.b = self, d.b[1:]
+		if tags&tagSelf == 0 {
+			e.Node = causal.Node(d.fixed())
+		}
+		e.Birth, e.Time = causal.Time(d.fixed()), causal.Time(d.fixed())
+		if tags&tagBirth != 0 {
+			o.Birth = e.Birth
+		}
+		if tags&tagValue != 0 {
+			room.versions[0].Dot, plain = causal.Dot(*e), true
+		}
+	}
+	if plain {
+		room.versions[0].Payload, d.b = slices.Clip(d.b), nil
+		room.cells[0] = Cell{Name: ValueCell, Versions: room.versions[:]}
+		o.Cells = room.cells[:]
+	} else {
+		d.context = o.Context
+		o.Cells = d.packedCells(room)
+	}
+	if d.failed || len(d.b) > 0 {
+		return nil, ErrCorrupt
+	}
+	return o, nil
+}
+
+func (d *decoder) fixed() uint64 {
+	if len(d.b) < 8 {
+		d.fail()
+		return 0
+	}
+	n := binary.LittleEndian.Uint64(d.b)
+	d.b = d.b[8:]
+	return n
+}
+
+func (d *decoder) packedCells(room *Room) []Cell {
+	const minPackedVersion = 2
+	n := d.count(1 + minPackedVersion)
+	cells, versions := room.cells[:min(n, 1)], room.versions[:]
+	if n > 1 {
+		cells, versions = d.arena.Cells(n)[:n], d.arena.Versions(n)[:n]
+	}
+	for i := range cells {
+		c, head := &cells[i], d.uvarint()
+		if head/2 > uint64(len(d.b)) {
+			d.fail()
+			return nil
+		}
+		c.Name, c.Versions, d.b = CellName(view(d.b[:head/2])), versions[i:i+1:i+1], d.b[head/2:]
+		if head%2 == 1 {
+			count := max(d.count(minPackedVersion), 1)
+			c.Versions = d.arena.Versions(count)[:count]
+		}
+		for j := range c.Versions {
+			actor := uint64(0)
+			if len(d.context) > 1 {
+				actor = d.uvarint()
+			}
+			if actor >= uint64(len(d.context)) {
+				d.fail()
+				return nil
+			}
+			v := &c.Versions[j]
+			v.Dot = causal.Dot(d.context[actor])
+			v.Dot.Time -= causal.Time(d.uvarint())
+			v.Payload = d.bytes()
+		}
+	}
+	return cells
+}

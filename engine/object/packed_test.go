@@ -1,0 +1,74 @@
+package object
+
+import (
+	"bytes"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/kindredkv/kindred/engine/causal"
+)
+
+// Every object of a random history survives the packed encoding, at its writer and at other stores.
+func TestPackedRoundTrip(t *testing.T) {
+	var reused Arena
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(t, 3)
+		w.run()
+		arena := []*Arena{nil, &reused}[rapid.IntRange(0, 1).Draw(t, "arena")]
+		objects := w.replicas
+		for _, s := range w.sent {
+			objects = append(objects, s.whole)
+		}
+		for _, o := range objects {
+			want, i := *orEmpty(o), w.pick("self")
+			self := causal.Node(i + 1)
+			want.Birth = 0
+			if w.births[i] != 0 && want.Context.Covers(dot(self, w.births[i], w.births[i])) {
+				want.Birth = rapid.SampledFrom([]causal.Time{0, w.births[i]}).Draw(t, "birth")
+			}
+			got, err := DecodePacked(arena, AppendPacked(nil, &want, self), self)
+			if err != nil || got.Birth != want.Birth || !bytes.Equal(Append(nil, got), Append(nil, &want)) {
+				t.Fatalf("decoded %+v, %v; want %+v", got, err, want)
+			}
+			reused.Clear()
+		}
+	})
+}
+
+func TestDecodePackedRefusesEveryTruncation(t *testing.T) {
+	whole := AppendPacked(nil, sample(), 7)
+	for n := range whole {
+		if _, err := DecodePacked(nil, whole[:n], 7); err == nil {
+			t.Fatalf("the first %d of %d bytes decoded", n, len(whole))
+		}
+	}
+	if _, err := DecodePacked(nil, append(whole, 0), 7); err == nil {
+		t.Fatal("a trailing byte was accepted")
+	}
+}
+
+// FuzzDecodePacked checks that any bytes are refused, or are an object that survives another round trip.
+func FuzzDecodePacked(f *testing.F) {
+	plain := NewEdit(nil, dot(7, 100, 100))
+	plain.Put(ValueCell, []byte("value"))
+	for _, o := range []*Object{{}, sample(), plain.Result()} {
+		whole := AppendPacked(nil, o, 7)
+		f.Add(whole)
+		for i := range whole {
+			damaged := bytes.Clone(whole)
+			damaged[i] ^= 0x0f
+			f.Add(damaged)
+		}
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		o, err := DecodePacked(nil, b, 7)
+		if err != nil {
+			return
+		}
+		again, err := DecodePacked(nil, AppendPacked(nil, o, 7), 7)
+		if err != nil || !bytes.Equal(Append(nil, again), Append(nil, o)) {
+			t.Fatalf("%x is %+v, and then %+v, %v", b, o, again, err)
+		}
+	})
+}

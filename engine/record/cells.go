@@ -1,0 +1,141 @@
+package record
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// Limit can stop a reader that does too much work for where it runs.
+type Limit interface {
+	// Scan counts a cell of a scan, and reports whether the scan may continue.
+	Scan() bool
+	// MayRead reports whether so many bytes of a long string may be read.
+	MayRead(bytes int) bool
+}
+
+// Cells is the object.Tree of a large collection. It is not safe for concurrent use.
+//
+// An entry's key is the cell's name. Its value has, for each version: twice the index of its actor, plus 1 unless it is
+// the last; the time since the actor's birth; the payload, with its length unless it is the last. A dot thus takes
+// about 6 bytes instead of 24.
+type Cells struct {
+	id     storage.TreeID
+	tree   *btree.Tree
+	actors []causal.Actor // only ever appended to; stored in the record
+	arena  *object.Arena
+	limit  Limit // may be nil
+	draft  bool  // tree is a private fork
+
+	// The latest lookup. A command that changes a cell has nearly always just read it.
+	lastName  object.CellName
+	lastValue []byte
+
+	outline  object.Outline
+	countBuf [1]object.KindCount
+	actorBuf [2]causal.Actor
+}
+
+// CellsOf returns the tree of an object that has an outline.
+func CellsOf(o *object.Object) *Cells { return o.Outline.Tree.(*Cells) }
+
+// Versions implements object.Tree.
+func (c *Cells) Versions(name object.CellName) []causal.Version {
+	if name != c.lastName {
+		c.lastName = name
+		c.lastValue, _ = c.tree.Get(string(name))
+	}
+	if len(c.lastValue) == 0 {
+		return nil
+	}
+	return c.decode(c.arena.Versions(1), c.lastValue)
+}
+
+// Each implements object.Tree.
+func (c *Cells) Each(from object.CellName, visit func(*object.Cell) bool) {
+	if c.tree != nil { // nil while a new tree is written
+		cell := c.newCell()
+		c.tree.Ascend(string(from), func(name string, value []byte) bool {
+			return c.next(cell, from, name, value) && visit(cell)
+		})
+	}
+}
+
+// Back implements object.Tree.
+func (c *Cells) Back(before object.CellName, visit func(*object.Cell) bool) {
+	cell := c.newCell()
+	c.tree.Descend(string(before), func(name string, value []byte) bool {
+		return c.next(cell, before, name, value) && visit(cell)
+	})
+}
+
+// next decodes an entry into cell, and reports whether the scan that began at start includes it.
+func (c *Cells) next(cell *object.Cell, start object.CellName, name string, value []byte) bool {
+	cell.Name, cell.Versions = object.CellName(name), c.decode(cell.Versions[:0], value)
+	return cell.Name.Local() == start.Local() && (c.limit == nil || c.limit.Scan())
+}
+
+// Rank implements object.Tree.
+func (c *Cells) Rank(name object.CellName) int64 { return c.tree.Rank(string(name)) }
+
+// At implements object.Tree.
+func (c *Cells) At(rank int64) *object.Cell {
+	name, value, ok := c.tree.At(rank)
+	if !ok || (c.limit != nil && !c.limit.Scan()) {
+		return nil
+	}
+	c.lastName, c.lastValue = object.CellName(name), value
+	cell := c.newCell()
+	cell.Name, cell.Versions = c.lastName, c.decode(cell.Versions, value)
+	return cell
+}
+
+func (c *Cells) newCell() *object.Cell {
+	cell := &c.arena.Cells(1)[:1][0]
+	cell.Versions = c.arena.Versions(1)
+	return cell
+}
+
+func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version {
+	for r := wire.NewReader(value); r.Len() > 0; {
+		head := r.Uvarint()
+		v := causal.Version{Dot: causal.Dot{Actor: c.actors[head/2]}}
+		v.Dot.Time = v.Dot.Birth + causal.Time(r.Uvarint())
+		if head%2 == 1 {
+			v.Payload = r.Bytes()
+		} else {
+			v.Payload = r.Rest()
+		}
+		versions = append(versions, v)
+	}
+	return versions
+}
+
+func (c *Cells) encode(b []byte, versions []causal.Version) []byte {
+	for i := range versions {
+		v, more := &versions[i], min(len(versions)-1-i, 1)
+		actor := slices.Index(c.actors, v.Dot.Actor)
+		if actor < 0 {
+			actor, c.actors = len(c.actors), append(c.actors, v.Dot.Actor)
+		}
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(2*actor+more)), uint64(v.Dot.Time-v.Dot.Birth))
+		if more > 0 {
+			b = binary.AppendUvarint(b, uint64(v.Len()))
+		}
+		b = mem.Append(b, v.Value())
+	}
+	return b
+}
+
+func (c *Cells) copyTo(to storage.Entries) {
+	c.tree.Ascend("", func(name string, value []byte) bool {
+		to.Set(name, value)
+		return true
+	})
+}

@@ -1,0 +1,93 @@
+package record
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// folder turns changed cells into changed entries of a tree. It holds the memory of its latest result.
+type folder struct {
+	object             object.Object
+	outline            object.Outline
+	value              []byte
+	oldIndex, newIndex []byte
+}
+
+// fold writes the pending changes of an object's outline, and returns the object with updated counts and none pending.
+// That has no outline if the tree has become empty.
+func (f *folder) fold(to storage.Entries, o *object.Object) *object.Object {
+	k, out, cells := o.Outline, &f.outline, CellsOf(o)
+	*out = object.Outline{Counts: append(out.Counts[:0], k.Counts...), Bytes: k.Bytes, Tree: cells}
+	for i := range k.Changed {
+		c := &k.Changed[i]
+		f.replace(to, out, &object.Cell{Name: c.Name, Versions: k.Stored(c.Name)}, c)
+	}
+	f.object = object.Object{Context: o.Context, Cells: o.Cells, Birth: o.Birth}
+	if len(out.Counts) > 0 {
+		out.Changed = k.Changed
+		out.Settle(!f.object.Tombstone())
+		out.Changed, f.object.Outline = nil, out
+	}
+	return &f.object
+}
+
+// replace writes one cell and what is derived from it, and counts it in the outline.
+func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *object.Cell) {
+	k.Replace(before, after)
+	switch {
+	case len(after.Versions) > 0:
+		f.value = k.Tree.(*Cells).encode(f.value[:0], after.Versions)
+		to.Set(string(after.Name), f.value)
+	case len(before.Versions) > 0:
+		to.Delete(string(after.Name))
+	}
+	f.oldIndex = kind.AppendIndexName(f.oldIndex[:0], before.Name, before.Versions)
+	f.newIndex = kind.AppendIndexName(f.newIndex[:0], after.Name, after.Versions)
+	if bytes.Equal(f.oldIndex, f.newIndex) {
+		return
+	}
+	if len(f.oldIndex) > 0 {
+		to.Delete(mem.AsString(f.oldIndex))
+	}
+	if len(f.newIndex) > 0 {
+		to.Set(mem.AsString(f.newIndex), nil)
+	}
+}
+
+// withTree returns an inline object with its collection cells as the pending changes of an empty tree.
+func withTree(o *object.Object, cells *Cells) *object.Object {
+	inline, rest := object.Part(o.Cells)
+	return &object.Object{
+		Context: o.Context, Cells: inline, Birth: o.Birth, Outline: &object.Outline{Tree: cells, Changed: rest},
+	}
+}
+
+// draftCells is the number of cells up to which a draft keeps them inline.
+const draftCells = 128
+
+// Draft returns an object with changed cells applied, for the later commands of a transaction to read: see
+// object.Edit.Fold. The changes go to a private fork of the tree, so each command costs only what it touches. If o is a
+// draft, it becomes invalid.
+func Draft(o *object.Object, changed []object.Cell) *object.Object {
+	o = o.With(changed)
+	switch {
+	case o.Outline == nil && len(o.Cells) <= draftCells:
+		return o
+	case o.Outline == nil:
+		o = withTree(o, &Cells{tree: btree.New(), draft: true})
+	case !CellsOf(o).draft:
+		base, outline := CellsOf(o), *o.Outline
+		outline.Tree = &Cells{tree: base.tree.Fork(), actors: slices.Clip(base.actors), limit: base.limit, draft: true}
+		o.Outline = &outline
+	}
+	cells := CellsOf(o)
+	o = new(folder).fold(cells.tree, o)
+	cells.lastName = ""
+	return o
+}

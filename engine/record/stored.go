@@ -1,0 +1,63 @@
+package record
+
+import (
+	"cmp"
+
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
+)
+
+// Stored is a snapshot of one key, decoded.
+type Stored struct {
+	Key storage.Key
+	storage.Record
+	Header Header
+	Object *object.Object // nil if there is no record
+}
+
+// Cursor returns the key's position in a scan.
+func (s *Stored) Cursor() merkle.Cursor {
+	return merkle.Cursor{Slot: storage.SlotOf(s.Key.Group), At: s.Key.Position()}
+}
+
+// Decode sets Header and Object from the record: see Codec.Decode. A malformed record fails the store.
+func (s *Stored) Decode(db *storage.DB, arena *Arena, limit Limit) (err error) {
+	if s.Object, err = CodecOf(db).Decode(s.Record, &s.Header, arena, limit); err != nil {
+		db.Fail(err)
+	}
+	return err
+}
+
+// Load reads a key into memory of its own. The caller must release it.
+func Load(db *storage.DB, space storage.Space, key object.Key) (s *Stored, err error) {
+	s = &Stored{Key: space.Key(key)}
+	if s.Record, err = db.Get(&s.Key, nil); err != nil {
+		return nil, err
+	}
+	return s, cmp.Or(s.Decode(db, nil, nil), db.Flush())
+}
+
+// Scanner is a storage.DB or one of its snapshots.
+type Scanner interface {
+	Scan(space storage.Space, slots *object.SlotSet, from merkle.Cursor, visit storage.Visitor) error
+}
+
+// Scan decodes the records of a scan. Each is valid during its visit, except for its key.
+func Scan(
+	db *storage.DB, in Scanner, space storage.Space, slots *object.SlotSet, from merkle.Cursor,
+	visit func(*Stored) bool,
+) error {
+	var (
+		s       Stored
+		arena   Arena
+		corrupt error
+	)
+	err := in.Scan(space, slots, from, func(key *storage.Key, r storage.Record) bool {
+		arena.Clear()
+		s = Stored{Key: *key, Record: r}
+		corrupt = s.Decode(db, &arena, nil)
+		return corrupt == nil && visit(&s)
+	})
+	return cmp.Or(corrupt, err)
+}

@@ -1,0 +1,186 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// Layout says when an object gets a tree.
+type Layout struct {
+	// InlineBytes is the size of a collection's names and values above which they move to a tree, unless there are very
+	// few. They stay there until none is left. With -1, every collection has a tree.
+	InlineBytes int
+	// LongBytes is the size above which a string is stored in blocks, as is one that was changed in parts.
+	LongBytes int
+}
+
+// Writer encodes changed objects, with their trees and their entries in the expiry index, as one storage.Batch. It is
+// not safe for concurrent use.
+type Writer struct {
+	db       *storage.DB
+	layout   Layout
+	batch    storage.Batch
+	builders []*Builder // new trees, which Reset closes
+	adopted  []*Builder // those that the batch adopts
+	folder   folder
+	buf      []byte
+}
+
+// NewWriter returns an empty writer.
+func NewWriter(db *storage.DB, layout Layout) *Writer {
+	return &Writer{db: db, layout: layout, batch: db.NewBatch()}
+}
+
+// Own lets the writer's objects refer to a builder's tree.
+func (w *Writer) Own(b *Builder) { w.builders = append(w.builders, b) }
+
+// Put replaces a key's object, or deletes the record if o is empty. The old tree is dropped unless o keeps it. If the
+// key is in the expiry index under a time after keepAfter, a later deadline leaves it there: see index.go. Put returns
+// the new record, which is valid until the next call.
+func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
+	slot := storage.SlotOf(old.Key.Group)
+	var h Header
+	flat := o
+	if o.Outline != nil || w.needsTree(o) {
+		flat, h.Tree = w.writeTree(slot, old, o)
+	}
+	if old.Header.Tree != 0 && old.Header.Tree != h.Tree {
+		w.batch.DropTree(slot, old.Header.Tree)
+	}
+	if i := slices.IndexFunc(w.builders, func(b *Builder) bool { return b.cells.id == h.Tree }); i >= 0 {
+		w.batch.AdoptTree(slot, h.Tree)
+		w.adopted = append(w.adopted, w.builders[i])
+	}
+
+	fields := object.NoDeadline
+	if flat.Outline == nil || flat.HasAttributes(object.Hash) {
+		fields = kind.NextFieldDeadline(o)
+	}
+	h.ExpiringFields = fields != object.NoDeadline
+	h.Due = w.index(old, earlier(o.Deadline(), fields), keepAfter)
+	return w.put(old, flat, &h)
+}
+
+// PutHint replaces a key's hint, or deletes it if h is nil. A hint has no tree, and is not in the expiry index.
+func (w *Writer) PutHint(old *Stored, h *Hint) []byte {
+	if h == nil {
+		return w.put(old, &object.Object{}, nil)
+	}
+	return w.put(old, h.Object.Whole(), &Header{Debts: h.Debts})
+}
+
+func (w *Writer) put(old *Stored, o *object.Object, h *Header) []byte {
+	w.buf = w.buf[:0]
+	if o.OrNone() != nil || (h != nil && len(h.Debts) > 0) {
+		w.buf = CodecOf(w.db).Append(w.buf, o, h)
+	}
+	leaf := merkle.Leaf(old.Key.Key, Digest(old.Object)) ^ merkle.Leaf(old.Key.Key, Digest(o))
+	if mutant.TreesMissMerges && o.Birth == 0 {
+		leaf = 0
+	}
+	w.batch.Put(&old.Key, w.buf, storage.FlagsOf(old.Value), leaf)
+	return w.buf
+}
+
+// Digest returns the digest of an object's context, or 0 for nil.
+func Digest(o *object.Object) causal.Digest {
+	if o == nil {
+		return 0
+	}
+	return o.Context.Digest()
+}
+
+// fewCells is the number of cells up to which an object is inline unless it is long.
+const fewCells = 2
+
+// needsTree reports whether an object without an outline is too large for a record.
+func (w *Writer) needsTree(o *object.Object) bool { return w.isLargeCollection(o) || w.isLongString(o) }
+
+func (w *Writer) isLargeCollection(o *object.Object) bool {
+	size := 0
+	for i := range o.Cells {
+		if c := &o.Cells[i]; c.Name.InTree() {
+			for j := range c.Versions {
+				size += len(c.Name) + len(c.Versions[j].Payload)
+			}
+		}
+	}
+	limit := w.layout.InlineBytes
+	return size > max(limit, 0) && (len(o.Cells) > fewCells || limit < 0 || size > w.layout.LongBytes)
+}
+
+func (w *Writer) isLongString(o *object.Object) bool {
+	c := o.Cell(object.ValueCell)
+	return c != nil && len(c.Versions) == 1 && (c.Versions[0].Text != nil || c.Versions[0].Len() > w.layout.LongBytes)
+}
+
+// writeTree writes the part of an object that belongs in a tree, and returns the rest.
+func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*object.Object, storage.TreeID) {
+	if o.Outline != nil {
+		cells := CellsOf(o)
+		w.batch.EditTree(slot, cells.id)
+		flat := w.folder.fold(&w.batch, o)
+		w.batch.Prepare(cells.tree)
+		if flat.Outline == nil {
+			return flat, 0
+		}
+		return flat, cells.id
+	}
+	collection := w.isLargeCollection(o)
+	if t := o.Text(); !collection && t != nil && old.Header.Tree != 0 && t.Generation() == uint64(old.Header.Tree) {
+		w.batch.EditTree(slot, old.Header.Tree)
+		writeBlocks(&w.batch, t, false)
+		w.batch.Prepare(old.Tree)
+		return o, old.Header.Tree
+	}
+
+	b := NewBuilder(w.db, slot)
+	w.Own(b)
+	if collection {
+		o = w.folder.fold(b, withTree(o, &b.cells))
+	} else {
+		o = o.WithText()
+		writeBlocks(b, o.Text(), true)
+	}
+	b.commit()
+	return o, b.cells.id
+}
+
+// Err returns why the changes cannot be committed, or nil. The store must not be cleared between Err and Commit.
+func (w *Writer) Err() error {
+	for _, b := range w.builders {
+		if err := b.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Commit commits the changes: see storage.Batch.Commit.
+func (w *Writer) Commit() error {
+	for _, b := range w.adopted {
+		b.adopted = true
+	}
+	return w.batch.Commit()
+}
+
+// maxKept is the size up to which buffers are reused.
+const maxKept = 1 << 20
+
+// Reset discards uncommitted changes.
+func (w *Writer) Reset() {
+	w.batch.Reset()
+	for _, b := range w.builders {
+		b.Close()
+	}
+	w.builders, w.adopted, w.folder.outline.Tree = nil, nil, nil
+	if cap(w.buf)+cap(w.folder.value)+cap(w.folder.oldIndex)+cap(w.folder.newIndex) > maxKept {
+		w.buf, w.folder = nil, folder{}
+	}
+}

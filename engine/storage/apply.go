@@ -1,0 +1,199 @@
+package storage
+
+import (
+	"fmt"
+
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/table"
+	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// ErrCleared means that the store was cleared during an operation.
+var ErrCleared = fmt.Errorf("the store was cleared: %w", disk.ErrClosed)
+
+var errMalformed = fmt.Errorf("%w: malformed log entry", disk.ErrCorrupt)
+
+// Commit logs and applies the batch, and resets it. Readers see all its changes at once. Call DB.Flush before
+// acknowledging them, and DB.Throttle now and then.
+func (b *Batch) Commit() error {
+	if len(b.ops) == 0 {
+		return nil
+	}
+	db := b.db
+	d := db.lock(b.latches)
+	var err error
+	switch {
+	case b.bound != nil && b.bound != d:
+		err = ErrCleared
+	case db.Failed():
+		err = disk.ErrFailed
+	default:
+		if db.log != nil {
+			db.log.Append(b.ops)
+		}
+		if b.puts > 1 {
+			db.multiKey.Add(1)
+		}
+		err = db.apply(b.ops, b.spans, db.sequence.Add(1))
+	}
+	d.unlock(b.latches)
+	b.Reset()
+	return err
+}
+
+// Clear durably removes all records and trees.
+func (db *DB) Clear() error {
+	b := Batch{db: db, ops: []byte{opClear}, latches: db.allLatches(), puts: 2}
+	if err := b.Commit(); err != nil {
+		return err
+	}
+	signal(db.checkpoints.due)
+	return db.Sync()
+}
+
+// apply is the only function that changes the data, for commits and for recovery. The caller holds the latches. spans
+// are those of the batch, or nil.
+func (db *DB) apply(ops []byte, spans []span, sequence uint64) error {
+	for r := wire.NewReader(ops); r.Len() > 0; {
+		d, ok := db.data.Load(), true
+		switch op := r.Byte(); op {
+		case opPut:
+			ok = d.applyPut(&r, sequence)
+		case opEntries:
+			var prepared *span
+			if len(spans) > 0 {
+				prepared, spans = &spans[0], spans[1:]
+			}
+			t := d.treeToChange(&r)
+			ok = t != nil && d.applyEntries(t, r.Take(r.Uint64()), prepared)
+		case opCreate, opAdopt, opDrop:
+			t := d.treeToChange(&r)
+			if ok = t != nil; ok {
+				d.applyLifecycle(op, t)
+			}
+		case opRepair:
+			ok = d.applyRepair(object.Slot(r.Uint16()), r.Bytes(), sequence)
+		case opMeta:
+			ok = applyEntries(&db.meta, r.Bytes())
+		case opClear:
+			d.applyClear()
+		default:
+			ok = false
+		}
+		if !ok || r.Failed() {
+			return errMalformed
+		}
+	}
+	return nil
+}
+
+func (d *dataset) applyPut(r *wire.Reader, sequence uint64) bool {
+	key := Key{Group: table.Group(r.Uint16())}
+	before, leaf := Flags(r.Byte()), r.Uint64()
+	key.DB, key.Name = r.Byte(), mem.AsString(r.Bytes())
+	value := r.Bytes()
+	if r.Failed() || key.Group >= table.Groups {
+		return false
+	}
+	key.Hash = merkle.HashOf(key.Key)
+	p := d.partition(SlotOf(key.Group))
+	for _, s := range d.snapshots {
+		s.keepRecord(p, &key)
+	}
+
+	g := d.touch(p, key.Group)
+	g.Replace(&key, before, FlagsOf(value), leaf)
+	g.Changed = sequence
+	bytes := p.table.Bytes()
+	if onDisk := d.db.disk != nil; onDisk || len(value) > 0 {
+		p.table.Put(&key, value, onDisk) // an empty record hides the row until a checkpoint deletes it
+	} else {
+		p.table.Remove(&key)
+	}
+	d.accountTable(p, bytes)
+	return true
+}
+
+// treeToChange reads the slot and id of an operation, and returns that tree, or nil if they are malformed.
+func (d *dataset) treeToChange(r *wire.Reader) *tree {
+	slot, id := object.Slot(r.Uint16()), TreeID(r.Uint64())
+	if r.Failed() || slot >= object.Slots {
+		return nil
+	}
+	t := d.tree(slot, id)
+	for _, s := range d.snapshots {
+		s.keepTree(t)
+	}
+	d.touchTree(t)
+	return t
+}
+
+func (d *dataset) applyEntries(t *tree, entries []byte, prepared *span) bool {
+	if prepared != nil && prepared.fork != nil && t.IsCurrent(prepared.base) {
+		t.Commit(prepared.fork)
+		return true
+	}
+	version := t.Writable()
+	ok := applyEntries(version, entries)
+	t.Commit(version)
+	return ok
+}
+
+// Entries is a sorted map to write to: a tree, or the selected tree of a batch. It copies keys and values.
+type Entries interface {
+	Set(key string, value []byte)
+	Delete(key string)
+}
+
+func applyEntries(to Entries, entries []byte) bool {
+	r := wire.NewReader(entries)
+	for r.Len() > 0 {
+		switch op, key := r.Byte(), mem.AsString(r.Bytes()); op {
+		case opSet:
+			to.Set(key, r.Bytes())
+		case opDelete:
+			to.Delete(key)
+		default:
+			return false
+		}
+	}
+	return !r.Failed()
+}
+
+func (d *dataset) applyLifecycle(op byte, t *tree) {
+	orphans := d.partition(t.slot).orphans
+	delete(orphans, t.id)
+	switch op {
+	case opCreate:
+		orphans[t.id] = t.slot
+		t.stored = d.db.log == nil // during recovery, an unfinished checkpoint may have written it
+	case opDrop:
+		t.Drop()
+		t.dropped = true
+		d.closeTree(t)
+	}
+}
+
+func (d *dataset) applyRepair(slot object.Slot, encoded []byte, sequence uint64) bool {
+	difference, err := decodeSummary(encoded)
+	if err != nil || slot >= object.Slots {
+		return false
+	}
+	g := d.touch(d.partition(slot), Objects.group(slot))
+	g.Add(difference, 1)
+	g.Changed = sequence
+	return true
+}
+
+func (d *dataset) applyClear() {
+	next := d.db.newDataset(d.generation + 1)
+	next.pool.Dirtied.Store(d.pool.Dirtied.Load())
+	d.cleared = true
+	if d.db.disk != nil {
+		d.db.checkpoints.retire(d)
+	}
+	d.db.data.Store(next)
+}

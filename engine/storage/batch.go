@@ -1,0 +1,146 @@
+package storage
+
+import (
+	"encoding/binary"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// The operations of the log. Numbers are big-endian, with their bytes in parentheses; other fields are preceded by
+// their length as a uvarint. Except for their effect on summaries, all are idempotent.
+const (
+	opPut     = 1 + iota // group (2), old flags (1), leaf change (8), db (1), name, record; an empty one deletes
+	opEntries            // slot (2), tree (8), length (8), and that many bytes of opSet and opDelete
+	opSet                // key, value
+	opDelete             // key
+	opCreate             // slot (2), tree (8)
+	opAdopt              // slot (2), tree (8)
+	opDrop               // slot (2), tree (8)
+	opRepair             // slot (2), summary to add
+	opMeta               // opSet and opDelete of metadata, as one field
+	opClear
+)
+
+// Batch is a list of changes that are committed atomically, in the encoding of the log. It is not safe for concurrent
+// use.
+type Batch struct {
+	db      *DB
+	ops     []byte
+	latches latchSet
+	puts    int
+	spans   []span   // one for each opEntries
+	bound   *dataset // see Bind
+}
+
+// span is the position of an opEntries's content.
+type span struct {
+	slot       object.Slot
+	tree       TreeID
+	start, end int
+	base, fork *btree.Tree // see Prepare
+}
+
+// NewBatch returns an empty batch.
+func (db *DB) NewBatch() Batch { return Batch{db: db} }
+
+// Bind makes all commits of the batch fail with ErrCleared once the store has been cleared.
+func (b *Batch) Bind() { b.bound = b.db.data.Load() }
+
+// Cleared reports whether the store was cleared since Bind.
+func (b *Batch) Cleared() bool { return b.bound != b.db.data.Load() }
+
+// Len returns the size of the batch in bytes.
+func (b *Batch) Len() int { return len(b.ops) }
+
+// maxKept is the size up to which a batch reuses its buffer.
+const maxKept = 1 << 20
+
+// Reset empties the batch.
+func (b *Batch) Reset() {
+	for i := range b.spans {
+		if s := &b.spans[i]; s.base != nil {
+			s.base.Unpin()
+			s.base, s.fork = nil, nil
+		}
+	}
+	if cap(b.ops) > maxKept {
+		b.ops, b.spans = nil, nil
+	}
+	b.ops, b.spans, b.latches, b.puts = b.ops[:0], b.spans[:0], 0, 0
+}
+
+// Put replaces a record, or deletes it if value is empty. before are its old flags, and leaf is the XOR of its old and
+// its new Merkle leaf.
+func (b *Batch) Put(key *Key, value []byte, before Flags, leaf uint64) {
+	b.latches |= b.db.latchOf(SlotOf(key.Group))
+	b.puts++
+	ops := append(b.ops, opPut, byte(key.Group>>8), byte(key.Group), byte(before))
+	ops = append(binary.BigEndian.AppendUint64(ops, leaf), key.DB)
+	b.ops = appendPair(ops, key.Name, value)
+}
+
+func appendPair(b []byte, key string, value []byte) []byte {
+	b = mem.AppendString(binary.AppendUvarint(b, uint64(len(key))), key)
+	return mem.Append(binary.AppendUvarint(b, uint64(len(value))), value)
+}
+
+func appendSet(b []byte, key string, value []byte) []byte {
+	return appendPair(append(b, opSet), key, value)
+}
+
+func appendDelete(b []byte, key string) []byte { return wire.AppendBytes(append(b, opDelete), key) }
+
+func (b *Batch) treeOp(op byte, slot object.Slot, id TreeID) {
+	b.latches |= b.db.latchOf(slot)
+	b.ops = binary.BigEndian.AppendUint64(append(b.ops, op, byte(slot>>8), byte(slot)), uint64(id))
+}
+
+// CreateTree starts a tree. Recovery drops it unless it was adopted, so it can be filled by many commits.
+func (b *Batch) CreateTree(slot object.Slot, id TreeID) { b.treeOp(opCreate, slot, id) }
+
+// AdoptTree declares that a record refers to a new tree.
+func (b *Batch) AdoptTree(slot object.Slot, id TreeID) { b.treeOp(opAdopt, slot, id) }
+
+// DropTree deletes a tree, in constant time.
+func (b *Batch) DropTree(slot object.Slot, id TreeID) { b.treeOp(opDrop, slot, id) }
+
+// EditTree selects the tree for the calls of Set and Delete that directly follow.
+func (b *Batch) EditTree(slot object.Slot, id TreeID) {
+	b.treeOp(opEntries, slot, id)
+	b.ops = binary.BigEndian.AppendUint64(b.ops, 0)
+	b.spans = append(b.spans, span{slot: slot, tree: id, start: len(b.ops), end: len(b.ops)})
+}
+
+// Set writes an entry of the selected tree.
+func (b *Batch) Set(key string, value []byte) { b.extend(appendSet(b.ops, key, value)) }
+
+// Delete removes an entry of the selected tree.
+func (b *Batch) Delete(key string) { b.extend(appendDelete(b.ops, key)) }
+
+func (b *Batch) extend(ops []byte) {
+	s := &b.spans[len(b.spans)-1]
+	b.ops, s.end = ops, len(ops)
+	binary.BigEndian.PutUint64(ops[s.start-8:], uint64(s.end-s.start))
+}
+
+// RepairSummary adds a difference to the summary of a slot's objects.
+func (b *Batch) RepairSummary(slot object.Slot, difference *Summary) {
+	b.latches |= b.db.latchOf(slot)
+	b.ops = wire.AppendBytes(append(b.ops, opRepair, byte(slot>>8), byte(slot)), difference.append(nil))
+}
+
+// prepareBytes is the size from which changes are worth a fork of their tree.
+const prepareBytes = 16 << 10
+
+// Prepare applies many changes of the selected tree ahead of the commit, to a fork of base, a pinned version of it. If
+// that version is still current, the commit only has to switch to the fork, and so holds the latch briefly.
+func (b *Batch) Prepare(base *btree.Tree) {
+	if s := &b.spans[len(b.spans)-1]; s.end-s.start >= prepareBytes {
+		base.Pin()
+		s.base, s.fork = base, base.Fork()
+		applyEntries(s.fork, b.ops[s.start:s.end])
+	}
+}

@@ -1,0 +1,319 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/table"
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// checkpoint writes everything that changed before a position of the log to Pebble, while commits continue.
+//
+// It is fuzzy: each record and each tree is saved as it is when its turn comes, in one of several ingestions. That is
+// safe because the log is synced before each ingestion, and replaying it over newer values ends with the same result.
+// Changes of summaries are not idempotent, so these are copied at the position, and ingested last, atomically with the
+// manifest that moves the start of recovery there.
+type checkpoint struct {
+	*dataset
+	manifest  manifest
+	dirtied   int64
+	groups    []dirtyGroup
+	trees     []*tree
+	treesDone int
+	archive   *archive // nil until a reader needs it
+	snapshots []*Snapshot
+
+	ingest *disk.Ingest
+	// What the ingest holds.
+	takenGroups []*dirtyGroup
+	takenTrees  []takenTree
+
+	yielder mem.Yielder
+	row     []byte
+	chunk   chunk
+}
+
+type dirtyGroup struct {
+	id      table.Group
+	summary []byte
+	deleted bool
+}
+
+type takenTree struct {
+	*tree
+	version *btree.Checkpoint
+}
+
+// ingestBytes is the size at which a checkpoint ingests what it has, which can then be evicted.
+// After a checkpoint has found no disk space, it is starvedIngestBytes.
+const ingestBytes, starvedIngestBytes = 32 << 20, 256 << 10
+
+// Checkpoint saves all commits so far in Pebble, and frees their log. With disk.ErrNoSpace it can be repeated; any
+// other error fails the store.
+func (db *DB) Checkpoint() error {
+	if db.InMemory() {
+		return nil
+	}
+	all := &db.checkpoints
+	all.running.Lock()
+	defer all.running.Unlock()
+	defer all.announceEnd()
+	if db.log.End() == all.position() && !all.garbage.Load() {
+		return nil
+	}
+	db.closeArchives(false)
+	removed := all.removed.Swap(0)
+	c := db.beginCheckpoint()
+	err := c.write()
+	db.disk.NoteRemoved(removed) // even a part of the deletions may make room for the rest
+	all.starved.Store(errors.Is(err, disk.ErrNoSpace))
+	if err != nil {
+		c.abort()
+		all.removed.Add(removed)
+		if !all.starved.Load() {
+			db.Fail(fmt.Errorf("checkpoint: %w", err))
+		}
+		return err
+	}
+
+	all.logged.Store(uint64(c.manifest.position))
+	all.dirtied.Store(c.dirtied)
+	all.garbage.Store(len(c.manifest.dropped)+len(all.archives) > 0 || all.oldest < c.generation)
+	c.sealSnapshots()
+	db.log.Truncate(c.manifest.position)
+	return nil
+}
+
+func (db *DB) beginCheckpoint() *checkpoint {
+	d := db.lock(db.allLatches())
+	defer d.unlock(db.allLatches())
+	c := &checkpoint{dataset: d, dirtied: d.pool.Dirtied.Load(), snapshots: slices.Clone(d.snapshots)}
+	c.manifest = manifest{generation: d.generation, position: db.log.End()}
+	for _, p := range d.partitions {
+		c.groups = slices.Grow(c.groups, len(p.dirtyGroups))
+		summaries := mem.Uninitialized(len(p.dirtyGroups) * usualSummary)
+		for _, id := range p.dirtyGroups {
+			g, start := d.groups[id], len(summaries)
+			summaries = g.append(summaries)
+			c.groups = append(c.groups, dirtyGroup{id: id, summary: summaries[start:]})
+			g.dirty = false
+		}
+		for id, slot := range p.orphans {
+			c.manifest.orphans = append(c.manifest.orphans, treeRef{slot, id})
+		}
+		c.trees = append(c.trees, p.dirtyTrees...)
+		p.dirtyGroups, p.dirtyTrees = p.dirtyGroups[:0], nil
+	}
+	return c
+}
+
+// usualSummary is the encoded size of a summary with one database.
+const usualSummary = 136
+
+// write writes the rows in the order of their keys.
+func (c *checkpoint) write() error {
+	slices.SortFunc(c.trees, func(a, b *tree) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(c.groups, func(a, b dirtyGroup) int { return cmp.Compare(a.id, b.id) })
+	c.ingest = c.db.disk.NewIngest()
+	if err := c.deleteGenerations(); err != nil {
+		return err
+	}
+	if err := c.writeTrees(); err != nil {
+		return err
+	}
+	for i := range c.groups {
+		c.writeGroup(&c.groups[i])
+		if err := c.ingestIfLarge(); err != nil {
+			return err
+		}
+	}
+	for _, g := range c.groups {
+		c.row = c.summaryRow(c.row[:0], g.id)
+		c.ingest.Set(c.row, g.summary)
+	}
+	c.ingest.Set([]byte(metadataRow), c.db.meta.encode())
+	c.ingest.Set([]byte(manifestRow), c.manifest.encode())
+	return c.commit()
+}
+
+// writeTrees saves and deletes trees. On a nearly full disk the deletions are ingested first, which takes no space.
+func (c *checkpoint) writeTrees() error {
+	var dropped []*tree
+	if c.db.NearlyFull() {
+		c.lock(c.db.allLatches())
+		dropped = slices.DeleteFunc(slices.Clone(c.trees), func(t *tree) bool { return !t.dropped })
+		c.trees = append(dropped, slices.DeleteFunc(c.trees, func(t *tree) bool { return t.dropped })...)
+		c.unlock(c.db.allLatches())
+	}
+	for _, t := range c.trees {
+		c.writeTree(t)
+		c.treesDone++
+		ingest := c.ingestIfLarge
+		if c.treesDone == len(dropped) {
+			ingest = c.commit
+		}
+		if err := ingest(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *checkpoint) writeTree(t *tree) {
+	p := c.partition(t.slot)
+	p.Lock()
+	t.dirty = false
+	var version *btree.Checkpoint
+	deletes := t.dropped && t.stored
+	switch {
+	case deletes && t.Pinned():
+		deletes = false
+		c.touchTree(t)
+		c.manifest.dropped = append(c.manifest.dropped, treeRef{t.slot, t.id})
+	case !t.dropped && t.Dirty():
+		version, t.stored = t.Checkpoint(), true
+	}
+	p.Unlock()
+
+	if deletes {
+		c.ingest.DeleteRange(c.pageRow(nil, t.id, 0), c.pageRow(nil, t.id, math.MaxUint64))
+	}
+	if version != nil {
+		c.takenTrees = append(c.takenTrees, takenTree{t, version})
+		c.archivePages(version)
+		version.Write(func(id btree.PageID, page []byte) { c.put(c.pageRow(c.row[:0], t.id, id), page) })
+	}
+}
+
+func (c *checkpoint) writeGroup(g *dirtyGroup) {
+	c.takenGroups = append(c.takenGroups, g)
+	p, buf := c.partition(SlotOf(g.id)), &c.chunk
+	for at := table.Cursor(0); at != table.End; buf.reset() {
+		p.Lock()
+		at = p.table.Collect(g.id, at, func(key Key, value []byte) {
+			key.Name = mem.AsString(append(buf.values.Take(len(key.Name))[:0], key.Name...))
+			buf.rows = append(buf.rows, row{key, detach(value, &buf.values)})
+		})
+		p.Unlock()
+		for i := range buf.rows {
+			r := &buf.rows[i]
+			g.deleted = g.deleted || len(r.value) == 0
+			c.put(c.recordRow(c.row[:0], &r.key), r.value)
+		}
+	}
+}
+
+// put writes a row, or deletes it if value is empty.
+func (c *checkpoint) put(key, value []byte) {
+	c.row = key
+	c.yielder.Add(len(key) + len(value))
+	if len(value) == 0 {
+		c.ingest.Delete(key)
+	} else {
+		c.ingest.Set(key, value)
+	}
+}
+
+func (c *checkpoint) ingestIfLarge() error {
+	limit := min(ingestBytes, c.db.options.CheckpointBytes/4)
+	if c.db.checkpoints.starved.Load() {
+		limit = starvedIngestBytes
+	}
+	if c.ingest.Size() < limit {
+		return nil
+	}
+	return c.commit()
+}
+
+// commit ingests the rows so far, and marks them as saved.
+func (c *checkpoint) commit() error {
+	if err := c.db.log.Sync(); err != nil {
+		return err
+	}
+	err := c.ingest.Commit()
+	c.ingest = c.db.disk.NewIngest()
+	if err != nil {
+		return err
+	}
+	c.saves.Add(1)
+	c.releaseTrees(true)
+	for _, g := range c.takenGroups {
+		p := c.partition(SlotOf(g.id))
+		for at := table.Cursor(0); at != table.End; {
+			p.Lock()
+			before := p.table.Bytes()
+			at = p.table.Saved(g.id, at, g.deleted)
+			c.accountTable(p, before)
+			p.Unlock()
+		}
+	}
+	c.takenGroups = nil
+	c.db.admit()
+	return nil
+}
+
+func (c *checkpoint) releaseTrees(saved bool) {
+	for _, t := range c.takenTrees {
+		p := c.partition(t.slot)
+		p.Lock()
+		t.EndCheckpoint(t.version, saved)
+		p.Unlock()
+	}
+	c.takenTrees = nil
+}
+
+// abort leaves the checkpoint's work to the next one.
+func (c *checkpoint) abort() {
+	c.ingest.Abort()
+	c.releaseTrees(false)
+	c.lock(c.db.allLatches())
+	defer c.unlock(c.db.allLatches())
+	for _, g := range c.groups {
+		c.touch(c.partition(SlotOf(g.id)), g.id)
+	}
+	for i, t := range c.trees {
+		if i >= c.treesDone {
+			t.dirty = false
+		}
+		if t.dropped || t.Dirty() {
+			c.touchTree(t)
+		}
+	}
+}
+
+// deleteGenerations deletes the rows of cleared datasets. It comes first, because it may free the space for the rest.
+func (c *checkpoint) deleteGenerations() error {
+	all := &c.db.checkpoints
+	oldest := all.oldestInUse(c.generation)
+	if oldest > all.oldest {
+		// The summaries go too. Recovery does not miss them, since it replays the clearing.
+		if err := c.db.log.Sync(); err != nil {
+			return err
+		}
+		// A range deletion would leave the tables of level 0 until later writes cause a compaction.
+		if err := c.db.disk.Drop(all.oldest.prefix(nil, 0), oldest.prefix(nil, 0)); err != nil {
+			return err
+		}
+		all.oldest = oldest
+		c.db.disk.NoteRemoved(math.MaxInt32 << 20)
+	}
+	c.manifest.oldest = all.oldest
+	return nil
+}
+
+func (c *checkpoint) sealSnapshots() {
+	c.lock(c.db.allLatches())
+	defer c.unlock(c.db.allLatches())
+	for _, s := range c.snapshots {
+		if i := slices.Index(c.dataset.snapshots, s); i >= 0 {
+			s.seal()
+			c.dataset.snapshots = slices.Delete(c.dataset.snapshots, i, i+1)
+		}
+	}
+}

@@ -1,0 +1,188 @@
+package storage
+
+import (
+	"container/list"
+	"errors"
+	"fmt"
+	"math/bits"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/table"
+)
+
+// dataset is all records and trees of one generation. Clearing the store replaces it, in constant time.
+type dataset struct {
+	db *DB
+	generation
+	partitions []*partition
+	groups     [table.Groups]*group // each guarded by its partition's latch; nil until first written
+	pool       btree.Pool           // its Resident includes the tables and filters
+
+	// saves counts the parts of checkpoints that are on disk. A row that was read without the latch is current if its
+	// key is not in the table and saves has not changed.
+	saves atomic.Uint64
+
+	// These change only under all latches.
+	cleared   bool
+	snapshots []*Snapshot // those that need old values
+	sealed    int         // the number of other open snapshots
+
+	cache cacheState
+}
+
+// partition is the records and trees of a range of slots.
+type partition struct {
+	// The latch guards all fields. It is held for single lookups and commits, never while a caller's code runs.
+	sync.Mutex
+	table *table.Table
+	used  [2]object.SlotSet // the slots that have a group, by space
+
+	trees   map[TreeID]*tree
+	clock   list.List              // the trees in the order of eviction
+	orphans map[TreeID]object.Slot // trees that are being built, and that no record refers to yet
+
+	// The work of the next checkpoint.
+	dirtyGroups []table.Group
+	dirtyTrees  []*tree
+}
+
+// group is what a store knows about the records of one slot in one space.
+type group struct {
+	Summary
+	cold  *filter // the records that may be on disk only; nil if all are in the table
+	dirty bool    // it is in dirtyGroups
+}
+
+// tree is an open tree.
+type tree struct {
+	*btree.File
+	id       TreeID
+	position *list.Element // in partition.clock
+	slot     object.Slot
+	dirty    bool // it is in dirtyTrees
+	stored   bool // it may have rows
+	dropped  bool
+}
+
+// treeBytes is the memory of an open tree without its pages.
+const treeBytes = 400
+
+func (db *DB) newDataset(g generation) *dataset {
+	d := &dataset{db: db, generation: g}
+	for range db.options.Partitions {
+		d.partitions = append(d.partitions,
+			&partition{table: table.New(), trees: map[TreeID]*tree{}, orphans: map[TreeID]object.Slot{}})
+	}
+	d.pool.Admit = func() bool { return db.data.Load() == d && db.admit() } // nobody evicts from a cleared one
+	if db.disk != nil {
+		d.readPagesFrom(&d.pool, db.disk)
+	}
+	return d
+}
+
+func (d *dataset) readPagesFrom(pool *btree.Pool, rows disk.Reader) {
+	db := d.db
+	pool.Read = d.pagesIn(rows)
+	pool.Fail = func(err error) {
+		if errors.Is(err, btree.ErrCorrupt) {
+			err = fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
+		}
+		db.Fail(err)
+	}
+}
+
+func (db *DB) partitionOf(slot object.Slot) int {
+	return int(slot) * db.options.Partitions / object.Slots
+}
+
+func (d *dataset) partition(slot object.Slot) *partition { return d.partitions[d.db.partitionOf(slot)] }
+
+// latchSet has one bit for each partition.
+type latchSet uint64
+
+func (db *DB) allLatches() latchSet { return 1<<db.options.Partitions - 1 }
+
+func (db *DB) latchOf(slot object.Slot) latchSet { return 1 << db.partitionOf(slot) }
+
+func (d *dataset) lock(s latchSet) {
+	for ; s != 0; s &= s - 1 {
+		d.partitions[bits.TrailingZeros64(uint64(s))].Lock()
+	}
+}
+
+func (d *dataset) unlock(s latchSet) {
+	for ; s != 0; s &= s - 1 {
+		d.partitions[bits.TrailingZeros64(uint64(s))].Unlock()
+	}
+}
+
+// lock takes latches of the current dataset, and returns it.
+func (db *DB) lock(s latchSet) *dataset {
+	for {
+		d := db.data.Load()
+		d.lock(s)
+		if !d.cleared {
+			return d
+		}
+		d.unlock(s)
+	}
+}
+
+// The methods below need the latch of their slot.
+
+// group returns a group, creating it if necessary.
+func (d *dataset) group(id table.Group) *group {
+	if d.groups[id] == nil {
+		d.groups[id] = &group{}
+		d.partition(SlotOf(id)).used[id/object.Slots].Add(SlotOf(id))
+	}
+	return d.groups[id]
+}
+
+// touch returns a group that is about to change.
+func (d *dataset) touch(p *partition, id table.Group) *group {
+	g := d.group(id)
+	if !g.dirty && d.db.disk != nil {
+		g.dirty = true
+		p.dirtyGroups = append(p.dirtyGroups, id)
+	}
+	return g
+}
+
+// tree returns a tree, opening it if necessary.
+func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
+	p := d.partition(slot)
+	t := p.trees[id]
+	if t == nil {
+		t = &tree{File: d.pool.Open(uint64(id)), id: id, slot: slot, stored: true}
+		p.trees[id], t.position = t, p.clock.PushBack(t)
+		d.pool.Resident.Add(treeBytes)
+	}
+	return t
+}
+
+// touchTree has the next checkpoint save or delete a tree.
+func (d *dataset) touchTree(t *tree) {
+	if !t.dirty && d.db.disk != nil {
+		p := d.partition(t.slot)
+		t.dirty, p.dirtyTrees = true, append(p.dirtyTrees, t)
+	}
+}
+
+func (d *dataset) closeTree(t *tree) {
+	p := d.partition(t.slot)
+	delete(p.trees, t.id)
+	p.clock.Remove(t.position)
+	d.pool.Resident.Add(-treeBytes)
+}
+
+// accountTable counts the growth of a table that had before bytes.
+func (d *dataset) accountTable(p *partition, before int64) {
+	if grown := p.table.Bytes() - before; grown != 0 {
+		d.pool.Resident.Add(grown)
+	}
+}

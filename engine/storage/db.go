@@ -1,0 +1,203 @@
+// Package storage keeps records and trees in memory, and makes them durable.
+//
+// A Batch of changes is a string of bytes (batch.go). Commit appends it to the write-ahead log and applies it in place
+// (apply.go); recovery applies the same bytes with the same function (recover.go). Checkpoints write what has changed
+// to Pebble (checkpoint.go), after which it may be evicted (evict.go) and is loaded on demand (read.go). A store
+// without a directory has no log, checkpoints or eviction, and is otherwise the same.
+//
+// The package knows only the first bytes of a record: see Flags. Callers serialize their read-modify-write cycles on a
+// key. ../DESIGN.md has the reasons for the design.
+package storage
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/kindredkv/kindred/engine/disk"
+)
+
+// Options configure a DB.
+type Options struct {
+	disk.Options
+	// Partitions is the number of ranges of slots that have a latch of their own, at most MaxPartitions.
+	Partitions int
+	// CacheBytes is the initial limit on the records and pages that a store on disk keeps in memory.
+	CacheBytes int64
+	// CheckpointBytes is the length of the log at which a checkpoint begins. It bounds the time of recovery.
+	CheckpointBytes int64
+}
+
+// MaxPartitions is the limit on Options.Partitions.
+const MaxPartitions = 64
+
+// DB is the storage of one store. It is safe for concurrent use.
+type DB struct {
+	options Options
+	disk    *disk.Disk // nil in memory
+	log     *disk.Log  // nil in memory, and during recovery
+	data    atomic.Pointer[dataset]
+	failed  atomic.Bool // of a store in memory
+
+	// sequence counts commits, and multiKey those that change several records. Both change under the latches.
+	sequence, multiKey atomic.Uint64
+
+	meta        metadata
+	identity    identity
+	checkpoints checkpointer
+
+	cacheBytes atomic.Int64
+	maintain   chan struct{} // eviction or warming may have work
+	written    chan struct{} // something was committed
+	stop       chan struct{}
+	running    sync.WaitGroup
+}
+
+// Open opens or creates the storage in o.Dir, and calls load with it. A disk failure up to the end of load makes Open
+// fail; a later one calls o.Fatal.
+func Open(o Options, load func(*DB) error) (*DB, error) {
+	db := &DB{
+		options: o, stop: make(chan struct{}), maintain: make(chan struct{}, 1), written: make(chan struct{}, 1),
+	}
+	db.cacheBytes.Store(o.CacheBytes)
+	db.sequence.Store(1)
+	db.meta.entries = map[string][]byte{}
+	db.checkpoints.init()
+	if o.Dir == "" {
+		db.data.Store(db.newDataset(0))
+		if err := db.identify(); err != nil {
+			return nil, err
+		}
+		return db, load(db)
+	}
+	_, err := disk.Open(o.Options, func(d *disk.Disk) error {
+		db.disk = d
+		if err := db.recover(); err != nil {
+			return err
+		}
+		return load(db)
+	})
+	if err != nil {
+		return nil, err
+	}
+	db.checkpoints.background.Store(true)
+	db.running.Go(db.checkpointLoop)
+	db.running.Go(db.maintainLoop)
+	db.running.Go(db.tickLoop)
+	signal(db.maintain)
+	if db.log.End() > db.checkpoints.position()+idleBytes {
+		signal(db.written)
+	}
+	return db, nil
+}
+
+// Close writes a checkpoint, so that the next start has nothing to replay. Nothing may use the DB afterwards.
+func (db *DB) Close() error {
+	close(db.stop)
+	db.running.Wait()
+	if db.InMemory() {
+		return nil
+	}
+	var err error
+	if !db.Failed() {
+		err = errors.Join(db.markClean(), db.checkpointIfSpace())
+	}
+	db.closeArchives(true)
+	return errors.Join(err, db.disk.Close())
+}
+
+// InMemory reports whether the data is forgotten on Close.
+func (db *DB) InMemory() bool { return db.disk == nil }
+
+// Disk returns the store's files, or nil if it is in memory.
+func (db *DB) Disk() *disk.Disk { return db.disk }
+
+// Failed reports whether the store has failed. Nothing may be acknowledged then.
+func (db *DB) Failed() bool { return db.failed.Load() || (db.disk != nil && db.disk.Failed()) }
+
+// Fail stops the node, because its data can no longer be trusted.
+func (db *DB) Fail(err error) {
+	if db.disk != nil {
+		db.disk.Fail(err)
+	} else if failed := db.failed.Swap(true); !failed {
+		db.options.Fatal(err)
+	}
+}
+
+// NearlyFull reports whether the disk is so full that writes which add data must be refused.
+func (db *DB) NearlyFull() bool { return db.disk != nil && db.disk.NearlyFull() }
+
+// Flush makes all commits so far as durable as the sync policy promises. Commits are visible before that, so the result
+// of a read, like that of a write, may leave the store only after a Flush. It is cheap if nothing is pending.
+func (db *DB) Flush() error {
+	switch {
+	case db.log != nil:
+		return db.log.Flush()
+	case db.failed.Load():
+		return disk.ErrFailed
+	}
+	return nil
+}
+
+// Sync blocks until all commits so far are on disk.
+func (db *DB) Sync() error {
+	if db.log == nil {
+		return nil
+	}
+	return db.log.Sync()
+}
+
+// SetSync sets the sync policy.
+func (db *DB) SetSync(p disk.SyncPolicy) {
+	if db.log != nil {
+		db.log.SetSync(p)
+	}
+}
+
+// SyncsEach reports whether Flush waits for the disk.
+func (db *DB) SyncsEach() bool { return db.log != nil && db.log.SyncsEach() }
+
+// Sequence returns a number that grows with every commit. Reads between two equal results saw one snapshot.
+func (db *DB) Sequence() uint64 { return db.sequence.Load() }
+
+// MultiKeySequence is Sequence for the commits that change several records.
+func (db *DB) MultiKeySequence() uint64 { return db.multiKey.Load() }
+
+// Resident returns the bytes of records, pages and filters in memory.
+func (db *DB) Resident() int64 { return db.data.Load().pool.Resident.Load() }
+
+// Unsaved returns the number of records that are in the log, but not yet in a checkpoint.
+func (db *DB) Unsaved() (n int) {
+	for _, p := range db.data.Load().partitions {
+		p.Lock()
+		n += p.table.Unsaved()
+		p.Unlock()
+	}
+	return n
+}
+
+// stopping reports whether background work is to end.
+func (db *DB) stopping() bool {
+	select {
+	case <-db.stop:
+		return true
+	default:
+		return db.Failed()
+	}
+}
+
+// await waits for a signal, and returns false if background work is to end.
+func await[T any](db *DB, c <-chan T) bool {
+	select {
+	case <-c:
+	case <-db.stop:
+	}
+	return !db.stopping()
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

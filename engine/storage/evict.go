@@ -1,0 +1,121 @@
+package storage
+
+import (
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/table"
+)
+
+// cacheState is the state of eviction and warming. Except for coldGroups it belongs to maintainLoop.
+type cacheState struct {
+	coldGroups  atomic.Int32  // groups with a filter
+	filterBytes int64         // of all filters
+	stale       []table.Group // groups whose filter is missing or full
+	warming     *warming      // nil unless a group is being scanned
+
+	// The hand of the CLOCK sweep. It passes all groups, and then the trees of each partition.
+	group     table.Group
+	segment   table.Cursor
+	partition int
+	trees     int // passed in this partition
+}
+
+// SetCacheBytes changes the limit on the records and pages that a store on disk keeps in memory.
+func (db *DB) SetCacheBytes(n int64) {
+	db.cacheBytes.Store(n)
+	db.admit()
+}
+
+// admit starts eviction if the cache is full, and reports whether it may take something that was read from disk.
+func (db *DB) admit() bool {
+	limit := db.cacheBytes.Load()
+	excess := db.Resident() - limit
+	if excess <= 0 || db.disk == nil {
+		return true
+	}
+	signal(db.maintain)
+	return excess < limit/32
+}
+
+// evictPause is how long eviction waits when everything in memory is unsaved or in use.
+const evictPause = 20 * time.Millisecond
+
+func (db *DB) maintainLoop() {
+	for await(db, db.maintain) {
+		for more := true; more && !db.stopping(); runtime.Gosched() {
+			d := db.data.Load()
+			if enough := d.evict(); !enough {
+				await(db, time.After(evictPause))
+			}
+			more = d.warm()
+		}
+	}
+}
+
+// evict frees memory if the cache is full, and reports whether it fits afterwards.
+func (d *dataset) evict() bool {
+	limit := d.db.cacheBytes.Load()
+	if d.pool.Resident.Load() <= limit {
+		return true
+	}
+	// The rest of this sweep, one that clears the used flags, and one that evicts.
+	for ends, c := 0, &d.cache; ends < 3; {
+		switch {
+		case d.pool.Resident.Load() <= limit-min(limit/64, 1<<20):
+			return true
+		case c.group < table.Groups:
+			d.evictRecords()
+		case c.partition < len(d.partitions):
+			d.evictPages()
+		default:
+			c.group, c.partition = 0, 0
+			ends++
+		}
+	}
+	return false
+}
+
+// evictRecords moves the hand over one segment.
+func (d *dataset) evictRecords() {
+	c := &d.cache
+	p := d.partition(SlotOf(c.group))
+	p.Lock()
+	defer p.Unlock()
+	if d.groups[c.group] == nil {
+		for c.group < table.Groups && d.partition(SlotOf(c.group)) == p && d.groups[c.group] == nil {
+			c.group++
+		}
+		return
+	}
+	before := p.table.Bytes()
+	c.segment = p.table.Evict(c.group, c.segment, func(hash uint64) { d.addCold(c.group, hash) })
+	d.accountTable(p, before)
+	if c.segment == table.End {
+		c.group, c.segment = c.group+1, 0
+	}
+}
+
+// evictNodes is how many pages eviction passes under one hold of the latch.
+const evictNodes = 64
+
+// evictPages moves the hand over some pages of one tree.
+func (d *dataset) evictPages() {
+	c := &d.cache
+	p := d.partitions[c.partition]
+	p.Lock()
+	defer p.Unlock()
+	if c.trees >= p.clock.Len() {
+		c.partition, c.trees = c.partition+1, 0
+		return
+	}
+	t := p.clock.Front().Value.(*tree)
+	switch end := t.Evict(evictNodes); {
+	case t.Idle() && !t.dirty:
+		d.closeTree(t)
+	case end:
+		p.clock.MoveToBack(t.position)
+		c.trees++
+	}
+}

@@ -1,0 +1,132 @@
+package storage
+
+import (
+	"github.com/dgraph-io/ristretto/v2/z"
+
+	"github.com/kindredkv/kindred/engine/table"
+)
+
+// filter is a Bloom filter of a group's records that are on disk only, so that looking up an absent key rarely needs
+// Pebble. A nil filter has no records.
+type filter struct {
+	bits *z.Bloom // nil: any key may be on disk
+	room int64    // how many more records it takes before it is rebuilt
+}
+
+const (
+	// A filter starts with at least filterBits for each key of its group, and is rebuilt at fullBits for each record in
+	// it, where about 6 % of absent keys pass.
+	filterBits, fullBits, filterHashes = 8, 6, 4
+	// filterShare limits all filters to a share of the cache.
+	filterShare = 4
+)
+
+func (f *filter) mayHave(hash uint64) bool { return f != nil && (f.bits == nil || f.bits.Has(hash)) }
+
+func (f *filter) size() int64 {
+	if f == nil || f.bits == nil {
+		return 0
+	}
+	return int64(f.bits.TotalSize())
+}
+
+// add adds a record, and reports whether that has filled the filter.
+func (f *filter) add(hash uint64) (filled bool) {
+	if f.bits == nil || f.bits.Has(hash) {
+		return false
+	}
+	f.bits.Add(hash)
+	f.room--
+	return f.room == 0
+}
+
+func (d *dataset) newFilter(g *group) *filter {
+	if d.cache.filterBytes > d.db.cacheBytes.Load()/filterShare {
+		return &filter{}
+	}
+	f := &filter{bits: z.NewBloomFilter(float64(max(g.Keys(), 1)*filterBits), filterHashes)}
+	f.room = f.size() * 8 / fullBits
+	return f
+}
+
+func (d *dataset) setFilter(g *group, f *filter) {
+	if f != nil {
+		d.cache.coldGroups.Add(1)
+	}
+	if g.cold != nil {
+		d.cache.coldGroups.Add(-1)
+	}
+	d.cache.filterBytes += f.size() - g.cold.size()
+	d.pool.Resident.Add(f.size() - g.cold.size())
+	g.cold = f
+}
+
+// addCold notes that a record was evicted.
+func (d *dataset) addCold(id table.Group, hash uint64) {
+	g := d.groups[id]
+	if g.cold == nil {
+		d.setFilter(g, d.newFilter(g))
+	}
+	if filled := g.cold.add(hash); filled {
+		d.cache.stale = append(d.cache.stale, id)
+	}
+	if w := d.cache.warming; w != nil && w.next.Group == id {
+		w.addCold(d, hash)
+	}
+}
+
+// warming is a scan of a group's rows. It loads them while the cache has room, and builds a new filter of the others.
+// After a start, this is how the data returns to memory.
+type warming struct {
+	next Key
+	cold *filter
+}
+
+func (w *warming) addCold(d *dataset, hash uint64) {
+	if w.cold == nil {
+		w.cold = d.newFilter(d.groups[w.next.Group])
+	}
+	if filled := w.cold.add(hash); filled {
+		d.cache.stale = append(d.cache.stale, w.next.Group)
+	}
+}
+
+// warm scans one chunk of a stale group, and reports whether there may be more.
+func (d *dataset) warm() bool {
+	state := &d.cache
+	if state.warming == nil {
+		if len(state.stale) == 0 {
+			return false
+		}
+		state.warming, state.stale = &warming{next: Key{Group: state.stale[0]}}, state.stale[1:]
+	}
+	w, c, saves := state.warming, chunks.Get().(*chunk), d.saves.Load()
+	defer c.recycle()
+	if err := d.readStored(d.db.disk, c, &w.next); err != nil {
+		return false // the store has failed
+	}
+
+	p := d.partition(SlotOf(w.next.Group))
+	p.Lock()
+	defer p.Unlock()
+	if saves != d.saves.Load() {
+		return true
+	}
+	loads := d.pool.Resident.Load() < d.db.cacheBytes.Load()/8*7
+	for i := range c.rows {
+		switch r := &c.rows[i]; {
+		case p.table.Get(&r.key) != nil:
+		case loads:
+			d.cacheRecord(p, &r.key, r.value)
+		default:
+			w.addCold(d, r.key.Hash)
+		}
+	}
+	if c.next != nil {
+		w.next = *c.next
+		return true
+	}
+	d.setFilter(d.groups[w.next.Group], w.cold)
+	state.warming = nil
+	return true
+}

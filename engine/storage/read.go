@@ -1,0 +1,160 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/table"
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// Get returns a snapshot of a key, which the caller must release. A small value is copied into the arena, or to the
+// heap if that is nil, because records change in place.
+func (db *DB) Get(key *Key, arena *mem.Arena[byte]) (Record, error) {
+	slot := SlotOf(key.Group)
+	for {
+		d := db.data.Load()
+		p := d.partition(slot)
+		p.Lock()
+		value, err := d.get(p, key)
+		r, cleared := Record{Value: detach(value, arena)}, d.cleared
+		if id := TreeOf(value); id != 0 && !cleared {
+			r.Tree = d.tree(slot, id).Pin()
+		}
+		p.Unlock()
+		if !cleared {
+			return r, err
+		}
+	}
+}
+
+// get returns a value that is valid while the latch is held. It releases the latch to read from disk.
+func (d *dataset) get(p *partition, key *Key) ([]byte, error) {
+	for {
+		value, known := d.resident(p, key)
+		if known {
+			return value, nil
+		}
+		saves := d.saves.Load()
+		p.Unlock()
+		value, err := d.readRecord(d.db.disk, key)
+		p.Lock()
+		if err != nil {
+			return nil, err
+		}
+		if saves == d.saves.Load() && p.table.Get(key) == nil {
+			if value != nil && d.db.admit() {
+				d.cacheRecord(p, key, value)
+			}
+			return value, nil
+		}
+	}
+}
+
+// resident returns a key's value, or false if that takes the disk.
+func (d *dataset) resident(p *partition, key *Key) (value []byte, known bool) {
+	value = p.table.Get(key)
+	if value != nil || d.cache.coldGroups.Load() == 0 {
+		return value, true
+	}
+	g := d.groups[key.Group]
+	return nil, g == nil || !g.cold.mayHave(key.Hash)
+}
+
+func (d *dataset) cacheRecord(p *partition, key *Key, value []byte) {
+	before := p.table.Bytes()
+	p.table.Put(key, value, false)
+	d.accountTable(p, before)
+}
+
+func (d *dataset) readRecord(rows disk.Reader, key *Key) ([]byte, error) {
+	value, err := rows.Get(nil, d.recordRow(make([]byte, 0, 16+len(key.Name)), key))
+	if err != nil {
+		err = fmt.Errorf("read a record: %w", err)
+		d.db.Fail(err)
+	}
+	return value, err
+}
+
+// detach returns a value of the table that stays valid without the latch.
+func detach(value []byte, arena *mem.Arena[byte]) []byte {
+	switch {
+	case len(value) == 0:
+		return nil
+	case len(value) > table.MaxPacked:
+		return value
+	case arena == nil:
+		return bytes.Clone(value)
+	}
+	out := arena.Take(len(value))
+	copy(out, value)
+	return out
+}
+
+// GetIfTree is Get for a record that is in memory and has a tree. For any other key it returns nothing.
+func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte]) (r Record) {
+	slot := SlotOf(key.Group)
+	d := db.lock(db.latchOf(slot))
+	defer d.unlock(db.latchOf(slot))
+	if value := d.partition(slot).table.Get(key); TreeOf(value) != 0 {
+		r = Record{Value: detach(value, arena), Tree: d.tree(slot, TreeOf(value)).Pin()}
+	}
+	return r
+}
+
+// Tree returns the current version of a tree that cannot be dropped meanwhile. The caller must unpin it.
+func (db *DB) Tree(slot object.Slot, id TreeID) *btree.Tree {
+	d := db.lock(db.latchOf(slot))
+	defer d.unlock(db.latchOf(slot))
+	return d.tree(slot, id).Pin()
+}
+
+// Prefetch loads what writes of keys will read into the CPU cache.
+func (db *DB) Prefetch(keys []Key) {
+	db.byPartition(keys, true, func(d *dataset, _ *partition, i int) {
+		if g := d.groups[keys[i].Group]; g != nil {
+			mem.Prefetch(g)
+		}
+	})
+}
+
+// GetResident looks up many keys at once, without their trees. values[i] becomes empty if key i has no record, and nil
+// if it takes Get to find out.
+func (db *DB) GetResident(keys []Key, values [][]byte, arena *mem.Arena[byte]) {
+	db.byPartition(keys, false, func(d *dataset, p *partition, i int) {
+		value, known := d.resident(p, &keys[i])
+		values[i] = detach(value, arena)
+		if known && len(value) == 0 {
+			values[i] = []byte{}
+		}
+	})
+}
+
+// byPartition visits keys under their latches, after prefetching their records.
+func (db *DB) byPartition(keys []Key, writes bool, visit func(d *dataset, p *partition, i int)) {
+	start := 0
+	for chunk := range slices.Chunk(keys, table.MaxPrefetch) {
+		var done latchSet
+		for i := range chunk {
+			slot := SlotOf(chunk[i].Group)
+			if done&db.latchOf(slot) != 0 {
+				continue
+			}
+			done |= db.latchOf(slot)
+			d := db.lock(db.latchOf(slot))
+			p := d.partition(slot)
+			p.table.Prefetch(chunk[i:], writes) // it has no index for the keys of other partitions
+			for j := i; j < len(chunk); j++ {
+				if d.partition(SlotOf(chunk[j].Group)) == p {
+					visit(d, p, start+j)
+				}
+			}
+			p.Unlock()
+		}
+		start += len(chunk)
+	}
+}

@@ -1,0 +1,68 @@
+package storage
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/table"
+)
+
+// The keys of Pebble's rows. Numbers are big-endian, with their bytes in parentheses.
+//
+//	0x81 generation (4) 'p' tree (8) page (8)                     a page
+//	0x81 generation (4) 'r' group (2) position (6) db (1) name    a record
+//	0x81 generation (4) 's' group (2)                             a summary
+//	0x8e                                                          the metadata
+//	0x8f                                                          the manifest
+const (
+	dataPrefix                     = 0x81
+	tagPage, tagRecord, tagSummary = 'p', 'r', 's'
+	metadataRow, manifestRow       = "\x8e", "\x8f"
+
+	prefixLen = 1 + 4 + 1
+)
+
+// generation counts how often the store was cleared.
+type generation uint32
+
+func (g generation) prefix(b []byte, tag byte) []byte {
+	return append(binary.BigEndian.AppendUint32(append(b, dataPrefix), uint32(g)), tag)
+}
+
+func (g generation) pageRow(b []byte, tree TreeID, page btree.PageID) []byte {
+	b = binary.BigEndian.AppendUint64(g.prefix(b, tagPage), uint64(tree))
+	return binary.BigEndian.AppendUint64(b, uint64(page))
+}
+
+func (g generation) recordRow(b []byte, key *Key) []byte {
+	return appendKey(g.prefix(b, tagRecord), key)
+}
+
+func (g generation) summaryRow(b []byte, group table.Group) []byte {
+	return binary.BigEndian.AppendUint16(g.prefix(b, tagSummary), uint16(group))
+}
+
+// appendKey appends an encoding of a key that sorts as the table does.
+func appendKey(b []byte, key *Key) []byte {
+	b = binary.BigEndian.AppendUint64(b, uint64(key.Group)<<merkle.PositionBits|uint64(key.Position()))
+	return append(append(b, key.DB), key.Name...)
+}
+
+// decodeKey is the inverse of appendKey.
+func decodeKey(s string) (Key, error) {
+	if len(s) < 9 {
+		return Key{}, fmt.Errorf("%w: row key %x", disk.ErrCorrupt, s)
+	}
+	key := object.Key{DB: s[8], Name: s[9:]}
+	return Key{Key: key, Hash: merkle.HashOf(key), Group: table.Group(s[0])<<8 | table.Group(s[1])}, nil
+}
+
+func (g generation) pagesIn(rows disk.Reader) btree.Source {
+	return func(tree uint64, page btree.PageID) ([]byte, error) {
+		return rows.Get(nil, g.pageRow(make([]byte, 0, 32), TreeID(tree), page))
+	}
+}

@@ -1,0 +1,199 @@
+package storage
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/disk"
+)
+
+// checkpointer decides when checkpoints run, and holds back writers that outpace them.
+type checkpointer struct {
+	due        chan struct{} // a checkpoint is wanted
+	lagging    chan struct{} // one is wanted if the lag is still high
+	background atomic.Bool   // checkpointLoop runs
+	starved    atomic.Bool   // the last checkpoint found no disk space
+	garbage    atomic.Bool   // the last checkpoint left rows that readers still needed
+	removed    atomic.Int64  // see NoteRemoved
+
+	// The log's position and btree.Pool.Dirtied at the start of the last complete checkpoint.
+	logged  atomic.Uint64
+	dirtied atomic.Int64
+
+	running  sync.Mutex // held during a checkpoint; guards the two fields below
+	archives []*archive
+	oldest   generation // no earlier one has rows
+
+	mu      sync.Mutex    // guards the fields below
+	ended   chan struct{} // closed at the end of the next checkpoint
+	retired []*dataset    // cleared, but perhaps still being read
+}
+
+func (c *checkpointer) init() {
+	c.due, c.lagging, c.ended = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
+}
+
+func (c *checkpointer) position() disk.Position { return disk.Position(c.logged.Load()) }
+
+func (c *checkpointer) nextEnd() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ended
+}
+
+func (c *checkpointer) announceEnd() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.ended)
+	c.ended = make(chan struct{})
+}
+
+func (c *checkpointer) retire(d *dataset) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if d.db.log != nil { // nobody reads during recovery
+		c.retired = append(c.retired, d)
+	}
+}
+
+// oldestInUse forgets the retired datasets that nobody reads, and returns the oldest generation that is needed.
+func (c *checkpointer) oldestInUse(current generation) generation {
+	c.mu.Lock()
+	retired := slices.Clone(c.retired)
+	c.mu.Unlock()
+	for _, d := range retired {
+		if d.generation >= current || d.hasReaders() {
+			current = min(current, d.generation)
+			continue
+		}
+		c.mu.Lock()
+		c.retired = slices.DeleteFunc(c.retired, func(other *dataset) bool { return other == d })
+		c.mu.Unlock()
+	}
+	return current
+}
+
+// hasReaders reports whether a snapshot or a pinned tree needs the rows of a cleared dataset.
+func (d *dataset) hasReaders() bool {
+	d.lock(d.db.allLatches())
+	defer d.unlock(d.db.allLatches())
+	for _, p := range d.partitions {
+		for _, t := range p.trees {
+			if t.Pinned() {
+				return true
+			}
+		}
+		if slices.ContainsFunc(p.dirtyTrees, (*tree).Pinned) { // these include the dropped ones
+			return true
+		}
+	}
+	return len(d.snapshots)+d.sealed > 0
+}
+
+// NoteRemoved reports that a commit has deleted about so many bytes while the disk is nearly full.
+func (db *DB) NoteRemoved(bytes int64) { db.checkpoints.removed.Add(bytes) }
+
+const (
+	// dirtyShare limits unsaved data, which cannot be evicted, to a share of the cache, but not below minDirty.
+	dirtyShare, minDirty = 4, 1 << 20
+	// A checkpoint is due at a lag of 1. Writers pause from slowLag on, up to maxPause per group commit, and wait for
+	// the checkpoint at stopLag.
+	slowLag, stopLag = 1.5, 2.5
+	maxPause         = 8 * time.Millisecond
+)
+
+// lag returns how much was written since the last checkpoint, relative to the limits on the log and on unsaved data.
+func (db *DB) lag() float64 {
+	c := &db.checkpoints
+	start := c.position()
+	logged := int64(db.log.End() - start)
+	dirty := logged + db.data.Load().pool.Dirtied.Load() - c.dirtied.Load()
+	return max(float64(logged)/float64(db.options.CheckpointBytes),
+		float64(dirty)/float64(max(db.cacheBytes.Load()/dirtyShare, minDirty)))
+}
+
+// Throttle starts the background work that commits have caused, and delays the caller if checkpoints lag.
+func (db *DB) Throttle() {
+	if db.log == nil {
+		return
+	}
+	c := &db.checkpoints
+	signal(db.written)
+	db.admit()
+	if db.lag() < 1 || c.starved.Load() {
+		return
+	}
+	if !c.background.Load() { // the store is being opened
+		_ = db.Checkpoint() // an error other than ErrNoSpace fails the store
+		db.data.Load().evict()
+		return
+	}
+	ended := c.nextEnd()
+	lag := db.lag()
+	if lag < 1 {
+		return
+	}
+	signal(c.lagging)
+	switch {
+	case lag >= stopLag && !db.Failed():
+		await(db, ended)
+	case lag >= slowLag:
+		select {
+		case <-ended:
+		case <-time.After(time.Duration(float64(maxPause) * (lag - slowLag) / (stopLag - slowLag))):
+		}
+	}
+}
+
+func (db *DB) checkpointLoop() {
+	c := &db.checkpoints
+	defer c.announceEnd()
+	for !db.stopping() {
+		select {
+		case <-db.stop:
+		case <-c.due:
+			_ = db.Checkpoint() // an error other than ErrNoSpace fails the store
+		case <-c.lagging:
+			if db.lag() >= 1 {
+				_ = db.Checkpoint()
+			}
+		}
+	}
+}
+
+func (db *DB) checkpointIfSpace() error {
+	if err := db.Checkpoint(); !errors.Is(err, disk.ErrNoSpace) {
+		return err
+	}
+	return nil
+}
+
+// A store that has become idle saves a log of idleBytes at once, and a shorter one after idleSeconds: each checkpoint
+// adds a table that overlaps all others.
+const idleBytes, idleSeconds = 1 << 20, 10
+
+// tickLoop runs once a second from a write until the store is idle and saved.
+func (db *DB) tickLoop() {
+	c := &db.checkpoints
+	for await(db, db.written) {
+		for idle := 0; idle < idleSeconds || c.starved.Load() || c.garbage.Load(); {
+			sequence := db.Sequence()
+			if !await(db, time.After(time.Second)) {
+				return
+			}
+			idle++
+			if sequence != db.Sequence() {
+				idle = 0
+				_ = db.Clock().Extend() // an error fails the store
+			}
+			start := c.position()
+			unsaved := db.log.End() - start
+			if idle > 0 && (unsaved >= idleBytes || idle%idleSeconds == 0) || c.starved.Load() || db.NearlyFull() {
+				signal(c.due)
+			}
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package txn
+
+import (
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// GroupCommit is the functions that have committed since the log was last flushed. The zero value is empty.
+type GroupCommit struct {
+	wrote    bool
+	changes  int
+	logged   [][]byte // for the change log
+	woken    []object.Key
+	observed []Observed
+}
+
+// Commit applies the changes of a successful Run, and appends them to their parts. Nobody may be told of them before
+// the group is flushed.
+func (r *Runner) Commit(g *GroupCommit) error {
+	access, base := &r.access, r.access.base
+	if len(access.writes) == 0 {
+		return nil
+	}
+	if err := access.writer.Err(); err != nil {
+		return err
+	}
+	mutant.Reach(mutant.BeforeCommit, uint64(base.DB.Node()))
+	for _, e := range access.entries {
+		e.Release() // or the commit would copy pages instead of changing them
+		if e.origin == removed && !e.Object.Expired(access.opts.Now) {
+			base.removed.of(e.Key.Key).Add(1)
+		}
+	}
+	if len(access.deltas) > 0 && base.KeepsBacklog.Load() {
+		base.Backlog.Add(access.deltas)
+	}
+	if err := access.writer.Commit(); err != nil {
+		return err
+	}
+
+	g.wrote = true
+	for _, e := range access.writes {
+		if e.reported() {
+			*e.part.Changes = append(*e.part.Changes, e.change)
+		}
+		g.note(base, e)
+	}
+	if base.ChangeLog.On() {
+		g.logged = access.appendLogged(g.logged, r.logged)
+	}
+	return nil
+}
+
+// note updates the counts and collects the notifications for a changed key.
+func (g *GroupCommit) note(base *Base, e *entry) {
+	if base.Watched.Has(e.Key.Key) {
+		g.woken = append(g.woken, e.Key.Key)
+	}
+	if e.isHint() {
+		base.Hints.Replace(e.Key.Key, e.Header.Debts, len(e.Value), e.hint.Debts, e.size)
+		if e.size > 0 && base.Observer.On() {
+			g.observed = append(g.observed, Observed{Key: e.Key.Key})
+		}
+		return
+	}
+	if !e.visible() {
+		return
+	}
+	content, watched := object.CompareRevisions(e.Object, e.result)
+	if content && e.edit != nil {
+		g.changes += e.edit.Changes()
+	}
+	if content && e.origin != notReplaced {
+		g.changes++
+	}
+	if watched && base.Observer.On() {
+		g.observed = append(g.observed, Observed{Key: e.Key.Key, Digest: record.Digest(e.result), By: e.part.Origin})
+	}
+}
+
+// visible reports whether clients may notice the change of an object. They do not notice a reaped tombstone.
+func (e *entry) visible() bool {
+	return (storage.FlagsOf(e.Value)|e.flags)&storage.Live != 0 && e.origin != reindexed
+}
+
+// Flush makes the group's commits durable, publishes them, and empties it. The caller must still hold their shards.
+// After an error the commits are in doubt.
+func (g *GroupCommit) Flush(base *Base) error {
+	err := base.DB.Flush()
+	if err == nil && g.wrote {
+		mutant.Reach(mutant.AfterCommit, uint64(base.DB.Node()))
+		base.Commits.Add(1)
+		base.Changes.Add(uint64(g.changes))
+		if len(g.logged) > 0 {
+			base.ChangeLog.Append(g.logged...)
+		}
+		base.Watched.Tell(g.woken)
+		base.Observer.Tell(g.observed)
+		base.Flushed()
+	}
+	*g = GroupCommit{logged: reuse(g.logged), woken: reuse(g.woken), observed: reuse(g.observed)}
+	return err
+}

@@ -1,0 +1,110 @@
+package txn
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// Prefetch lists the keys that a Runner's next functions will read, in that order. In a large store a lookup is a chain
+// of CPU cache misses, which overlap when many keys are looked up together.
+type Prefetch struct {
+	keys     []storage.Key
+	next     int
+	elements elements
+	add      func(object.Key) bool // Add, allocated once
+
+	// For readers, the records.
+	values   [][]byte
+	arena    mem.Arena[byte]
+	sequence uint64 // storage.DB.MultiKeySequence before they were read
+}
+
+// Add adds a key, and returns true: see Keyed.
+func (p *Prefetch) Add(key object.Key) bool {
+	if n := len(p.keys); n > 0 && p.keys[n-1].Key == key {
+		p.keys = append(p.keys, p.keys[n-1])
+	} else {
+		p.keys = append(p.keys, storage.Objects.Key(key))
+	}
+	return true
+}
+
+// AddFunc adds the keys and the element that a function declares.
+func (p *Prefetch) AddFunc(fn Func) {
+	first := len(p.keys)
+	switch fn := fn.(type) {
+	case ElementKeyed:
+		fn.Keys(p.add)
+		key, name, ok := fn.Element()
+		if ok && first < len(p.keys) && p.keys[first].Key == key && len(name) <= maxElementName {
+			p.elements.all = append(p.elements.all, element{p.keys[first], name})
+		}
+	case Keyed:
+		fn.Keys(p.add)
+	}
+}
+
+// Len returns the number of keys.
+func (p *Prefetch) Len() int { return len(p.keys) }
+
+// Warm loads the keys into the CPU cache, for writers.
+func (p *Prefetch) Warm(db *storage.DB) {
+	if len(p.keys) > 1 {
+		db.Prefetch(p.keys)
+	}
+	p.elements.warm(db)
+}
+
+// Read reads the records that are in memory, for read-only functions. These see them, or newer ones.
+func (p *Prefetch) Read(db *storage.DB) {
+	p.sequence = db.MultiKeySequence()
+	p.values = slices.Grow(p.values[:0], len(p.keys))[:len(p.keys)]
+	db.GetResident(p.keys, p.values, &p.arena)
+	p.elements.warm(db)
+	_ = db.Flush() // the functions notice a failed store
+}
+
+// Value returns the record of the i-th key after Read, from disk if necessary.
+func (p *Prefetch) Value(db *storage.DB, i int) ([]byte, error) {
+	if p.values[i] != nil {
+		return p.values[i], nil
+	}
+	r, err := db.Get(&p.keys[i], &p.arena)
+	r.Release()
+	p.values[i] = r.Value
+	return r.Value, cmp.Or(err, db.Flush())
+}
+
+// Clear forgets all keys.
+func (p *Prefetch) Clear() {
+	p.keys, p.values, p.next = reuse(p.keys), reuse(p.values), 0
+	p.arena.Clear()
+}
+
+// lookAhead is how many listed keys a function may skip.
+const lookAhead = 4
+
+// take sets the name of a key's record, and returns its value if that was read ahead and can be used.
+func (p *Prefetch) take(db *storage.DB, name *storage.Key, space storage.Space, key object.Key) []byte {
+	i, end := p.next, min(p.next+lookAhead, len(p.keys))
+	for i < end && (p.keys[i].Key != key || space != storage.Objects) {
+		i++
+	}
+	if i == end {
+		*name, p.next = space.Key(key), min(p.next+1, end)
+	} else {
+		*name, p.next = p.keys[i], i+1
+		// A commit of several keys may have fallen between two lookups. And a tree is pinned together with its record.
+		if i < len(p.values) && p.values[i] != nil && storage.TreeOf(p.values[i]) == 0 &&
+			p.sequence == db.MultiKeySequence() {
+			return p.values[i]
+		}
+	}
+	p.sequence = math.MaxUint64 // later reads must not be older than this one
+	return nil
+}

@@ -1,0 +1,162 @@
+package txn
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mem"
+)
+
+// prepare computes the results of the function's writes, and encodes them for the commit and for other stores.
+func (r *Runner) prepare() {
+	access := &r.access
+	access.writes = slices.DeleteFunc(access.writes, func(e *entry) bool { return !access.finish(e) })
+	if access.failed == nil {
+		r.logged = access.describeWrites()
+	}
+	if access.failed != nil {
+		return
+	}
+	access.opts.MayRestart = false
+	for _, e := range access.writes {
+		access.encode(e)
+	}
+}
+
+// forgotten is the result of a key that is left without a record.
+var forgotten = &object.Object{}
+
+// finish sets an entry's result, and reports whether there is anything to write.
+func (access *Access) finish(e *entry) bool {
+	e.part = access.opts.Scope.PartOf(e.Key.Key)
+	if e.edit != nil {
+		access.advance(e.edit)
+		if keep := access.finishRedundant(e.edit); !keep {
+			e.edit = nil
+		}
+	}
+	switch {
+	case e.part.Changes == nil:
+		return false
+	case e.edit != nil:
+		e.result = access.resultOf(e.edit)
+		if e.isHint() {
+			e.hint = &record.Hint{Debts: record.Owe(e.debts(), e.part.FallbackFor, access.opts.Now), Object: e.result}
+		}
+	case e.isHint(): // what a fallback only merged in order to read is discarded
+		return e.hint != nil
+	case e.origin == notReplaced:
+		return false
+	default:
+		e.result = cmp.Or(e.current, forgotten)
+		access.checkSpace(e)
+	}
+	access.mayContinue(!e.isHint() && access.isLong(e.result))
+	return true
+}
+
+func (access *Access) resultOf(e *object.Edit) *object.Object {
+	access.base.limitSiblings(e)
+	if e.InTree() {
+		return Pruned(e.ResultInTree(access.objects.Objects.OutlineRoom()))
+	}
+	return Pruned(e.ResultIn(access.objects.Objects.Room()))
+}
+
+// isLong reports whether writing an object copies so many bytes that others should not wait for it.
+func (access *Access) isLong(o *object.Object) bool {
+	size := 0
+	for i := range o.Cells {
+		for j := range o.Cells[i].Versions {
+			size += o.Cells[i].Versions[j].Len()
+		}
+	}
+	limit := access.base.LongBytes
+	return size > limit && (o.Text() == nil || o.Text().ToWrite() > limit)
+}
+
+// encode adds an entry to the writer's batch, and sets its Change.
+func (access *Access) encode(e *entry) {
+	base := access.base
+	var value []byte
+	switch {
+	case e.isHint():
+		value = access.writer.PutHint(&e.Stored, e.hint.OrNone())
+	case e.origin == reindexed || base.DB.InMemory(): // a store in memory evicts by the index, which must be exact
+		value = access.writer.Put(&e.Stored, e.result, math.MaxInt64)
+	default:
+		value = access.writer.Put(&e.Stored, e.result, access.opts.Now)
+	}
+	e.flags, e.size = storage.FlagsOf(value), len(value)
+	if base.DB.NearlyFull() {
+		base.DB.NoteRemoved(max(0, content(e.Object)-content(e.result)))
+	}
+
+	c, o, backlog := &e.change, e.result, base.KeepsBacklog.Load()
+	c.Key, c.Delta = e.Key.Key, e.delta
+	switch {
+	case !e.reported():
+		return
+	case e.edit == nil || e.isHint():
+	case access.standalone && !backlog:
+		c.Standalone = true
+		return
+	case base.sendsDelta(o):
+		c.Delta, c.Patched = e.edit.AppendDelta(nil, o), e.edit.Patched()
+		if o.Outline != nil && backlog {
+			access.deltas = append(access.deltas, BacklogEntry{Key: c.Key, Dot: e.edit.Dot(), Delta: c.Delta})
+		}
+	default:
+		c.whole, c.birth = object.Append(mem.Uninitialized(len(value)+wholeOverhead), o), o.Birth
+		return
+	}
+	c.record, c.db = mem.Append(nil, value), base.DB
+}
+
+// wholeOverhead is how much longer the encoding of a small object usually is than its record.
+const wholeOverhead = 32
+
+// reported reports whether the entry's task gets a Change.
+func (e *entry) reported() bool { return e.edit != nil || (e.origin == merged && !e.isHint()) }
+
+// ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.
+var ErrDiskFull = errors.New("the disk is nearly full")
+
+// checkSpace refuses a merge that grows an object while the disk is nearly full. Clients' commands are checked by their
+// caller, since only it knows which commands may add data.
+func (access *Access) checkSpace(e *entry) {
+	db := access.base.DB
+	if db.NearlyFull() && access.failed == nil && !access.adopts && content(e.result) > content(e.Object) {
+		db.Disk().NoteRefused()
+		access.fail(ErrDiskFull)
+	}
+}
+
+// content estimates the bytes that an object holds for clients. Its context and deadline, which deletes write too, are
+// not counted.
+func content(o *object.Object) (size int64) {
+	if o == nil {
+		return 0
+	}
+	sizeOf := func(c object.Cell) int64 {
+		if len(c.Versions) == 0 || c.Name == object.ExpiryCell {
+			return 0
+		}
+		return int64(c.Size())
+	}
+	for _, c := range o.Cells {
+		size += sizeOf(c)
+	}
+	if k := o.Outline; k != nil {
+		size += k.Bytes
+		for _, c := range k.Changed {
+			size += sizeOf(c) - sizeOf(object.Cell{Name: c.Name, Versions: k.Stored(c.Name)})
+		}
+	}
+	return size
+}
