@@ -74,51 +74,6 @@ func (t *Table) Find(args [][]byte) *Spec {
 	return s // the container takes arguments of its own
 }
 
-// shortNames is a hash table of the commands of up to seven letters, whose names are packed into integers.
-type shortNames [1 << shortBits]struct {
-	name uint64
-	spec *Spec
-}
-
-const shortBits = 11
-
-func newShortNames(specs []Spec) *shortNames {
-	s := &shortNames{}
-	for i := range specs {
-		if name, at := shortName([]byte(specs[i].Name)); name != 0 {
-			for s[at].spec != nil {
-				at = (at + 1) % uint64(len(s))
-			}
-			s[at].name, s[at].spec = name, &specs[i]
-		}
-	}
-	return s
-}
-
-// shortName packs a name's length and lower-case letters, and returns that with its index in shortNames. Both are 0 for
-// a longer name.
-func shortName(name []byte) (number, at uint64) {
-	if len(name) > 7 {
-		return 0, 0
-	}
-	number = uint64(len(name))
-	for _, c := range name {
-		number = number<<8 | uint64(lowerCase(c))
-	}
-	return number, number * 0x9e3779b97f4a7c15 >> (64 - shortBits)
-}
-
-func (s *shortNames) find(name []byte) *Spec {
-	number, at := shortName(name)
-	if s == nil || number == 0 {
-		return nil
-	}
-	for s[at].name != number && s[at].spec != nil {
-		at = (at + 1) % uint64(len(s))
-	}
-	return s[at].spec
-}
-
 // lookupFold looks a name up whatever its case, without allocating.
 func lookupFold(names map[string]*Spec, name []byte) *Spec {
 	if len(name) > maxName {
