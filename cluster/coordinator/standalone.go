@@ -53,10 +53,11 @@ type standaloneBatch struct {
 	writes   bool   // the batch is counted in Coordinator.writing, and in Coordinator.InFlight under phase
 	phase    uint32
 
-	ops   []standaloneOp // one per command, and spare ones
-	tasks []*engine.Task // those of ops
-	names mem.Strings
-	txn   txn // its Func is nil unless the commands are the parts of a transaction
+	ops     []standaloneOp // one per command, and spare ones
+	tasks   []*engine.Task // those of ops
+	names   mem.Strings
+	changes mem.Arena[engine.Change] // memory for commands on several keys
+	txn     txn                      // its Func is nil unless the commands are the parts of a transaction
 }
 
 var standaloneBatches sync.Pool
@@ -73,6 +74,9 @@ func (b *standaloneBatch) makeTasks() (modes Mode) {
 		o := &b.ops[i]
 		o.c, o.command, o.replied = b.c, command, len(command.Reply)
 		o.Slot, o.Func, o.Large, o.Origin = command.Slot, o, command.large(), command.By
+		if n := len(command.Known); n > 1 && command.Mode&Write != 0 {
+			o.ChangeBuf = b.changes.Take(n)
+		}
 		b.tasks[i] = &o.Task
 		modes |= command.Mode
 		command.AtFirstPrimary = true
@@ -126,6 +130,7 @@ func (b *standaloneBatch) ran() bool {
 		c.InFlight.End(b.phase)
 	}
 	if len(b.ops) <= keptOps {
+		b.changes.Clear()
 		clear(b.ops[:len(b.commands)])
 		b.c, b.table, b.commands, b.done, b.txn.Func, b.txn.of = nil, nil, nil, nil, nil, nil
 		standaloneBatches.Put(b)
