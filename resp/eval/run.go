@@ -34,7 +34,7 @@ func runScript(
 	running := runningPool.Get().(*runningScript)
 	defer running.close()
 	*running = runningScript{
-		run: started, name: name, eval: library == nil, args: r.Args, began: h.Now(),
+		run: started, name: name, eval: library == nil, args: r.Args, began: transaction.Of(r).ScriptStart(),
 		interruptible: transaction.Of(r).Interruptible(), holdsLocks: transaction.Of(r).HoldsLocks(),
 	}
 	readOnly := r.Spec().Flags&command.ReadOnly != 0 || flags&script.NoWrites != 0

@@ -17,6 +17,7 @@ type interp struct {
 	memory    int                               // limit on a script's memory and on the size of its result
 	libraries map[*Library]map[string]lua.Value // functions of the libraries loaded here
 	json      jsonConfig
+	arguments mem.Strings // memory for the keys and arguments of calls
 
 	dedicated bool // dedicated to one stateful library
 
@@ -100,10 +101,6 @@ func (w *interp) reset() {
 	w.call, w.arena = nil, nil
 }
 
-// sharedList is the maximum total size of a list whose strings share one allocation; each of them keeps all of it
-// alive.
-const sharedList = 1 << 10
-
 // list makes a table of strings.
 func (w *interp) list(items [][]byte) lua.Value {
 	t := w.state.NewTable(len(items), 0)
@@ -112,21 +109,8 @@ func (w *interp) list(items [][]byte) lua.Value {
 		total += len(b)
 	}
 	w.state.Reserve(total)
-	if total > sharedList {
-		for i, b := range items {
-			t.SetInt(w.state, i+1, lua.String(mem.String(b)))
-		}
-		return lua.TableValue(t)
-	}
-	var all strings.Builder
-	all.Grow(total)
-	for _, b := range items {
-		all.Write(b)
-	}
-	rest := all.String()
 	for i, b := range items {
-		t.SetInt(w.state, i+1, lua.String(rest[:len(b)]))
-		rest = rest[len(b):]
+		t.SetInt(w.state, i+1, lua.String(w.arguments.Of(b)))
 	}
 	return lua.TableValue(t)
 }

@@ -56,6 +56,14 @@ func (s *Txn) Interruptible() bool { return s.interruptible }
 // HoldsLocks reports whether the run holds locks, as opposed to being an optimistic trial run.
 func (s *Txn) HoldsLocks() bool { return s.record == nil }
 
+// ScriptStart returns the time for a script that is about to start. A batch has just read the clock.
+func (s *Txn) ScriptStart() time.Time {
+	if s.scripting.began.IsZero() {
+		return s.h.Now()
+	}
+	return s.scripting.began
+}
+
 // ScriptReply returns the buffer for the reply to a script's latest command.
 func (s *Txn) ScriptReply() *resp.Writer { return &s.scripting.reply }
 
@@ -120,6 +128,7 @@ func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.q
 type scripting struct {
 	queries queryCache
 	request command.Request // of the running script
+	began   time.Time       // when the running script of a batch began; zero outside batches
 	calls   scriptCalls
 	reply   resp.Writer     // of the last command
 	args    script.ArgArena // the store references values until it has committed them
@@ -127,7 +136,7 @@ type scripting struct {
 
 // clear resets the state when the transaction has ended.
 func (s *scripting) clear() {
-	s.queries, s.request = queryCache{}, command.Request{}
+	s.queries, s.request, s.began = queryCache{}, command.Request{}, time.Time{}
 	s.args.Clear()
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil

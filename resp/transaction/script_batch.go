@@ -74,8 +74,12 @@ func (b *ScriptBatch) run(s *Txn) {
 	s.interruptible = true
 	b.out.Buf, b.ends = b.out.Buf[:0], b.ends[:0]
 	began := s.h.Now()
+	s.scripting.began = began
 	for i := range b.Requests {
-		if i > 0 && (s.stopped() || len(b.out.Buf) > maxBatchOutput || s.h.Now().Sub(began) > maxBatchTime) {
+		if i > 0 {
+			s.scripting.began = s.h.Now()
+		}
+		if i > 0 && (s.stopped() || len(b.out.Buf) > maxBatchOutput || s.scripting.began.Sub(began) > maxBatchTime) {
 			s.Access.Refuse(errUnbatch)
 			return
 		}
