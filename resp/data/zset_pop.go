@@ -22,16 +22,28 @@ func popOne(c *command.Call, greatest bool) {
 	if !ok {
 		return
 	}
-	popped := popScored(c, key, o, n, greatest)
-	if single && c.Reply.Proto == 3 {
-		c.Reply.Array(2 * len(popped)) // one pair, not nested
-		for _, s := range popped {
-			c.Reply.BulkString(s.Member())
-			c.Reply.Double(s.Score())
-		}
+	if single {
+		popSingle(c, key, o, greatest)
 		return
 	}
-	writePopped(c, popped)
+	writePopped(c, popScored(c, key, o, n, greatest))
+}
+
+// popSingle pops without a count. The reply is one pair, which is not nested in RESP3 either.
+func popSingle(c *command.Call, key object.Key, o *object.Object, greatest bool) {
+	rank := int64(0)
+	if greatest {
+		rank = -1
+	}
+	s, found := kind.SpotAt(o, object.ZSet, rank)
+	if !found {
+		c.Reply.Array(0)
+		return
+	}
+	c.Reply.Array(2)
+	c.Reply.BulkString(s.Member())
+	c.Reply.Double(s.Score())
+	removeScored(c, key, []kind.SortKey{s})
 }
 
 // popScored removes up to n members with the lowest or highest scores from a sorted set.
