@@ -60,12 +60,37 @@ type candidate struct {
 type sample struct {
 	live       []candidate
 	tombstones []object.Key // deleted keys that still take up space
+
+	// Reused from sample to sample: a full cache leaves the garbage collector little headroom.
+	scores []float64
+	keys   []object.Key
+	purges []purgeTask
+	tasks  []*engine.Task
+}
+
+// worst returns the share of the live keys with the lowest scores.
+func (s *sample) worst() []object.Key {
+	s.scores, s.keys = s.scores[:0], s.keys[:0]
+	for _, c := range s.live {
+		s.scores = append(s.scores, c.score)
+	}
+	slices.Sort(s.scores)
+	n := (len(s.live) + evictShare - 1) / evictShare
+	for _, order := range [...]int{-1, 0} { // those below the n-th score, and then those equal to it
+		for _, c := range s.live {
+			if len(s.keys) < n && cmp.Compare(c.score, s.scores[n-1]) == order {
+				s.keys = append(s.keys, c.key)
+			}
+		}
+	}
+	return s.keys
 }
 
 // Evict removes keys from the slots that this node coordinates whenever its store is over its memory limit, until the
 // node stops. Keys are removed by ordinary quorum deletes, so that replicas stay equal. A standalone node has no
 // replicas to inform, so it purges keys and tombstones instead.
 func (w *Sweeper) Evict() {
+	var s sample
 	for {
 		select {
 		case <-w.peers.Context().Done():
@@ -73,7 +98,7 @@ func (w *Sweeper) Evict() {
 		case <-w.store.MemoryPressure():
 		}
 		for missed := 0; w.peers.Context().Err() == nil && w.store.FreeMemory() < 0; {
-			if w.evictSome() {
+			if w.evictSome(&s) {
 				missed = 0
 				w.exhausted.Store(false)
 				continue
@@ -91,31 +116,26 @@ func (w *Sweeper) Evict() {
 func (w *Sweeper) Evicting() bool { return w.policy().Evicts && !w.exhausted.Load() }
 
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
-func (w *Sweeper) evictSome() bool {
+func (w *Sweeper) evictSome(s *sample) bool {
 	policy := w.policy()
 	slots := w.keyspace.Assignment().Slots[w.peers.Self]
 	if slots == nil {
 		return false
 	}
 	standalone := len(w.peers.Ring().Nodes()) == 1
-	s, err := w.sample(policy, slots, standalone)
-	if err != nil {
+	if err := w.sample(s, policy, slots, standalone); err != nil {
 		w.logger.Warn("looking for keys to evict", "error", err)
 		return false
 	}
-	slices.SortFunc(s.live, func(a, b candidate) int { return cmp.Compare(a.score, b.score) })
-	worst := s.live[:(len(s.live)+evictShare-1)/evictShare]
-	keys := make([]object.Key, len(worst))
-	for i := range worst {
-		keys[i] = worst[i].key
-	}
+	w.addUsage(policy, s.live)
+	keys := s.worst()
 	if !standalone {
 		return w.evicted(w.deleteEach(keys))
 	}
 	if len(s.tombstones) > 0 {
-		return len(w.purge(s.tombstones)) > 0
+		return len(w.purge(s, s.tombstones)) > 0
 	}
-	return w.evicted(w.purge(keys))
+	return w.evicted(w.purge(s, keys))
 }
 
 // evicted counts evicted keys and publishes their events. It reports whether there were any.
@@ -126,16 +146,17 @@ func (w *Sweeper) evicted(gone []object.Key) bool {
 }
 
 // sample finds keys that the policy may evict and, on a standalone node, tombstones.
-func (w *Sweeper) sample(policy Eviction, slots *engine.SlotSet, standalone bool) (s sample, err error) {
+func (w *Sweeper) sample(s *sample, policy Eviction, slots *engine.SlotSet, standalone bool) (err error) {
+	s.live, s.tombstones = s.live[:0], s.tombstones[:0]
 	everything := policy.Evicts && !policy.Volatile
 	if policy.Evicts && policy.Volatile {
 		s.live, err = w.sampleVolatile(policy, slots)
 		if err != nil {
-			return s, err
+			return err
 		}
 	}
 	if !everything && !standalone {
-		return s, nil
+		return nil
 	}
 	var positions [evictSample / evictRun]engine.Cursor
 	for i := range positions {
@@ -146,10 +167,10 @@ func (w *Sweeper) sample(policy Eviction, slots *engine.SlotSet, standalone bool
 		case o.Tombstone():
 			s.tombstones = append(s.tombstones, key)
 		case everything:
-			s.live = append(s.live, candidate{key, w.score(policy, key, o)})
+			s.live = append(s.live, candidate{key, score(policy, o)})
 		}
 	})
-	return s, err
+	return err
 }
 
 // sampleVolatile finds keys with a deadline, starting at the earliest deadline or at a random one.
@@ -168,7 +189,7 @@ func (w *Sweeper) sampleVolatile(policy Eviction, slots *engine.SlotSet) (found 
 		from, err = w.store.ScanExpired(nil, math.MaxInt64-1, from, evictSample,
 			func(key object.Key, o *object.Object) {
 				if slots.Has(key.Slot()) && o.Deadline() != object.NoDeadline && !o.Tombstone() {
-					found = append(found, candidate{key, w.score(policy, key, o)})
+					found = append(found, candidate{key, score(policy, o)})
 				}
 			})
 		if err != nil || (from == nil && wrapped) {
@@ -179,30 +200,32 @@ func (w *Sweeper) sampleVolatile(policy Eviction, slots *engine.SlotSet) (found 
 	return found, err
 }
 
-// score ranks a key under a policy. Access statistics are local to this node, so the time of the latest write
+// score ranks a key by its object. Access statistics are local to this node, so the time of the latest write
 // approximates the accesses that other nodes have seen.
-func (w *Sweeper) score(policy Eviction, key object.Key, o *object.Object) float64 {
-	now := w.now().UnixMilli()
-	written := float64(o.LatestWrite())
-	table := w.usage.Table()
+func score(policy Eviction, o *object.Object) float64 {
 	switch policy.By {
-	case LeastRecent:
-		if table != nil {
-			if idle, known := table.Idle(key, now); known {
-				return max(written, float64(now-idle.Milliseconds()))
-			}
-		}
-		return written
-	case LeastFrequent:
-		if table != nil {
-			// Among equally used keys, the one written earlier is evicted first.
-			return float64(table.Uses(key, now)) + written/math.MaxInt64
-		}
-		return written
+	case LeastRecent, LeastFrequent:
+		return float64(o.LatestWrite())
 	case SoonestDeadline:
 		return float64(o.Deadline())
 	default:
 		return 0
+	}
+}
+
+// addUsage refines scores with this node's access statistics. In a loop of their own, the CPU cache misses overlap.
+func (w *Sweeper) addUsage(policy Eviction, all []candidate) {
+	table, now := w.usage.Table(), w.now().UnixMilli()
+	for i := 0; table != nil && i < len(all); i++ {
+		switch c := &all[i]; policy.By {
+		case LeastRecent:
+			if idle, known := table.Idle(c.key, now); known {
+				c.score = max(c.score, float64(now-idle.Milliseconds()))
+			}
+		case LeastFrequent:
+			// Among equally used keys, the one written earlier is evicted first.
+			c.score = float64(table.Uses(c.key, now)) + c.score/math.MaxInt64
+		}
 	}
 }
 
@@ -235,9 +258,12 @@ type purgeTask struct {
 func (f *purgeTask) Run(access *engine.Access) { access.Forget(f.key) }
 
 // purge removes keys that no other node has, and returns those that existed.
-func (w *Sweeper) purge(keys []object.Key) (gone []object.Key) {
-	purges := make([]purgeTask, len(keys))
-	tasks := make([]*engine.Task, len(keys))
+func (w *Sweeper) purge(s *sample, keys []object.Key) (gone []object.Key) {
+	if len(s.purges) < len(keys) {
+		s.purges, s.tasks = make([]purgeTask, len(keys)), make([]*engine.Task, len(keys))
+	}
+	purges, tasks := s.purges, s.tasks[:len(keys)]
+	gone = make([]object.Key, 0, len(keys))
 	for i, key := range keys {
 		f := &purges[i]
 		f.key, f.Slot, f.Func = key, key.Slot(), f
