@@ -43,9 +43,7 @@ func savedTrees(t fatals, s *Store) map[storage.TreeID]int {
 	must(t, s.db.Checkpoint())
 	trees := map[storage.TreeID]int{}
 	must(t, s.db.Disk().Scan([]byte{0x81}, []byte{0x82}, func(key, page []byte) bool {
-		if key[5] == 'p' {
-			trees[storage.TreeID(binary.BigEndian.Uint64(key[6:]))] += len(page)
-		}
+		trees[storage.TreeID(binary.BigEndian.Uint64(key[5:]))] += len(page)
 		return true
 	}))
 	delete(trees, storage.IndexTree)

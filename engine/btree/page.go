@@ -137,6 +137,9 @@ func (p *page) search(key string) (i int, found bool) {
 // firstWithHead returns the index of the first slot whose head is not below head. The search has no branches, which
 // hashed keys would mispredict.
 func (p *page) firstWithHead(head uint32) (i int) {
+	if len(p.slots) == 0 || p.slots[0].head >= head { // the front of a queue
+		return 0
+	}
 	for n := len(p.slots); n > 0; n /= 2 {
 		below := (int64(p.slots[i+n/2].head) - int64(head)) >> 63
 		i += (n - n/2) & int(below)

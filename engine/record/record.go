@@ -9,7 +9,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -170,53 +169,6 @@ func (c Codec) Decode(r storage.Record, h *Header, arena *Arena, limit Limit) (*
 		return nil, errCorrupt
 	}
 	return o, nil
-}
-
-// appendOutline appends the outline's bytes, the tree's actors, and for each type its number, the counts of elements
-// and attributes, whether the newest dot is inexact, and that dot's time (8) and actor. An actor is 1 plus its index in
-// the context.
-func appendOutline(b []byte, o *object.Object) []byte {
-	appendActor := func(b []byte, a causal.Actor) []byte {
-		i := slices.IndexFunc(o.Context, func(e causal.Entry) bool { return e.Actor == a })
-		return binary.AppendUvarint(b, uint64(i+1))
-	}
-	start, actors := len(b), CellsOf(o).actors
-	b = binary.AppendUvarint(append(b, 0, 0, 0, 0), uint64(o.Outline.Bytes))
-	b = binary.AppendUvarint(b, uint64(len(actors)))
-	for _, a := range actors {
-		b = appendActor(b, a)
-	}
-	for i := range o.Outline.Counts {
-		c := &o.Outline.Counts[i]
-		b = binary.AppendUvarint(append(b, byte(c.Kind)), uint64(c.Elements))
-		b = wire.AppendBool(binary.AppendUvarint(b, uint64(c.Attributes)), c.Inexact)
-		b = appendActor(binary.BigEndian.AppendUint64(b, uint64(c.Newest.Time)), c.Newest.Actor)
-	}
-	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-4))
-	return b
-}
-
-func (c *Cells) decodeOutline(b []byte, context causal.Context) bool {
-	r := wire.NewReader(b)
-	actor := func() (a causal.Actor) {
-		if i := r.UvarintMax(uint64(len(context))); i > 0 {
-			a = context[i-1].Actor
-		}
-		return a
-	}
-	k := &c.outline
-	k.Arena = c.arena
-	k.Bytes, k.Tree, k.Counts, c.actors = int64(r.Uvarint()), c, c.countBuf[:0], c.actorBuf[:0]
-	for range r.UvarintMax(uint64(r.Len())) {
-		c.actors = append(c.actors, actor())
-	}
-	for r.Len() > 0 {
-		k.Counts = append(k.Counts, object.KindCount{
-			Kind: object.Kind(r.Byte()), Elements: int64(r.Uvarint()), Attributes: int64(r.Uvarint()),
-			Inexact: r.Bool(), Newest: causal.Dot{Time: causal.Time(r.Uint64()), Actor: actor()},
-		})
-	}
-	return r.Done()
 }
 
 // Detach returns a copy of a decoded object that stays valid when its record is released. Its tree is copied to memory.

@@ -87,6 +87,9 @@ func (db *DB) Checkpoint() error {
 	all.garbage.Store(len(c.manifest.dropped)+len(all.archives) > 0 || all.oldest < c.generation)
 	c.sealSnapshots()
 	db.log.Truncate(c.manifest.position)
+	if !all.background.Load() { // the store is being opened
+		c.evict()
+	}
 	return nil
 }
 
@@ -233,10 +236,7 @@ func (c *checkpoint) ingestIfLarge() error {
 
 // commit ingests the rows so far, and marks them as saved.
 func (c *checkpoint) commit() error {
-	if err := c.db.log.Sync(); err != nil {
-		return err
-	}
-	err := c.ingest.Commit()
+	err := c.ingest.Commit() // it syncs the log first
 	c.ingest = c.db.disk.NewIngest()
 	if err != nil {
 		return err
@@ -297,8 +297,10 @@ func (c *checkpoint) deleteGenerations() error {
 			return err
 		}
 		// A range deletion would leave the tables of level 0 until later writes cause a compaction.
-		if err := c.db.disk.Drop(all.oldest.prefix(nil, 0), oldest.prefix(nil, 0)); err != nil {
-			return err
+		for _, tag := range []byte{tagPage, tagRecord, tagSummary} {
+			if err := c.db.disk.Drop(all.oldest.prefix(nil, tag), oldest.prefix(nil, tag)); err != nil {
+				return err
+			}
 		}
 		all.oldest = oldest
 		c.db.disk.NoteRemoved(math.MaxInt32 << 20)

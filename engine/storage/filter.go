@@ -9,8 +9,9 @@ import (
 // filter is a Bloom filter of a group's records that are on disk only, so that looking up an absent key rarely needs
 // Pebble. A nil filter has no records.
 type filter struct {
-	bits *z.Bloom // nil: any key may be on disk
-	room int64    // how many more records it takes before it is rebuilt
+	bits  z.Bloom
+	built bool  // otherwise any key may be on disk
+	room  int64 // how many more records it takes before it is rebuilt
 }
 
 const (
@@ -21,10 +22,10 @@ const (
 	filterShare = 4
 )
 
-func (f *filter) mayHave(hash uint64) bool { return f != nil && (f.bits == nil || f.bits.Has(hash)) }
+func (f *filter) mayHave(hash uint64) bool { return f != nil && (!f.built || f.bits.Has(hash)) }
 
 func (f *filter) size() int64 {
-	if f == nil || f.bits == nil {
+	if f == nil || !f.built {
 		return 0
 	}
 	return int64(f.bits.TotalSize())
@@ -32,7 +33,7 @@ func (f *filter) size() int64 {
 
 // add adds a record, and reports whether that has filled the filter.
 func (f *filter) add(hash uint64) (filled bool) {
-	if f.bits == nil || f.bits.Has(hash) {
+	if !f.built || f.bits.Has(hash) {
 		return false
 	}
 	f.bits.Add(hash)
@@ -44,7 +45,7 @@ func (d *dataset) newFilter(g *group) *filter {
 	if d.cache.filterBytes > d.db.cacheBytes.Load()/filterShare {
 		return &filter{}
 	}
-	f := &filter{bits: z.NewBloomFilter(float64(max(g.Keys(), 1)*filterBits), filterHashes)}
+	f := &filter{built: true, bits: *z.NewBloomFilter(float64(max(g.Keys(), 1)*filterBits), filterHashes)}
 	f.room = f.size() * 8 / fullBits
 	return f
 }

@@ -196,8 +196,8 @@ func checkDerived(t *testing.T, db *DB, c content) {
 	}
 	must(t, db.Checkpoint())
 	records := 0
-	must(t, db.disk.Scan([]byte{dataPrefix}, []byte{dataPrefix + 1}, func(key, _ []byte) bool {
-		if tag := key[prefixLen-1]; tag == tagRecord {
+	must(t, db.disk.Scan([]byte{tagPage}, []byte{tagSummary}, func(key, _ []byte) bool {
+		if tag := key[0]; tag == tagRecord {
 			records++
 		} else if tag == tagPage && !trees[TreeID(binary.BigEndian.Uint64(key[prefixLen:]))] {
 			t.Errorf("the page %x belongs to no key", key)

@@ -13,24 +13,23 @@ import (
 
 // The keys of Pebble's rows. Numbers are big-endian, with their bytes in parentheses.
 //
-//	0x81 generation (4) 'p' tree (8) page (8)                     a page
-//	0x81 generation (4) 'r' group (2) position (6) db (1) name    a record
-//	0x81 generation (4) 's' group (2)                             a summary
-//	0x8e                                                          the metadata
-//	0x8f                                                          the manifest
+//	0x81 generation (4) tree (8) page (8)                     a page
+//	0x82 generation (4) group (2) position (6) db (1) name    a record
+//	0x83 generation (4) group (2)                             a summary
+//	0x8e                                                      the metadata
+//	0x8f                                                      the manifest
 const (
-	dataPrefix                     = 0x81
-	tagPage, tagRecord, tagSummary = 'p', 'r', 's'
+	tagPage, tagRecord, tagSummary = 0x81, 0x82, 0x83
 	metadataRow, manifestRow       = "\x8e", "\x8f"
 
-	prefixLen = 1 + 4 + 1
+	prefixLen = 1 + 4
 )
 
 // generation counts how often the store was cleared.
 type generation uint32
 
 func (g generation) prefix(b []byte, tag byte) []byte {
-	return append(binary.BigEndian.AppendUint32(append(b, dataPrefix), uint32(g)), tag)
+	return binary.BigEndian.AppendUint32(append(b, tag), uint32(g))
 }
 
 func (g generation) pageRow(b []byte, tree TreeID, page btree.PageID) []byte {

@@ -83,7 +83,7 @@ func (d *dataset) readChunk(c *chunk, from *Key) error {
 	p := d.partition(SlotOf(from.Group))
 	p.Lock()
 	p.table.Ascend(from, func(key Key, value []byte) bool {
-		key.Name = mem.Clone(key.Name)
+		key.Name = c.names.Of([]byte(key.Name))
 		return c.add(key, detach(value, &c.values))
 	})
 	cold := d.groups[from.Group].cold != nil
@@ -102,7 +102,7 @@ func (d *dataset) readStored(rows disk.Reader, c *chunk, from *Key) error {
 	first, end := d.recordRow(nil, from), d.recordRow(nil, &Key{Group: from.Group + 1})
 	err := rows.Scan(first, end, func(name, value []byte) bool {
 		var key Key
-		key, corrupt = decodeKey(string(name[prefixLen:]))
+		key, corrupt = decodeKey(c.names.Of(name[prefixLen:]))
 		if len(value) > table.MaxPacked {
 			value = bytes.Clone(value)
 		}
@@ -120,6 +120,7 @@ type chunk struct {
 	rows   []row
 	next   *Key // where the next chunk starts; nil at the end of the group
 	bytes  int
+	names  mem.Strings // they outlive the chunk
 	values mem.Arena[byte]
 }
 

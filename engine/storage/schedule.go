@@ -128,7 +128,6 @@ func (db *DB) Throttle() {
 	}
 	if !c.background.Load() { // the store is being opened
 		_ = db.Checkpoint() // an error other than ErrNoSpace fails the store
-		db.data.Load().evict()
 		return
 	}
 	ended := c.nextEnd()

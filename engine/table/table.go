@@ -187,7 +187,12 @@ func (t *Table) Ascend(from *Key, visit func(key Key, value []byte) bool) {
 	}
 	tag := tagOf(from.Hash)
 	for _, s := range x.segments[x.find(tag):] {
-		for _, e := range s.entries[s.seek(max(tag, s.low)):] {
+		const ahead = 16
+		entries := s.entries[s.seek(max(tag, s.low)):]
+		for i, e := range entries {
+			for j := i; i%ahead == 0 && j < min(i+ahead, len(entries)); j++ {
+				t.prefetchCell(entries[j])
+			}
 			if key, value := t.record(e); key.Compare(from) >= 0 && !visit(key, value) {
 				return
 			}

@@ -70,7 +70,7 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 // under the old one.
 func (access *Access) Forget(key object.Key) {
 	if access.Raw(key) != nil && access.failed == nil {
-		access.addMerged(key, &object.Object{})
+		access.addMerged(key, nil)
 	}
 }
 

@@ -68,7 +68,7 @@ func checkStore(c *client, store string) {
 		c.want("1", "GETBIT", "bits", "1000000")
 		c.want("changed", "GETRANGE", "long", "700000", "700006")
 	}
-	if filepath.Base(store) == "5.tgz" { // insertion order, and an entry that XNACK has released
+	if filepath.Base(store) >= "5.tgz" { // insertion order, and an entry that XNACK has released
 		c.want("[red green zinc amber]", "SMEMBERS", "colours")
 		c.want("0", "XACK", "events", "g", "1-1")
 		c.want("1", "XACK", "events", "g", "2-1")
