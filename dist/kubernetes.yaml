@@ -77,6 +77,11 @@ spec:
           readinessProbe: # passes while the node can serve, also when other nodes are down
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
+          # The first start after an upgrade may convert the store. This allows it a day.
+          startupProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 2
+            failureThreshold: 43200
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             initialDelaySeconds: 30

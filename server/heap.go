@@ -12,7 +12,7 @@ import (
 
 const (
 	// heapOverhead is what the heap may take on top of maxmemory and a sixteenth of it.
-	heapOverhead = 16 << 20
+	heapOverhead = 12 << 20
 	// heapShare is the percentage of the machine's memory that the heap may use when maxmemory is not set.
 	heapShare = 70
 )

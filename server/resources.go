@@ -18,8 +18,11 @@ const (
 	defaultCache = 256 << 20 // if the machine's memory is unknown
 )
 
-// dataBytes returns the part of maxmemory that is for data. The rest is headroom for the garbage collector.
-func dataBytes(c *config.Config) int64 { return c.MaxMemory - c.MaxMemory/16 }
+// slotBytes is about the memory that the summaries and indexes of all slots take besides the data.
+const slotBytes = 6 << 20
+
+// dataBytes returns the part of maxmemory that is for data. A sixteenth is headroom for the garbage collector.
+func dataBytes(c *config.Config) int64 { return c.MaxMemory - c.MaxMemory/16 - min(c.MaxMemory/16, slotBytes) }
 
 // blockCacheBytes returns the size of Pebble's block cache, or 0 for the default.
 func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
@@ -27,7 +30,8 @@ func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
 // cacheBytes returns how much data a store on disk keeps in memory.
 func cacheBytes(c *config.Config) int64 {
 	if c.MaxMemory > 0 {
-		return dataBytes(c) - blockCacheBytes(c)
+		// Each read from disk leaves a block as garbage, so the collector needs more headroom.
+		return dataBytes(c) - blockCacheBytes(c) - min(c.MaxMemory/4, minHeadroom)
 	}
 	if total := totalMemory(); total > 0 {
 		return total / cacheShare
