@@ -25,9 +25,9 @@ import (
 	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/changelog"
-	"github.com/kindredkv/kindred/engine/usage"
 )
 
 // Options are the dependencies and settings of a cluster node.

@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
-	"github.com/kindredkv/kindred/engine/usage"
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/server/config"
 )
 

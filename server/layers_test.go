@@ -40,7 +40,7 @@ var layers = []string{
 	"cluster/blocking cluster/coordinator cluster/feed cluster/membership cluster/pubsub cluster/transfer",
 	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/events " +
 		"cluster/locks cluster/quorum cluster/ring cluster/subscription cluster/transport " +
-		"cluster/transport/memnet",
+		"cluster/transport/memnet cluster/usage",
 
 	"engine",
 	"engine/apply engine/legacy",
@@ -48,7 +48,7 @@ var layers = []string{
 	"engine/record",
 	"engine/storage",
 	"engine/btree engine/disk/disktest engine/table",
-	"engine/changelog engine/disk engine/kind engine/merkle engine/usage",
+	"engine/changelog engine/disk engine/kind engine/merkle",
 	"engine/object",
 	"engine/causal",
 
@@ -61,6 +61,7 @@ var layers = []string{
 var pure = map[string][]string{
 	"cluster/ring":   {"engine/object", "engine/causal"},
 	"cluster/quorum": {},
+	"cluster/usage":  {"engine/object"},
 	"engine/causal":  {"internal/text"},
 	"internal/text":  {"internal/mem"},
 	"internal/mem":   {},
@@ -71,7 +72,6 @@ var pure = map[string][]string{
 	"engine/kind": {
 		"engine/object", "engine/causal", "internal/hyperloglog", "internal/mem", "internal/redisint",
 	},
-	"engine/usage":  {"engine/object"},
 	"engine/btree":  {"internal/mem"},
 	"engine/table":  {"engine/object", "engine/merkle", "internal/mem"},
 	"resp/rdb":      {},

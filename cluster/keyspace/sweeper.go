@@ -7,8 +7,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/usage"
 )
 
 // SweeperOptions configures a Sweeper.

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"github.com/kindredkv/kindred/engine/usage"
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )

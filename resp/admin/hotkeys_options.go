@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )

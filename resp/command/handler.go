@@ -6,9 +6,9 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/frontend"

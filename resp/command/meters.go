@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/usage"
 )
 
 // MeterSettings say what is recorded of commands besides their durations.

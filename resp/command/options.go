@@ -16,9 +16,9 @@ import (
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/rebalance"
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )

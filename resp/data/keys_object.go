@@ -3,9 +3,9 @@ package data
 import (
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/usage"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/internal/redisint"
 	"github.com/kindredkv/kindred/resp/command"
 )
