@@ -200,7 +200,7 @@ func BenchmarkOrder(b *testing.B) {
 			kind.RankOf(o, object.ZSet, kind.ScoreSortKey(score, ""))
 		}))
 		b.Run(fmt.Sprintf("at/size=%d", size), look(func(o *object.Object) {
-			kind.SpotAt(o, object.ZSet, int64(rand.IntN(size)))
+			kind.SortKeyAt(o, object.ZSet, int64(rand.IntN(size)))
 		}))
 	}
 }

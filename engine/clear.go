@@ -19,8 +19,8 @@ func (s *Store) ClearOnly(db uint8) (cleared bool, err error) {
 func (s *Store) clearIf(may func() bool) (cleared bool, err error) {
 	cleared, err = s.clear(may)
 	if cleared {
-		s.base.Watched.TellAll()
-		s.base.Observer.TellAll()
+		s.base.Watched.NotifyAll()
+		s.base.Observer.NotifyAll()
 	}
 	return cleared, err
 }

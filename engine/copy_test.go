@@ -128,8 +128,8 @@ func checkStored(t *rapid.T, s *Store, key object.Key, want *object.Object) {
 		if b := slices.Collect(kind.Ascend(other, k, "")); !slices.Equal(a, b) {
 			t.Fatalf("%s is in the order %q, want %q", k, a, b)
 		}
-		for i, spot := range a {
-			if rank := kind.RankOf(held, k, spot); rank != int64(i) {
+		for i, sortKey := range a {
+			if rank := kind.RankOf(held, k, sortKey); rank != int64(i) {
 				t.Fatalf("number %d of %s has rank %d", i, k, rank)
 			}
 		}

@@ -127,11 +127,11 @@ func (d *drafted) check() {
 		}
 		order := func(o *object.Object) []kind.SortKey { return slices.Collect(kind.Ascend(o, k, "")) }
 		same("the order", order(got), order(want))
-		spot, _ := kind.SpotAt(want, k, rapid.Int64Range(0, n-1).Draw(d.t, "rank"))
-		same("the rank", kind.RankOf(got, k, spot), kind.RankOf(want, k, spot))
-		at, _ := kind.SpotAt(got, k, kind.RankOf(want, k, spot))
-		same("the spot", at, spot)
-		same("down", slices.Collect(kind.Descend(got, k, spot)), slices.Collect(kind.Descend(want, k, spot)))
+		sortKey, _ := kind.SortKeyAt(want, k, rapid.Int64Range(0, n-1).Draw(d.t, "rank"))
+		same("the rank", kind.RankOf(got, k, sortKey), kind.RankOf(want, k, sortKey))
+		at, _ := kind.SortKeyAt(got, k, kind.RankOf(want, k, sortKey))
+		same("the spot", at, sortKey)
+		same("down", slices.Collect(kind.Descend(got, k, sortKey)), slices.Collect(kind.Descend(want, k, sortKey)))
 	}
 }
 
@@ -182,7 +182,7 @@ func TestManyCommandsOnAKeyTakeWorkThatGrowsWithThem(t *testing.T) {
 		"scores": func(a *Access, key object.Key, i int) { kind.SetScore(a.Edit(key), name(i), float64(-i)) },
 		"ranks": func(a *Access, key object.Key, i int) {
 			kind.SetScore(a.Edit(key), name(i), 1)
-			kind.SpotAt(a.Raw(key), object.ZSet, int64(i/2))
+			kind.SortKeyAt(a.Raw(key), object.ZSet, int64(i/2))
 		},
 		"a queue": func(a *Access, key object.Key, i int) {
 			kind.Push(a.Edit(key), kind.Right, name(i), name(i))

@@ -122,11 +122,11 @@ func (c *ends) removeEnd(
 	want := c.held[index]
 	c.held = slices.Delete(c.held, index, index+1)
 	c.do(func(e *object.Edit) {
-		for spot := range walk(e.Object(), c.kind, from) {
-			name := object.CellName([]byte{byte(c.kind)}) + object.CellName(spot)
+		for sortKey := range walk(e.Object(), c.kind, from) {
+			name := object.CellName([]byte{byte(c.kind)}) + object.CellName(sortKey)
 			wanted := c.name(want)
 			if c.kind == object.ZSet {
-				name = name[:1] + object.CellName(spot.Member())
+				name = name[:1] + object.CellName(sortKey.Member())
 				wanted = name[:1] + object.CellName(strconv.Itoa(want))
 			}
 			if name != wanted {
@@ -179,11 +179,11 @@ func (c *ends) look() {
 			if back {
 				walk, from = kind.Descend, kind.MaxSortKey
 			}
-			for spot := range walk(access.Object(c.key), c.kind, from) {
+			for sortKey := range walk(access.Object(c.key), c.kind, from) {
 				if len(got) == n {
 					break
 				}
-				got = append(got, c.number(spot))
+				got = append(got, c.number(sortKey))
 			}
 		})
 		if !slices.Equal(got, want) {
@@ -193,10 +193,10 @@ func (c *ends) look() {
 }
 
 // number returns the number of the element with a sort key.
-func (c *ends) number(spot kind.SortKey) int {
-	text := string(spot[:min(8, len(spot))])
+func (c *ends) number(sortKey kind.SortKey) int {
+	text := string(sortKey[:min(8, len(sortKey))])
 	if c.kind == object.ZSet {
-		text = spot.Member()
+		text = sortKey.Member()
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {

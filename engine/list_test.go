@@ -49,7 +49,7 @@ func (m *listModel) change(e *object.Edit) {
 		m.values = slices.Clone(m.values[at:min(at+n, len(m.values))])
 	case 7:
 		side, v := m.side(), m.value()
-		gap, err := kind.GapNextTo(e.Object(), m.spot(e.Object(), at), side)
+		gap, err := kind.GapNextTo(e.Object(), m.sortKey(e.Object(), at), side)
 		if err != nil {
 			m.t.Fatal(err)
 		}
@@ -59,11 +59,11 @@ func (m *listModel) change(e *object.Edit) {
 		}
 		m.values = slices.Insert(m.values, at, v)
 	case 8:
-		spot, v := m.spot(e.Object(), at), m.value()
-		kind.SetItem(e, spot, []byte(v))
+		sortKey, v := m.sortKey(e.Object(), at), m.value()
+		kind.SetItem(e, sortKey, []byte(v))
 		m.values[at] = v
 	case 9:
-		kind.RemoveItem(e, m.spot(e.Object(), at))
+		kind.RemoveItem(e, m.sortKey(e.Object(), at))
 		m.values = slices.Delete(m.values, at, at+1)
 	}
 }
@@ -100,7 +100,7 @@ func (m *listModel) pop(e *object.Edit, n int) {
 	}
 }
 
-func (m *listModel) spot(o *object.Object, index int) kind.SortKey {
+func (m *listModel) sortKey(o *object.Object, index int) kind.SortKey {
 	it, ok := kind.ItemAt(o, int64(index-len(m.values)*rapid.IntRange(0, 1).Draw(m.t, "from the end")))
 	if !ok || string(it.Value()) != m.values[index] {
 		m.t.Fatalf("%v, %t is at %d, want %s", it, ok, index, m.values[index])
@@ -129,7 +129,7 @@ func (m *listModel) check(o *object.Object) {
 	if i != len(m.values) {
 		m.t.Fatalf("%d elements from %d on, want %d", i-from, from, len(m.values)-from)
 	}
-	m.spot(o, rapid.IntRange(0, len(m.values)-1).Draw(m.t, "index"))
+	m.sortKey(o, rapid.IntRange(0, len(m.values)-1).Draw(m.t, "index"))
 	if _, ok := kind.ItemAt(o, int64(len(m.values))); ok {
 		m.t.Fatal("an element behind the last")
 	}

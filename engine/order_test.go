@@ -100,9 +100,9 @@ func (q *sequence) check(o *object.Object) {
 	if at < 0 {
 		want += len(q.held)
 	}
-	spot, ok := kind.SpotAt(o, object.List, int64(at))
-	if there := want >= 0 && want < len(q.held); ok != there || ok && string(spot) != q.held[want] {
-		q.t.Fatalf("%q, %t is at %d of %d", spot, ok, at, len(q.held))
+	sortKey, ok := kind.SortKeyAt(o, object.List, int64(at))
+	if there := want >= 0 && want < len(q.held); ok != there || ok && string(sortKey) != q.held[want] {
+		q.t.Fatalf("%q, %t is at %d of %d", sortKey, ok, at, len(q.held))
 	}
 	q.walk("from the start", kind.Ascend(o, object.List, ""), q.held)
 	for c := range o.Back(object.CellName([]byte{byte(object.List) + 1})) {
@@ -206,7 +206,7 @@ func TestOrderOfManyElements(t *testing.T) {
 		o := access.Object(key)
 		for rank := 0; rank < elements/2; rank += 997 {
 			want := kind.SortKey(position(2*rank + 1)[1:])
-			if got, ok := kind.SpotAt(o, object.List, int64(rank)); !ok || got != want {
+			if got, ok := kind.SortKeyAt(o, object.List, int64(rank)); !ok || got != want {
 				t.Fatalf("%q is at %d, want %q", got, rank, want)
 			}
 			if got := kind.RankOf(o, object.List, want); got != int64(rank) {

@@ -20,18 +20,18 @@ func TestRanksDuringWrites(t *testing.T) {
 	var mu sync.Mutex // guards held, and pauses the writer
 	held := map[object.Kind]map[string]bool{object.ZSet: {}, object.List: {}}
 	toggle := func(access *Access, n int) {
-		spot := kind.ScoreSortKey(float64(n%100), fmt.Sprint(n))
-		there := held[object.ZSet][string(spot)]
-		held[object.ZSet][string(spot)] = !there
+		sortKey := kind.ScoreSortKey(float64(n%100), fmt.Sprint(n))
+		there := held[object.ZSet][string(sortKey)]
+		held[object.ZSet][string(sortKey)] = !there
 		position := fmt.Sprintf("%018d", n)
 		held[object.List][position] = !there
 		name := object.CellName([]byte{byte(object.List)}) + object.CellName(position)
 		e, l := access.Edit(keys[object.ZSet]), access.Edit(keys[object.List])
 		if there {
-			kind.RemoveScored(e, []byte(spot.Member()))
+			kind.RemoveScored(e, []byte(sortKey.Member()))
 			l.Remove(name)
 		} else {
-			kind.SetScore(e, []byte(spot.Member()), spot.Score())
+			kind.SetScore(e, []byte(sortKey.Member()), sortKey.Score())
 			l.Put(name, []byte("v"))
 		}
 	}
@@ -68,18 +68,18 @@ func TestRanksDuringWrites(t *testing.T) {
 				}
 			})
 			mu.Lock()
-			var spots []string
-			for spot, there := range held[k] {
+			var sortKeys []string
+			for sortKey, there := range held[k] {
 				if there {
-					spots = append(spots, spot)
+					sortKeys = append(sortKeys, sortKey)
 				}
 			}
-			slices.Sort(spots)
+			slices.Sort(sortKeys)
 			inView(t, s, key, func(access *Access) {
 				o := access.Object(key)
-				for i := 0; i < len(spots); i += 1 + len(spots)/40 {
-					if got := kind.RankOf(o, k, kind.SortKey(spots[i])); got != int64(i) {
-						t.Errorf("%v: the rank of %q is %d, want %d", k, spots[i], got, i)
+				for i := 0; i < len(sortKeys); i += 1 + len(sortKeys)/40 {
+					if got := kind.RankOf(o, k, kind.SortKey(sortKeys[i])); got != int64(i) {
+						t.Errorf("%v: the rank of %q is %d, want %d", k, sortKeys[i], got, i)
 					}
 				}
 			})

@@ -1,8 +1,7 @@
-// Package usage remembers, roughly, when and how often keys were used, so that eviction can tell which are wanted
-// least.
+// Package usage tracks approximately when and how often keys are accessed, so that eviction can choose its victims.
 //
-// As Redis does, it keeps a few bytes a key, and makes them up from samples: for LRU the time of the last use, for LFU
-// the minute of the last use and a counter that grows by the logarithm of the number of uses and shrinks with time.
-// Unlike in Redis they are not kept with the key but in a table by its hash, for a key need not be in memory as a
-// whole: keys that share a place make each other seem used more. A Table may be used from any goroutine.
+// Like Redis, it keeps a few bytes per key and relies on sampling. For LRU they hold the time of the last access; for
+// LFU, the minute of the last access and a logarithmic counter that decays over time. Unlike in Redis, they are in a
+// table indexed by the key's hash, because a key need not be in memory. Keys that collide appear more used than they
+// are. A Table is safe for concurrent use.
 package usage

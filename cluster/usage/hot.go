@@ -11,60 +11,59 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Hot finds the keys that are used most. It looks at one command of many, and counts the keys of those in a table of
-// fixed size by the algorithm Space-Saving of Metwally, Agrawal and El Abbadi: a key without a place takes that of the
-// least used, and inherits its count as a possible error. So a key that makes up more than 1/places of all uses is
-// always found. Its methods may be called from any goroutine.
+// Hot finds the most accessed keys. It samples commands, and counts their keys in a fixed-size table with the
+// Space-Saving algorithm of Metwally, Agrawal and El Abbadi: a new key takes over the smallest counter, and inherits
+// its count as an error bound. A key with more than 1/maxCounters of all accesses is therefore always found. Hot is
+// safe for concurrent use.
 type Hot struct {
 	mu        sync.Mutex // guards all
 	now, last window
 }
 
 const (
-	// Sample is of how many commands one is looked at.
+	// Sample is the sampling ratio: one command in Sample is counted.
 	Sample = 64
-	// places is how many keys a window has, and longestHot how long their names may be; keys with longer ones are not
-	// counted.
-	places     = 256
-	longestHot = 1 << 10
-	// hotWindow is for how long uses are counted together. What is told is of the latest two windows.
+	// maxCounters is the number of keys in a window. Keys with names longer than longestHot are not counted.
+	maxCounters = 256
+	longestHot  = 1 << 10
+	// hotWindow is the length of a window. Reports cover the latest two.
 	hotWindow = 10 * time.Second
 )
 
-// window is the uses of a while. Times are Unix milliseconds.
+// window holds the counts of one interval. Times are Unix milliseconds.
 type window struct {
 	began int64
 	uses  int64 // of all keys
 	keys  []Uses
-	at    map[object.Key]int // the places of keys in it
+	at    map[object.Key]int // the index of each key's counter
 }
 
-// Uses is how often a key was used, as far as it was looked at.
+// Uses counts the sampled accesses to a key.
 type Uses struct {
 	Key object.Key
-	// Reads and Writes are certain; Missed is by how many both may be short together.
+	// Reads and Writes are lower bounds. Their sum is too low by at most Missed.
 	Reads, Writes, Missed int64
 }
 
 func (u *Uses) sum() int64 { return u.Reads + u.Writes + u.Missed }
 
-// Sampled reports whether the next command is to be looked at.
+// Sampled reports whether to sample the next command.
 func (*Hot) Sampled() bool { return rand.Uint32()%Sample == 0 }
 
-// Note notes a use of a key.
+// Note records an access to a key.
 func (h *Hot) Note(key object.Key, write bool, now int64) {
 	if len(key.Name) > longestHot {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.turn(now)
+	h.rotate(now)
 	w := &h.now
 	w.uses++
 	i, ok := w.at[key]
 	if !ok {
 		key.Name = strings.Clone(key.Name) // the command's memory is not kept
-		i = w.place(key)
+		i = w.allocate(key)
 		w.at[key] = i
 	}
 	if write {
@@ -74,9 +73,9 @@ func (h *Hot) Note(key object.Key, write bool, now int64) {
 	}
 }
 
-// place gives a key a place: a new one, or that of the least used key.
-func (w *window) place(key object.Key) int {
-	if len(w.keys) < places {
+// allocate assigns a counter to a key: a new one, or that of the least used key.
+func (w *window) allocate(key object.Key) int {
+	if len(w.keys) < maxCounters {
 		w.keys = append(w.keys, Uses{Key: key})
 		return len(w.keys) - 1
 	}
@@ -91,8 +90,8 @@ func (w *window) place(key object.Key) int {
 	return least
 }
 
-// turn begins a new window when it is time.
-func (h *Hot) turn(now int64) {
+// rotate starts a new window if the current one has ended.
+func (h *Hot) rotate(now int64) {
 	switch age := now - h.now.began; {
 	case age >= 0 && age < hotWindow.Milliseconds():
 		return
@@ -104,12 +103,12 @@ func (h *Hot) turn(now int64) {
 	h.now = window{began: now, at: map[object.Key]int{}}
 }
 
-// Top returns the most used keys of the latest while, the first most of all, and how many uses of all keys were looked
-// at in that time.
+// Top returns the most accessed keys of the latest windows in descending order, and the total number of samples in that
+// time.
 func (h *Hot) Top(most int, now int64) (top []Uses, uses int64, over time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.turn(now)
+	h.rotate(now)
 	sums := map[object.Key]Uses{}
 	for _, w := range []*window{&h.last, &h.now} {
 		uses += w.uses

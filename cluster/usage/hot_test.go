@@ -26,11 +26,11 @@ func TestHotKeys(t *testing.T) {
 	}
 	for i, u := range top[:4] {
 		if u.Key != key(i) || u.Reads == 0 || u.Writes == 0 {
-			t.Errorf("place %d is %+v", i, u)
+			t.Errorf("rank %d is %+v", i, u)
 		}
 	}
-	if len(h.now.keys) > places {
-		t.Errorf("there are %d places", len(h.now.keys))
+	if len(h.now.keys) > maxCounters {
+		t.Errorf("there are %d counters", len(h.now.keys))
 	}
 }
 

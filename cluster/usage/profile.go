@@ -16,22 +16,22 @@ type Cost struct {
 	In, Out int64
 }
 
-// Plus is the sum of two costs.
+// Plus returns the sum of two costs.
 func (c Cost) Plus(o Cost) Cost { return Cost{c.Time + o.Time, c.In + o.In, c.Out + o.Out} }
 
-// Bytes is the traffic in both directions.
+// Bytes returns the traffic in both directions.
 func (c Cost) Bytes() int64 { return c.In + c.Out }
 
-// Profile finds the keys that cost most during a session of HOTKEYS START. It is for one goroutine at a time.
+// Profile finds the keys that cost most during a session of HOTKEYS START. It is not safe for concurrent use.
 type Profile struct {
-	// CPU and Net are the metrics that are asked for, Count how many keys for each.
+	// CPU and Net select the metrics. Count is the number of keys to report for each.
 	CPU, Net bool
 	Count    int
-	// Sample is of how many commands one is looked at, at least 1.
+	// Sample is the sampling ratio, at least 1: one command in Sample is counted.
 	Sample int64
-	// Slots are those whose keys are looked at; nil: all.
+	// Slots restricts the profile to some slots; nil means all.
 	Slots *object.SlotSet
-	// Limit is after how long the session stops by itself; 0: never.
+	// Limit is the session's maximum duration; 0 means unlimited.
 	Limit time.Duration
 
 	Active   bool
@@ -39,7 +39,7 @@ type Profile struct {
 	Duration time.Duration // up to the last Advance while it was active
 	// UserTime and SystemTime are what the process had used when the session began.
 	UserTime, SystemTime time.Duration
-	// All is the cost of all commands, Selected that of those on Slots, and Sampled that of those looked at.
+	// All is the cost of all commands, Selected that of those on Slots, and Sampled that of the sampled ones.
 	All, Selected, Sampled Cost
 	// ByTime is in nanoseconds, ByBytes in bytes.
 	ByTime, ByBytes Ranking

@@ -10,21 +10,21 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Mode is what a table keeps.
+// Mode selects what a table tracks.
 type Mode uint8
 
 const (
-	// Recency is when a key was last used.
+	// Recency tracks the time of the last access, for LRU.
 	Recency Mode = iota
-	// Frequency is how often.
+	// Frequency tracks how often a key is accessed, for LFU.
 	Frequency
 )
 
-// Table is what is known of the uses of keys. Times are Unix milliseconds.
+// Table holds access statistics by key hash. Times are Unix milliseconds.
 type Table struct {
 	mode   Mode
 	epoch  int64 // Unix milliseconds; words count from a while before it
-	shift  int   // of a hash to its place
+	shift  int   // turns a hash into an index
 	chance atomic.Uint64
 	words  []atomic.Uint32 // 0: never used
 }
@@ -37,17 +37,16 @@ const (
 	mostUses    = 255
 )
 
-// tick is what Recency counts. A small store that is written fast turns over within a fraction of a second, and a
-// coarser tick would make what is in use look older than what was just written. 32 bits of it are 497 days, after which
-// it begins anew; so idle times are differences modulo that, of which the uppermost month stands for a clock that was
-// set back.
+// tick is the resolution of Recency. A small store under heavy writes turns over in a fraction of a second, and a
+// coarser tick would make keys in use look older than those just written. 32 bits of ticks wrap after 497 days, so idle
+// times are modular differences, whose top month is taken to mean that the clock was set back.
 const (
 	tick     = 10 * time.Millisecond
 	setBack  = uint32(1<<32 - 30*24*time.Hour/tick)
 	recently = 1 // in place of 0, which is never
 )
 
-// New returns a table for about so many keys.
+// New returns a table sized for the given number of keys.
 func New(mode Mode, keys int, now int64) *Table {
 	size := bits.Len64(uint64(max(keys, 1<<10)) - 1)
 	return &Table{
@@ -62,7 +61,7 @@ func (t *Table) word(key object.Key) *atomic.Uint32 {
 	return &t.words[(xxh3.HashString(key.Name)^uint64(key.DB)*0x9e3779b97f4a7c15)>>t.shift]
 }
 
-// Touch notes a use. Of uses at the same time some may not be counted.
+// Touch records an access. Concurrent updates may be lost.
 func (t *Table) Touch(key object.Key, now int64) {
 	w := t.word(key)
 	old := w.Load()
@@ -75,12 +74,13 @@ func (t *Table) Touch(key object.Key, now int64) {
 	}
 }
 
-// since is how many units have passed since the epoch, at least 1.
+// since returns how many units have passed since the epoch, at least 1.
 func (t *Table) since(now int64, unit time.Duration) int64 {
 	return max(1, (now-t.epoch)/unit.Milliseconds())
 }
 
-// A word of Frequency is the minute of the last use and the count then.
+// counted returns a Frequency word after one more access. A word holds the minute of the last access and the count at
+// that time.
 func (t *Table) counted(old uint32, now int64) uint32 {
 	uses := uint32(initialUses)
 	if old != 0 {
@@ -92,7 +92,7 @@ func (t *Table) counted(old uint32, now int64) uint32 {
 	return uint32(t.since(now, decayTime))<<8 | uses
 }
 
-// grows draws whether a use counts: the more there were, the less likely it is.
+// grows decides at random whether to increment a counter. The probability falls as the counter rises.
 func (t *Table) grows(uses uint32) bool {
 	beyond := uint64(max(uses, initialUses) - initialUses)
 	drawn := t.chance.Add(0x9e3779b97f4a7c15)
@@ -101,14 +101,13 @@ func (t *Table) grows(uses uint32) bool {
 	return (drawn>>32)%(beyond*logFactor+1) == 0
 }
 
-// decayed is the count of a word now.
+// decayed returns the count of a word now.
 func (t *Table) decayed(word uint32, now int64) uint32 {
 	passed := t.since(now, decayTime) - int64(word>>8)
 	return uint32(max(0, int64(word&mostUses)-max(0, passed)))
 }
 
-// Idle is how long ago the key was used. It reports false when that is not known: it was not, or this table keeps
-// something else.
+// Idle returns the time since the key's last access. It reports false if there was none, or the mode is not Recency.
 func (t *Table) Idle(key object.Key, now int64) (idle time.Duration, known bool) {
 	word := t.word(key).Load()
 	if word == 0 || t.mode != Recency {
@@ -121,8 +120,8 @@ func (t *Table) Idle(key object.Key, now int64) (idle time.Duration, known bool)
 	return time.Duration(ticks) * tick, true
 }
 
-// Uses is the logarithmic count of the key's uses, 0 to 255. A key that was never seen has what a new one has, as in
-// Redis.
+// Uses returns the logarithmic count of the key's uses, 0 to 255. A key that was never seen has the initial count, as
+// in Redis.
 func (t *Table) Uses(key object.Key, now int64) uint8 {
 	word := t.word(key).Load()
 	if word == 0 || t.mode != Frequency {

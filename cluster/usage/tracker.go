@@ -2,11 +2,11 @@ package usage
 
 import "sync/atomic"
 
-// Tracker holds the table in use, none while nobody asks for one.
+// Tracker holds the current table, if tracking is enabled.
 type Tracker struct{ table atomic.Pointer[Table] }
 
-// Table is the table in use; nil for none.
+// Table returns the current table, or nil.
 func (t *Tracker) Table() *Table { return t.table.Load() }
 
-// Use changes the table, nil to none.
+// Use replaces the table. nil disables tracking.
 func (t *Tracker) Use(table *Table) { t.table.Store(table) }

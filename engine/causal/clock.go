@@ -8,19 +8,18 @@ import (
 	"time"
 )
 
-// ErrDrift says that a peer's time is further ahead of this node's wall clock than is allowed.
+// ErrDrift means that a peer's time is further ahead of this node's wall clock than is allowed.
 var ErrDrift = errors.New("clock drift too large")
 
 // Clock is the hybrid logical clock of one store. Its readings are strictly increasing for the life of the store,
 // restarts and backward jumps of the wall clock included.
 //
-// A store must never issue a time twice, or two events share a dot. The clock therefore never passes a ceiling that
-// has been made durable before: a restart begins at the ceiling of the run before it. reserve is called to raise it,
-// ahead of use.
+// A store must never issue a time twice, or two events would share a dot. The clock therefore never passes a durable
+// ceiling, and a restart begins at the previous run's ceiling. reserve raises the ceiling ahead of use.
 //
-// The ceiling is Reserve ahead of the wall clock and not of the last reading, for a store that crashes over and
-// over begins each time at its ceiling: readings would run away from the wall clock by Reserve with each crash, until
-// the peers refuse them. As it is, a crash costs at most step beyond the first.
+// The ceiling is Reserve ahead of the wall clock, not of the last reading. Otherwise a store in a crash loop would
+// drift ahead by Reserve with each restart, until peers rejected its times. This way, each crash after the first adds
+// at most step.
 type Clock struct {
 	wall    func() time.Time
 	reserve func(ceiling Time) error
@@ -32,7 +31,7 @@ type Clock struct {
 const (
 	// Reserve is how far ahead of the wall clock the ceiling is made durable.
 	Reserve = 3 * time.Second
-	// step is how far ahead of the last reading it is at least: room for 65,536 events a millisecond.
+	// step is the ceiling's minimum lead over the last reading. Each millisecond has room for 65,536 events.
 	step = 100 * time.Millisecond
 )
 
@@ -45,7 +44,7 @@ func NewClock(wall func() time.Time, start Time, reserve func(ceiling Time) erro
 	return c
 }
 
-// Now returns the next time: the wall clock's where it has moved on, else the last reading plus one. An error means
+// Now returns the next time: the wall clock's if it has advanced, otherwise the last reading plus one. An error means
 // that the ceiling could not be raised; no time was issued.
 func (c *Clock) Now() (Time, error) { return c.At(c.wall().UnixMilli()) }
 
@@ -76,8 +75,8 @@ func (c *Clock) cover(next, margin Time) error {
 	return c.raise(next)
 }
 
-// raise makes a ceiling above next durable. It never lowers one, though the wall clock may have been set back: peers
-// take a store whose ceiling is below what they have seen for an old copy.
+// raise persists a ceiling above next. It never lowers the ceiling, even if the wall clock was set back: peers treat a
+// store whose ceiling is below a time they have seen as restored from an old copy.
 func (c *Clock) raise(next Time) error {
 	wall := c.wall().UnixMilli()
 	ceiling := TimeAt(max(wall+Reserve.Milliseconds(), next.Milliseconds()+step.Milliseconds()))

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// ErrCorrupt says that bytes are not a context.
+// ErrCorrupt means that bytes are not a context.
 var ErrCorrupt = errors.New("corrupt context")
 
 // AppendContext appends the encoding of c: the number of entries, then node (8 bytes), birth and time of each. Births
@@ -22,7 +22,7 @@ func AppendContext(b []byte, c Context) []byte {
 
 const entrySize = 24
 
-// DecodeContext reads a context from the front of b into dst[:0] and returns it with the bytes behind it. Only the
+// DecodeContext reads a context from the front of b into dst[:0] and returns it with the remaining bytes. Only the
 // canonical form is accepted: entries in order, one per actor, no zero time.
 func DecodeContext(dst Context, b []byte) (Context, []byte, error) {
 	n, size := binary.Uvarint(b)

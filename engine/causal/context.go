@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Entry says that a context covers every dot of Actor up to and including Time.
+// Entry means that a context covers every dot of Actor up to and including Time.
 type Entry struct {
 	Actor
 	Time Time
@@ -52,7 +52,7 @@ func (c Context) CoversAll(o Context) bool {
 // Equal reports whether two contexts cover the same. Equal contexts mean equal objects.
 func (c Context) Equal(o Context) bool { return slices.Equal(c, o) }
 
-// With returns c grown by one dot.
+// With returns c extended to cover d.
 func (c Context) With(d Dot) Context {
 	if c.Covers(d) {
 		return c
@@ -101,7 +101,7 @@ func (c Context) Merge(o Context) Context {
 	return append(out, o[j:]...)
 }
 
-// Newest is the greatest time the context covers, 0 when it is empty.
+// Newest returns the greatest time the context covers, or 0 if it is empty.
 func (c Context) Newest() Time {
 	var newest Time
 	for _, e := range c {
@@ -117,9 +117,9 @@ const (
 	PruneAge = 24 * time.Hour
 )
 
-// Prune drops the oldest entries beyond PruneAbove, but none that keep names and none younger than PruneAge at now.
-// A pruned dot is no longer covered: if an old copy of its write comes back it is applied again, so keep must name
-// the actors of all live versions.
+// Prune drops the oldest entries beyond PruneAbove, except those younger than PruneAge and those for which keep returns
+// true. A pruned dot is no longer covered, so a stale copy of its write would be applied again. keep must therefore
+// accept the actors of all live versions.
 func (c Context) Prune(now Time, keep func(Actor) bool) Context {
 	surplus := len(c) - PruneAbove
 	if surplus <= 0 {

@@ -4,10 +4,10 @@
 // What a replica has applied of one object is a Context, a version vector from Actor to Time. A context is causally
 // closed: covering a dot means having applied that write and all that its writer had seen before it.
 //
-// An Actor is a store and a birth. A store may write a key under an old birth only while it provably remembers all
-// it ever wrote under it; a store that forgot the key, or lost the unsynced end of its log, starts a new birth. Without
-// births a store that forgot a key and wrote it again would seem to have seen, and so to have removed, its own earlier
-// writes on other replicas. (Riak met this as lost writes and mended it with actor epochs.)
+// An Actor is a store and a birth, its epoch for one key. A store may write a key under an old birth only while it
+// provably remembers all it ever wrote under it; a store that forgot the key, or lost the unsynced end of its log,
+// starts a new birth. Without births a store that forgot a key and wrote it again would seem to have seen, and so to
+// have removed, its own earlier writes on other replicas. (Riak lost writes this way, and fixed it with actor epochs.)
 //
 // The ideas are those of DeCandia et al., Dynamo (2007), section 4.4; Preguiça et al., Dotted Version Vectors (2010);
 // Kulkarni et al., Logical Physical Clocks (2014). The package does no I/O, reads no clock and starts no goroutine.

@@ -2,11 +2,11 @@ package causal
 
 import "cmp"
 
-// Node is the number of one store, drawn at random when the store is created. A wiped machine comes back with another
-// number, so nothing it forgot can be taken for something it knows.
+// Node is the id of a store, chosen at random when the store is created. A wiped machine gets a new id, so it is never
+// assumed to know the writes that it lost.
 type Node uint64
 
-// Actor mints dots for one key: a store, and the birth under which it writes that key.
+// Actor issues dots for one key. It is a store and the epoch (Birth) under which that store writes the key.
 type Actor struct {
 	Node  Node
 	Birth Time
@@ -20,7 +20,7 @@ func (a Actor) Compare(b Actor) int {
 	return cmp.Compare(a.Birth, b.Birth)
 }
 
-// Dot is the name of one write event. No two events have the same dot.
+// Dot uniquely identifies a write.
 type Dot struct {
 	Actor
 	Time Time

@@ -10,11 +10,11 @@ import (
 type Version struct {
 	Dot     Dot
 	Payload []byte
-	// Text is there in place of the payload where that is long and was changed in parts.
+	// Text replaces Payload for a long string that is kept in blocks.
 	Text *text.Text
 }
 
-// Value is the payload as a whole. It must not be changed.
+// Value returns the whole payload. The caller must not modify it.
 func (v *Version) Value() []byte {
 	if v.Text != nil {
 		return v.Text.Part(0, v.Text.Len())
@@ -22,7 +22,7 @@ func (v *Version) Value() []byte {
 	return v.Payload
 }
 
-// Len is the length of the value.
+// Len returns the length of the value.
 func (v *Version) Len() int {
 	if v.Text != nil {
 		return v.Text.Len()

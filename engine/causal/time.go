@@ -8,7 +8,7 @@ type Time uint64
 
 const counterBits = 16
 
-// TimeAt is the first Time of a Unix millisecond. Milliseconds before 1970 give 0.
+// TimeAt returns the first Time of a Unix millisecond. Milliseconds before 1970 give 0.
 func TimeAt(milliseconds int64) Time {
 	if milliseconds < 0 {
 		return 0
@@ -16,8 +16,8 @@ func TimeAt(milliseconds int64) Time {
 	return Time(milliseconds) << counterBits
 }
 
-// Milliseconds is the Unix millisecond the Time lies in.
+// Milliseconds returns the Unix millisecond the Time lies in.
 func (t Time) Milliseconds() int64 { return int64(t >> counterBits) }
 
-// Wall is the Time as a wall-clock time, to the millisecond.
+// Wall returns the Time as a wall-clock time, to the millisecond.
 func (t Time) Wall() time.Time { return time.UnixMilli(t.Milliseconds()) }

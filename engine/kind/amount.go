@@ -9,7 +9,7 @@ import (
 // amount is an integer of any size. Nearly all fit an int64, and those cost no allocation.
 type amount struct {
 	small int64
-	large *big.Int // instead of small, when that is too narrow; never changed
+	large *big.Int // replaces small on overflow; immutable
 }
 
 func amountOf(x *big.Int) amount {
@@ -49,7 +49,7 @@ func (a amount) times(factor *big.Int) amount {
 	return amountOf(new(big.Int).Mul(a.big(), factor))
 }
 
-// saturated is the int64 nearest to a.
+// saturated returns the int64 nearest to a.
 func (a amount) saturated() int64 {
 	switch {
 	case a.large == nil:
@@ -86,7 +86,7 @@ func appendAmount(b []byte, a amount) []byte {
 	return append(b, full[skip:]...)
 }
 
-// decodeAmount reads what appendAmount wrote. Any bytes are some amount.
+// decodeAmount reads what appendAmount wrote. Every input is valid.
 func decodeAmount(b []byte) amount {
 	if len(b) <= 8 {
 		var n uint64

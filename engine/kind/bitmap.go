@@ -6,10 +6,10 @@ import (
 	"math/bits"
 )
 
-// A bitmap is a string, and as one concurrent values of it are siblings. Bit 0 is the highest bit of the first byte.
-// Behind its end all bits are 0.
+// A bitmap is a string, so its concurrent values are siblings. Bit 0 is the most significant bit of the first byte.
+// Bits past the end are 0.
 
-// Bit is one bit of a bitmap.
+// Bit returns one bit of a bitmap.
 func Bit(b []byte, at int64) byte {
 	if at>>3 >= int64(len(b)) {
 		return 0
@@ -17,7 +17,7 @@ func Bit(b []byte, at int64) byte {
 	return b[at>>3] >> (7 - at&7) & 1
 }
 
-// SetBit gives a bit that is within b a value.
+// SetBit sets a bit, which must be within b.
 func SetBit(b []byte, at int64, bit byte) {
 	mask := byte(0x80) >> (at & 7)
 	b[at>>3] &^= mask
@@ -26,7 +26,7 @@ func SetBit(b []byte, at int64, bit byte) {
 	}
 }
 
-// CountBits is the number of ones from bit first up to bit last, both within b.
+// CountBits returns the number of ones from bit first up to bit last, both within b.
 func CountBits(b []byte, first, last int64) (n int64) {
 	if first > last {
 		return 0
@@ -56,7 +56,7 @@ func edge(at, first, last int64) byte {
 	return mask
 }
 
-// FindBit is the first bit with a value from bit first up to bit last, both within b, -1 when there is none.
+// FindBit returns the first bit in [first, last] with the given value, or -1. Both bounds must be within b.
 func FindBit(b []byte, bit byte, first, last int64) int64 {
 	var flip uint64
 	if bit == 0 {
@@ -79,7 +79,7 @@ func FindBit(b []byte, bit byte, first, last int64) int64 {
 	return -1
 }
 
-// BitOperation is what BITOP does with bitmaps.
+// BitOperation is an operation of BITOP.
 type BitOperation uint8
 
 // The operations.
@@ -94,7 +94,7 @@ const (
 	BitOne   // set in exactly one bitmap
 )
 
-// CombineBits is the result of an operation, as long as the longest of the bitmaps.
+// CombineBits returns the result of an operation, as long as the longest of the bitmaps.
 func CombineBits(how BitOperation, bitmaps [][]byte) []byte {
 	size := 0
 	for _, b := range bitmaps {
@@ -152,7 +152,7 @@ func exactlyOne(size int, bitmaps [][]byte) []byte {
 	return intersect(some, invert(several))
 }
 
-// combine takes a bitmap that is not longer than out into it.
+// combine applies an operation to out and b, in place. b must not be longer than out.
 func combine(how BitOperation, out, b []byte) {
 	i := 0
 	for ; i+8 <= len(b); i += 8 {
@@ -182,17 +182,17 @@ func combine(how BitOperation, out, b []byte) {
 	}
 }
 
-// Overflow says what becomes of a number that its bits cannot hold.
+// Overflow selects how a number that does not fit its bit field is handled.
 type Overflow uint8
 
-// What BITFIELD's OVERFLOW names.
+// The modes of BITFIELD's OVERFLOW.
 const (
 	Wrap     Overflow = iota // the lower bits are kept
-	Saturate                 // the nearest number that fits is
+	Saturate                 // the nearest number that fits is stored
 	Refuse                   // nothing is changed
 )
 
-// BitNumber is a type of integers within a bitmap: of 1 to 64 bits when signed, of 1 to 63 when not.
+// BitNumber is the integer type of a bit field: 1 to 64 bits if signed, 1 to 63 if unsigned.
 type BitNumber struct {
 	Signed bool
 	Bits   uint8
@@ -208,7 +208,7 @@ func (t BitNumber) limits() (least, most int64) {
 	return 0, int64(t.mask())
 }
 
-// value is what the lower bits of a word stand for.
+// value interprets the low bits of a word.
 func (t BitNumber) value(word uint64) int64 {
 	if t.Signed {
 		return int64(word<<(64-t.Bits)) >> (64 - t.Bits)
@@ -216,7 +216,7 @@ func (t BitNumber) value(word uint64) int64 {
 	return int64(word & t.mask())
 }
 
-// Get is the number that begins at a bit.
+// Get returns the number that begins at a bit.
 func (t BitNumber) Get(b []byte, at int64) int64 {
 	var word uint64
 	for i := range int64(t.Bits) {
@@ -225,15 +225,15 @@ func (t BitNumber) Get(b []byte, at int64) int64 {
 	return t.value(word)
 }
 
-// Put writes a number that fits at a bit. b must reach as far.
+// Put writes n, which must fit the type, at a bit offset. b must be long enough.
 func (t BitNumber) Put(b []byte, at, n int64) {
 	for i := range int64(t.Bits) {
 		SetBit(b, at+i, byte(uint64(n)>>(int64(t.Bits)-1-i)&1))
 	}
 }
 
-// Fit is a number as the type can hold it; false when that is to be refused. An unsigned number is given as Redis takes
-// it: a negative one is above all.
+// Fit converts n to the type's range, or reports false if the overflow is refused. As in Redis, a negative n overflows
+// an unsigned type upwards.
 func (t BitNumber) Fit(n int64, how Overflow) (int64, bool) {
 	least, most := t.limits()
 	switch {
@@ -246,7 +246,7 @@ func (t BitNumber) Fit(n int64, how Overflow) (int64, bool) {
 	}
 }
 
-// Add is a sum as the type can hold it, as Fit.
+// Add returns n+delta, and handles overflow like Fit.
 func (t BitNumber) Add(n, delta int64, how Overflow) (int64, bool) {
 	least, most := t.limits()
 	sum := int64(uint64(n) + uint64(delta))

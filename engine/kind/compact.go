@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// All yields all elements of a collection: a small one in the order of Compact, a large one in that of places.
+// All yields all elements of a collection: a small one in the order of Compact, a large one in hash order.
 func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
 	if all, ok := Compact(o, kind); ok {
 		return slices.Values(all)
@@ -18,7 +18,7 @@ func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
 }
 
 // Compact returns the elements of a small collection in the order in which Redis returns them: see insertion.go. It
-// reports false for a collection that is kept in rows and is beyond the limits of Redis's compact encodings.
+// reports false for a collection that is kept in a tree and exceeds the limits of Redis's compact encodings.
 func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	if o.Outline == nil {
 		all = slices.AppendSeq(make([]Element, 0, o.Count(kind)), Elements(o, kind, 0))
@@ -28,7 +28,7 @@ func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	switch {
 	case len(all) < 2:
 	case kind == object.ZSet:
-		slices.SortFunc(all, func(a, b Element) int { return cmp.Compare(a.spot(), b.spot()) })
+		slices.SortFunc(all, func(a, b Element) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
 	case kind == object.Set && !slices.ContainsFunc(all, func(el Element) bool { return !isInteger([]byte(el.Name)) }):
 		sortIntegers(all)
 	default:
@@ -38,7 +38,7 @@ func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	return all, true
 }
 
-// readCompact copies the elements of a collection in rows. It stops at the first that rules out a compact encoding.
+// readCompact copies the elements of a collection in a tree. It stops at the first that rules out a compact encoding.
 func readCompact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	n, limit := o.Count(kind), int64(MaxListpack)
 	if kind == object.Hash {
@@ -106,16 +106,16 @@ func sortIntegers(all []Element) {
 	slices.SortFunc(all, func(a, b Element) int { return CompareIntegers(a.Name, b.Name) })
 }
 
-// inInsertionOrder arranges elements, which are in the order of places, by an insertion list. Of a place that is listed
-// twice the last counts. Unlisted elements come first: a set's integers by value, others by the time of their write.
+// inInsertionOrder reorders elements from hash order to that of an insertion list. If a hash is listed twice, the last
+// entry counts. Unlisted elements come first: a set's integers by value, others by the time of their write.
 func inInsertionOrder(all []Element, kind object.Kind, list []byte) []Element {
 	out := make([]Element, len(all))
 	unlisted := len(all)
-	for at := len(list) - placeSize; at >= 0; at -= placeSize {
-		place := placeIn(list[at:])
-		i, _ := slices.BinarySearchFunc(all, place,
+	for at := len(list) - hashSize; at >= 0; at -= hashSize {
+		hash := readHash(list[at:])
+		i, _ := slices.BinarySearchFunc(all, hash,
 			func(el Element, p ElementHash) int { return cmp.Compare(el.Hash, p) })
-		for ; i < len(all) && all[i].Hash == place && all[i].cell != nil; i++ {
+		for ; i < len(all) && all[i].Hash == hash && all[i].cell != nil; i++ {
 			unlisted--
 			out[unlisted], all[i].cell = all[i], nil
 		}

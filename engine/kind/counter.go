@@ -9,17 +9,17 @@ import (
 	"github.com/kindredkv/kindred/internal/redisint"
 )
 
-// tally is a string taken apart: the newest value and what is to be added to it.
-type tally struct {
+// counterState is a decoded counter: the newest value, and the increments to add to it.
+type counterState struct {
 	base       []byte // nil without a value
 	baseDot    causal.Dot
 	increments []object.Cell
 	settled    settled
 }
 
-func tallyOf(o *object.Object) tally {
+func counterOf(o *object.Object) counterState {
 	cells := o.Prefixed(stringPrefix)
-	var t tally
+	var t counterState
 	if len(cells) > 0 && cells[0].Name == object.ValueCell {
 		t.base, t.baseDot = sketched(&cells[0]), cells[0].Newest().Dot
 		if t.base == nil {
@@ -33,8 +33,8 @@ func tallyOf(o *object.Object) tally {
 	return t
 }
 
-// newest is the dot of the latest write that the shown value is made of.
-func (t *tally) newest() causal.Dot {
+// newest returns the dot of the latest write that contributes to the visible value.
+func (t *counterState) newest() causal.Dot {
 	dot := t.baseDot
 	for i := range t.increments {
 		if d := t.increments[i].Newest().Dot; dot.Compare(d) < 0 {
@@ -44,8 +44,9 @@ func (t *tally) newest() causal.Dot {
 	return dot
 }
 
-// sum adds up what counts in ones and what counts in units. fractions reports whether any of the latter is there.
-func (t *tally) sum() (whole, fraction amount, fractions bool) {
+// sum adds up the integer and the fractional increments separately. fractions reports whether there are any of the
+// latter.
+func (t *counterState) sum() (whole, fraction amount, fractions bool) {
 	for i := range t.increments {
 		c := &t.increments[i]
 		v := c.Newest()
@@ -61,8 +62,8 @@ func (t *tally) sum() (whole, fraction amount, fractions bool) {
 	return whole, fraction, fractions
 }
 
-// integer is the exact sum when the value and all increments are integers.
-func (t *tally) integer() (amount, bool) {
+// integer returns the exact sum when the value and all increments are integers.
+func (t *counterState) integer() (amount, bool) {
 	var base int64
 	if t.base != nil {
 		var ok bool
@@ -74,8 +75,8 @@ func (t *tally) integer() (amount, bool) {
 	return whole.plus(amount{small: base}), !fractions
 }
 
-// decimal is the exact sum in units when the value is a finite number, after rounding it as Redis would.
-func (t *tally) decimal() (amount, bool) {
+// decimal returns the exact sum in units when the value is a finite number, after rounding it as Redis would.
+func (t *counterState) decimal() (amount, bool) {
 	var base amount
 	if t.base != nil {
 		x, ok := ParseFloat(t.base)
@@ -88,8 +89,8 @@ func (t *tally) decimal() (amount, bool) {
 	return base.plus(whole.times(unitsPerOne)).plus(fraction), true
 }
 
-// text is what is shown, nil when there is neither a value nor an increment.
-func (t *tally) text() []byte {
+// text returns the visible value, or nil if there is neither a value nor an increment.
+func (t *counterState) text() []byte {
 	if len(t.increments) == 0 {
 		return t.base
 	}
@@ -102,26 +103,26 @@ func (t *tally) text() []byte {
 	return t.base
 }
 
-// Addition is an increment that may be made: what it makes of the value shown has been checked.
+// Addition is an increment that has been validated against the visible value, but not applied yet.
 type Addition struct {
 	counts byte
 	delta  amount
 }
 
-// Add is the addition of delta to the integer that o shows, 0 when o is nil, and what is shown then. It fails with
+// Add prepares adding delta to the integer value of o, which is 0 if o is nil, and returns the new value. It fails with
 // ErrNotInteger or ErrOverflow.
 func Add(o *object.Object, delta int64) (Addition, int64, error) {
-	var t tally
+	var t counterState
 	if o != nil {
-		t = tallyOf(o)
+		t = counterOf(o)
 	}
 	return t.add(delta)
 }
 
-func (t *tally) add(delta int64) (Addition, int64, error) {
+func (t *counterState) add(delta int64) (Addition, int64, error) {
 	sum, ok := t.integer()
 	if !ok {
-		// Fractions may have come together to an integer that fits.
+		// Fractional increments may sum to an integer in range.
 		shown, fits := redisint.Parse(t.text())
 		if !fits {
 			return Addition{}, 0, ErrNotInteger
@@ -135,18 +136,17 @@ func (t *tally) add(delta int64) (Addition, int64, error) {
 	return Addition{ones, by}, sum.plus(by).saturated(), nil
 }
 
-// AddFloat is the addition of delta to the number that o shows, 0 when o is nil, and what is shown then. It fails with
-// ErrNotFloat or ErrNotFinite.
+// AddFloat is Add for floating-point numbers. It fails with ErrNotFloat or ErrNotFinite.
 func AddFloat(o *object.Object, delta *big.Float) (Addition, []byte, error) {
-	var t tally
+	var t counterState
 	if o != nil {
-		t = tallyOf(o)
+		t = counterOf(o)
 	}
 	return t.addFloat(delta)
 }
 
-// float is the number that is shown, and the exact sum in units that it stands for. It may be an infinity.
-func (t *tally) float() (x *big.Float, exact amount, ok bool) {
+// float returns the visible number, which may be infinite, and the exact sum in units that it represents.
+func (t *counterState) float() (x *big.Float, exact amount, ok bool) {
 	exact, finite := t.decimal()
 	text := t.base
 	if finite && len(t.increments) > 0 || text == nil {
@@ -156,7 +156,7 @@ func (t *tally) float() (x *big.Float, exact amount, ok bool) {
 	return x, exact, ok
 }
 
-func (t *tally) addFloat(delta *big.Float) (Addition, []byte, error) {
+func (t *counterState) addFloat(delta *big.Float) (Addition, []byte, error) {
 	x, before, ok := t.float()
 	if !ok {
 		return Addition{}, nil, ErrNotFloat
@@ -171,8 +171,8 @@ func (t *tally) addFloat(delta *big.Float) (Addition, []byte, error) {
 	return Addition{units, after.minus(before)}, formatUnits(after), nil
 }
 
-// Make makes the addition to the object that it was computed for: it goes to the running total of the edit's actor, or
-// begins one.
+// Make applies the addition to the object that it was prepared for. It adds to the running total of the edit's actor,
+// or starts one.
 func (a Addition) Make(e *object.Edit) {
 	name := incrementName(a.counts, e.Dot().Actor)
 	i := increment{name: name, epoch: e.Dot().Time}

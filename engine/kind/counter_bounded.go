@@ -9,11 +9,11 @@ import (
 
 // Errors of bounded additions. Nothing was changed.
 var (
-	// ErrAppliedOverflow says that the distance to the bound does not fit 64 bits.
+	// ErrAppliedOverflow means that the distance to the bound does not fit 64 bits.
 	ErrAppliedOverflow = errors.New("applied increment would overflow")
-	// ErrAppliedInfinite says that the distance to the bound is not a finite long double.
+	// ErrAppliedInfinite means that the distance to the bound is not a finite long double.
 	ErrAppliedInfinite = errors.New("applied increment would be Infinity")
-	// ErrInfinite says that the value shown is an infinity.
+	// ErrInfinite means that the visible value is an infinity.
 	ErrInfinite = errors.New("value cannot be Infinity")
 )
 
@@ -30,7 +30,7 @@ type Bounded[N any] struct {
 	Addition
 	// Value is the value afterwards, and Applied what was added to get there.
 	Value, Applied N
-	// Rejected says that the result was out of bounds. The Addition must not be made.
+	// Rejected means that the result was out of bounds. The Addition must not be made.
 	Rejected bool
 }
 
@@ -62,9 +62,9 @@ func MaxFloat() *big.Float {
 // AddFloatWithin is AddFloat within bounds, for a finite delta. The outcome has numbers as Redis prints them. It fails
 // with ErrNotFloat, ErrInfinite or ErrAppliedInfinite.
 func AddFloatWithin(o *object.Object, delta *big.Float, b Bounds[*big.Float]) (Bounded[[]byte], error) {
-	var t tally
+	var t counterState
 	if o != nil {
-		t = tallyOf(o)
+		t = counterOf(o)
 	}
 	before, exact, ok := t.float()
 	switch {

@@ -5,13 +5,13 @@ import (
 	"math/big"
 )
 
-// decimals is how many digits Redis prints behind the point of a long double.
+// decimals is the number of decimal places that Redis prints for a long double.
 const decimals = 17
 
 // unitsPerOne is 10^decimals: fractions are counted in units of 10⁻¹⁷.
 var unitsPerOne = big.NewInt(1e17)
 
-// unitsOf is the decimal that Redis prints for a finite x, in units.
+// unitsOf returns the decimal that Redis prints for a finite x, in units.
 func unitsOf(x *big.Float) amount {
 	text := []byte(x.Text('f', decimals))
 	point := len(text) - decimals - 1

@@ -1,5 +1,5 @@
-// Package kind says what the Redis types are in terms of cells: how a value is laid out, read and changed so that
-// changes made on different nodes at the same time come together. It knows neither keys nor replies.
+// Package kind implements the Redis types as CRDTs on top of cells: how a value is laid out, read and changed so that
+// concurrent changes on different nodes converge. It deals with neither keys nor replies.
 //
 // # Strings
 //
@@ -9,31 +9,30 @@
 //
 // # Counters
 //
-// A counter is a string with increments: one more cell for each actor that has counted, so that concurrent increments
-// never meet in a cell. They add up on top of the newest value, of 0 when there is none. When that value is not a
-// number they cannot add, and it is shown as it is. A sum beyond 64 bits is shown as the limit it passed; nothing of it
-// is lost.
+// A counter is a string with increments. Each actor that increments it has its own cell, so concurrent increments never
+// conflict. They are added to the newest value, or to 0 if there is none. A value that is not a number is shown
+// unchanged. A sum beyond 64 bits is shown clamped, but kept exactly.
 //
-// The payload of an increment cell is a running total, which makes a cell constant in size however much is counted. A
-// write of the whole value takes the increments it has seen into account and removes them. But their actor may
-// meanwhile have counted on, on top of a total of which a part is now in the value as well:
+// The payload of an increment cell is a running total, so its size does not depend on the number of increments. A write
+// of the whole value supersedes the increments that it has seen, and removes them. But their actor may concurrently add
+// to its total, part of which is then already superseded:
 //
 //	node A: SET 10                                  SET 100 (it has seen 3)
 //	node B:        INCR (total 1) … INCR (total 3)                           INCR (total 4)
 //
-// Both in mind, the counter is 101, not 104. So a store that removes another actor's increments leaves behind what it
-// has seen of them, as settled totals; only the rest of a running total counts. An actor that has learned of the
-// removal begins a new total under a new epoch, to which the settled one does not apply. Resettable counters without
-// such a record bring back what was reset: Baquero, Almeida and Lerche, The problem with embedded CRDT counters and a
-// solution (2016).
+// After the merge, the counter is 101, not 104. So a store that removes another actor's increments records what it has
+// seen of them, as settled totals; only the rest of a running total counts. An actor that has learned of the removal
+// begins a new total under a new epoch, to which the settled one does not apply. Resettable counters without such a
+// record bring back what was reset: Baquero, Almeida and Lerche, The problem with embedded CRDT counters and a solution
+// (2016).
 //
-// Settled totals are kept in a cell of no type, as a removed key needs them too. They are rare: a node that removes its
-// own increments leaves none, and in a healthy cluster one node does all writes of a key.
+// Settled totals are kept in an untyped cell, because a removed key needs them too. They are rare: a node that removes
+// its own increments leaves none, and in a healthy cluster one node does all writes of a key.
 //
 // # Fractions
 //
-// INCRBYFLOAT gives what Redis gives, which computes in the 64-bit mantissa of x86's long double, prints 17 decimals
-// and goes on from the printed text. What is added to the actor's total is the difference that this made to the value
-// shown, a whole number of 10⁻¹⁷. Totals are thus exact integers, adding them is commutative, and a sequence of
-// increments ends at the very text that Redis ends at.
+// INCRBYFLOAT matches Redis, which computes with the 64-bit mantissa of x86's long double, prints 17 decimals and
+// continues from the printed text. The actor's total grows by the resulting change of the visible value, a multiple of
+// 10⁻¹⁷. Totals are thus exact integers, adding them is commutative, and a sequence of increments yields the same text
+// as in Redis.
 package kind

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// wholeDraw is the number of elements up to which a draw reads all.
+	// wholeDraw is the collection size up to which Draw reads all elements.
 	wholeDraw = 512
-	// window is how many neighbors a draw from a large collection chooses from. The element behind a random place alone
-	// would be the likelier the larger the gap before it.
+	// window is the number of neighbors that Draw chooses among in a large collection. Always taking the first element
+	// after a random hash would favor those that follow large gaps.
 	window = 32
 )
 
-// Draw yields n random elements, fewer when there are no more. With again one may come more than once, and there are n.
+// Draw yields up to n distinct random elements. If again is set, elements may repeat, and it yields exactly n.
 func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
 	total := o.Count(kind)
 	switch {
@@ -101,7 +101,7 @@ func drawFromWindows(o *object.Object, kind object.Kind, n int64, again bool) it
 	}
 }
 
-// drawNear is one of the elements from a place on. Behind the last comes the first.
+// drawNear picks one of the elements that follow a hash, wrapping around at the end.
 func drawNear(o *object.Object, kind object.Kind, from ElementHash) (near Element, ok bool) {
 	ahead := rand.IntN(window)
 	for range 2 {

@@ -14,13 +14,13 @@ type dyadic struct {
 	power int
 }
 
-// The powers that sums of float64s come to.
+// The range of exponents in sums of float64s.
 const (
 	leastPower    = -1074
 	greatestPower = 1100
 )
 
-// dyadicOf is a finite float64; another one is taken for 0.
+// dyadicOf converts a float64. Infinities and NaN become 0.
 func dyadicOf(x float64) dyadic {
 	if x == 0 || math.IsInf(x, 0) || math.IsNaN(x) {
 		return dyadic{}
@@ -52,7 +52,7 @@ func (d dyadic) minus(o dyadic) dyadic {
 	return dyadic{d.odd.shifted(d.power - least).minus(o.odd.shifted(o.power - least)), least}.reduced()
 }
 
-// shifted is a times a power of two.
+// shifted returns a times a power of two.
 func (a amount) shifted(by int) amount {
 	if a.large == nil {
 		if shifted := a.small << by; by < 64 && shifted>>by == a.small {
@@ -62,7 +62,7 @@ func (a amount) shifted(by int) amount {
 	return amountOf(new(big.Int).Lsh(a.big(), uint(by)))
 }
 
-// float64 is the nearest float64, an infinity beyond the greatest.
+// float64 returns the nearest float64, or an infinity on overflow.
 func (d dyadic) float64() float64 {
 	const exact = 1 << 53
 	if d.odd.large == nil && -exact <= d.odd.small && d.odd.small <= exact {
@@ -78,7 +78,7 @@ func appendDyadic(b []byte, d dyadic) []byte {
 	return appendAmount(binary.BigEndian.AppendUint16(b, uint16(int16(d.power))), d.odd)
 }
 
-// decodeDyadic reads what appendDyadic wrote. It reports false when b is something else.
+// decodeDyadic reads what appendDyadic wrote. It reports false if b is malformed.
 func decodeDyadic(b []byte) (dyadic, bool) {
 	const longest = 2 + 1 + (greatestPower-leastPower)/8 + 8
 	if len(b) < 2 || len(b) > longest {

@@ -10,21 +10,20 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// An element of a collection, such as a field of a hash or a member of a set, has a cell that is named by the type (1
-// byte), its place (4) and the element itself. What else there is to say of an element is in attributes: cells named by
-// None (1 byte), the type (1), what it is (1), the place (4) and the element.
+// An element of a collection, such as a field of a hash or a member of a set, has a cell whose name is the type (1
+// byte), the element's hash (4) and the element itself. Its metadata is in attributes: cells whose name is None (1
+// byte), the type (1), the attribute's tag (1), the hash (4) and the element.
 const (
-	placeAt     = 1
-	placeSize   = 4
-	elementAt   = placeAt + placeSize
+	hashAt      = 1
+	hashSize    = 4
+	elementAt   = hashAt + hashSize
 	attributeAt = 3
 )
 
-// ElementHash is where an element stands in the order in which a collection is scanned: a hash of it, the same on every
-// node.
+// ElementHash is the hash of an element. It defines the scan order of a collection, and is the same on every node.
 type ElementHash uint32
 
-func placeOf(element []byte) ElementHash { return ElementHash(xxh3.Hash(element)) }
+func hashOf(element []byte) ElementHash { return ElementHash(xxh3.Hash(element)) }
 
 func elementName(kind object.Kind, element []byte) object.CellName {
 	return ElementNameIn(make([]byte, 0, elementAt+len(element)), kind, element)
@@ -35,34 +34,34 @@ func editedName(e *object.Edit, kind object.Kind, element []byte) object.CellNam
 	return ElementNameIn(e.Buffer(elementAt+len(element)), kind, element)
 }
 
-// ElementNameIn is the name of the cell of a member or field. It is valid for as long as room, which is empty, stays as
-// it is.
+// ElementNameIn builds the cell name of a member or field in the empty buffer room. The name is valid until the buffer
+// is modified.
 func ElementNameIn(room []byte, kind object.Kind, element []byte) object.CellName {
-	room = binary.BigEndian.AppendUint32(append(room, byte(kind)), uint32(placeOf(element)))
+	room = binary.BigEndian.AppendUint32(append(room, byte(kind)), uint32(hashOf(element)))
 	return object.CellName(text(append(room, element...)))
 }
 
 func attributeName(kind object.Kind, what byte, element []byte) object.CellName {
-	b := make([]byte, 0, attributeAt+placeSize+len(element))
+	b := make([]byte, 0, attributeAt+hashSize+len(element))
 	b = append(b, byte(object.None), byte(kind), what)
-	b = binary.BigEndian.AppendUint32(b, uint32(placeOf(element)))
+	b = binary.BigEndian.AppendUint32(b, uint32(hashOf(element)))
 	return object.CellName(text(append(b, element...)))
 }
 
-// text is b as a string without a copy. b must not change afterwards.
+// text returns b as a string without a copy. b must not change afterwards.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// Element is one element of a collection. It is valid until the next is asked for.
+// Element is one element of a collection. It is valid for one iteration.
 type Element struct {
 	Hash ElementHash
 	Name string
 	cell *object.Cell
 }
 
-// Elements yields the elements of a collection from a place on, in the order of their places.
+// Elements yields the elements of a collection in hash order, starting at from.
 func Elements(o *object.Object, kind object.Kind, from ElementHash) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
-		for c := range o.From(PlaceName(kind, from)) {
+		for c := range o.From(NameAtHash(kind, from)) {
 			if c.Name.Kind() != kind {
 				return
 			}
@@ -73,17 +72,17 @@ func Elements(o *object.Object, kind object.Kind, from ElementHash) iter.Seq[Ele
 	}
 }
 
-// elementOf is the element of a cell. It is false of cells that are named by their type alone.
+// elementOf returns the element of a cell. It reports false for a cell whose name is only the type.
 func elementOf(c *object.Cell) (el Element, ok bool) {
 	if len(c.Name) < elementAt {
 		return el, false
 	}
-	place := ElementHash(binary.BigEndian.Uint32([]byte(c.Name[placeAt:elementAt])))
-	return Element{place, string(c.Name[elementAt:]), c}, true
+	hash := ElementHash(binary.BigEndian.Uint32([]byte(c.Name[hashAt:elementAt])))
+	return Element{hash, string(c.Name[elementAt:]), c}, true
 }
 
-// PlaceName is below the names of the elements of a type from a place on.
-func PlaceName(kind object.Kind, from ElementHash) object.CellName {
+// NameAtHash returns a lower bound for the cell names of the elements whose hash is at least from.
+func NameAtHash(kind object.Kind, from ElementHash) object.CellName {
 	return object.CellName(binary.BigEndian.AppendUint32([]byte{byte(kind)}, uint32(from)))
 }
 
@@ -92,8 +91,8 @@ func has(o *object.Object, kind object.Kind, element []byte) bool {
 	return o != nil && o.Cell(elementName(kind, element)) != nil
 }
 
-// Begin is called before elements are added. A collection that does not exist must not get a deadline that was left
-// when the key was removed.
+// Begin must be called before adding elements, so that a new collection does not inherit a deadline left over from a
+// deleted key.
 func Begin(e *object.Edit) { dropDeadline(e) }
 
 // End is called after elements were removed.

@@ -9,26 +9,27 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// The deadline of a field is an attribute of it, a Unix millisecond in 8 bytes, 0 for a field that was told to stay. Of
-// concurrent ones the latest holds, and 0 is the latest, as for keys.
+// A field's deadline is an attribute: 8 bytes of Unix milliseconds, or 0 if the field was made persistent. As for keys,
+// the latest of concurrent deadlines wins, and 0 counts as the latest.
 //
-// So that what is due can be found without looking at every field, a mark stands beside it: a cell without a payload
-// whose name leads with the deadline. A mark is no more than a hint where to look. A change of a deadline takes away
-// the marks that it knows; those that concurrent changes leave behind are removed when they are due.
+// To find expired fields without a full scan, each deadline has an index entry: a cell without a payload whose name
+// sorts by deadline. Entries may be stale. Changing a deadline removes the entries that the node knows of; those left
+// by concurrent changes are removed when they are due.
 const (
 	fieldDeadline = 'e'
 	fieldDue      = 'd'
 )
 
-// dueMarks leads the names of all marks: None (1 byte), the type (1), fieldDue (1), then the deadline (8) and the
-// field.
+// duePrefix starts the name of every index entry: None (1 byte), the type (1), fieldDue (1), then the deadline (8) and
+// the field.
 const (
-	dueMarks = object.CellName(rune(object.None)) + object.CellName(rune(object.Hash)) + object.CellName(rune(fieldDue))
-	dueField = len(dueMarks) + 8
+	duePrefix = object.CellName(rune(object.None)) + object.CellName(rune(object.Hash)) +
+		object.CellName(rune(fieldDue))
+	dueField = len(duePrefix) + 8
 )
 
 func dueName(at int64, field string) object.CellName {
-	b := append(make([]byte, 0, dueField+len(field)), dueMarks...)
+	b := append(make([]byte, 0, dueField+len(field)), duePrefix...)
 	return object.CellName(append(binary.BigEndian.AppendUint64(b, uint64(at)), field...))
 }
 
@@ -36,17 +37,17 @@ func deadlineName(field []byte) object.CellName {
 	return attributeName(object.Hash, fieldDeadline, field)
 }
 
-// due yields the marks of a hash in the order of their deadlines. They are valid beyond the visit.
+// due yields a hash's index entries in deadline order. They remain valid after the iteration.
 func due(o *object.Object) iter.Seq2[int64, string] {
 	return func(yield func(int64, string) bool) {
-		for c := range o.From(dueMarks) {
-			if !strings.HasPrefix(string(c.Name), string(dueMarks)) {
+		for c := range o.From(duePrefix) {
+			if !strings.HasPrefix(string(c.Name), string(duePrefix)) {
 				return
 			}
 			if len(c.Name) < dueField {
 				continue
 			}
-			at := binary.BigEndian.Uint64([]byte(c.Name[len(dueMarks):dueField]))
+			at := binary.BigEndian.Uint64([]byte(c.Name[len(duePrefix):dueField]))
 			if !yield(int64(at), strings.Clone(string(c.Name[dueField:]))) {
 				return
 			}
@@ -54,8 +55,8 @@ func due(o *object.Object) iter.Seq2[int64, string] {
 	}
 }
 
-// NextFieldDeadline is when it is time to look at the deadlines of an object's fields, object.NoDeadline for never. It
-// is no later than any of them.
+// NextFieldDeadline returns a lower bound on the deadlines of an object's fields, or object.NoDeadline if there are
+// none to check.
 func NextFieldDeadline(o *object.Object) int64 {
 	if !mayHaveDeadlines(o) {
 		return object.NoDeadline
@@ -68,7 +69,7 @@ func NextFieldDeadline(o *object.Object) int64 {
 	return first
 }
 
-// mayHaveDeadlines is quick to say no.
+// mayHaveDeadlines is a fast check that rules out most objects.
 func mayHaveDeadlines(o *object.Object) bool {
 	switch {
 	case o == nil:
@@ -82,7 +83,7 @@ func mayHaveDeadlines(o *object.Object) bool {
 	}
 }
 
-// WithoutExpiredFields is an object without the fields whose deadlines have passed at a Unix millisecond.
+// WithoutExpiredFields returns a view of o without the fields that have expired by now, in Unix milliseconds.
 func WithoutExpiredFields(o *object.Object, now int64) *object.Object {
 	if !mayHaveDeadlines(o) {
 		return o
@@ -100,7 +101,7 @@ func WithoutExpiredFields(o *object.Object, now int64) *object.Object {
 	return o.Without(slices.Compact(gone))
 }
 
-// FieldDeadline is the Unix millisecond at which a field expires, object.NoDeadline where it does not, or is not there.
+// FieldDeadline returns a field's deadline in Unix milliseconds, or object.NoDeadline if it has none or does not exist.
 func FieldDeadline(o *object.Object, field []byte) int64 {
 	if !mayHaveDeadlines(o) {
 		return object.NoDeadline
@@ -108,15 +109,15 @@ func FieldDeadline(o *object.Object, field []byte) int64 {
 	return deadlineOfField(o.Cell(elementName(object.Hash, field)), o.Cell(deadlineName(field)))
 }
 
-// EditedField is FieldDeadline for a field as an edit has left it, and whether it is there. One whose deadline has
-// passed still is.
+// EditedField is FieldDeadline within an edit, and also reports whether the field exists. An expired field still counts
+// as existing.
 func EditedField(e *object.Edit, field []byte) (at int64, ok bool) {
 	c := e.Cell(elementName(object.Hash, field))
 	return deadlineOfField(c, e.Cell(deadlineName(field))), c != nil
 }
 
-// deadlineOfField: a value that is newer than all deadlines was written without one, perhaps where none of them was
-// known.
+// deadlineOfField returns the effective deadline. A value newer than all deadlines has none: it was written without
+// one, possibly on a node that had not seen them.
 func deadlineOfField(field, deadline *object.Cell) int64 {
 	if field == nil || deadline == nil {
 		return object.NoDeadline
@@ -145,48 +146,48 @@ func deadlineFrom(payload []byte) int64 {
 	return int64(binary.BigEndian.Uint64(payload))
 }
 
-// SetFieldDeadline sets the Unix millisecond at which a field that is there expires. object.NoDeadline is recorded as
-// well: it must win over a deadline that another node sets at the same time.
+// SetFieldDeadline sets the Unix millisecond at which an existing field expires. object.NoDeadline is recorded as well:
+// it must win over a deadline that another node sets at the same time.
 func SetFieldDeadline(e *object.Edit, field []byte, at int64) {
 	name := deadlineName(field)
-	removeMarks(e, e.Cell(name), field)
+	removeDueEntries(e, e.Cell(name), field)
 	e.Put(name, binary.BigEndian.AppendUint64(nil, uint64(at)))
 	if at != object.NoDeadline {
 		e.Put(dueName(at, string(field)), nil)
 	}
 }
 
-// dropFieldDeadline takes away the deadline of a field that is overwritten or removed.
+// dropFieldDeadline removes the deadline of a field that is overwritten or removed.
 func dropFieldDeadline(e *object.Edit, field []byte) {
 	if !e.HasAttributes(object.Hash) {
 		return
 	}
 	name := deadlineName(field)
 	if c := e.Cell(name); c != nil {
-		removeMarks(e, c, field)
+		removeDueEntries(e, c, field)
 		e.Remove(name)
 	}
 }
 
-// removeMarks removes the marks of all versions of a deadline.
-func removeMarks(e *object.Edit, deadline *object.Cell, field []byte) {
+// removeDueEntries removes the index entries of all versions of a deadline.
+func removeDueEntries(e *object.Edit, deadline *object.Cell, field []byte) {
 	if deadline == nil {
 		return
 	}
-	var marks []object.CellName
+	var entries []object.CellName
 	for i := range deadline.Versions {
 		if at := deadlineFrom(deadline.Versions[i].Payload); at != object.NoDeadline {
-			marks = append(marks, dueName(at, string(field)))
+			entries = append(entries, dueName(at, string(field)))
 		}
 	}
-	for _, mark := range marks {
-		if e.Cell(mark) != nil {
-			e.Remove(mark)
+	for _, entry := range entries {
+		if e.Cell(entry) != nil {
+			e.Remove(entry)
 		}
 	}
 }
 
-// BeginField is called before a field is given a value or counts on: when its deadline has passed it begins anew.
+// BeginField must be called before a field is set or incremented. It resets the field if it has expired.
 func BeginField(e *object.Edit, field []byte, now int64) {
 	if !e.HasAttributes(object.Hash) {
 		return
@@ -198,22 +199,22 @@ func BeginField(e *object.Edit, field []byte, now int64) {
 	}
 }
 
-// RemoveExpiredFields removes the fields whose deadlines have passed at a Unix millisecond, and marks that lead to
-// none. It looks at so many marks at most, and must be called when NextFieldDeadline says that one is due.
+// RemoveExpiredFields removes the fields that have expired by now, in Unix milliseconds, and stale index entries. It
+// examines at most limit entries, and must be called when NextFieldDeadline is due.
 func RemoveExpiredFields(e *object.Edit, now int64, limit int) {
-	type mark struct {
+	type entry struct {
 		at    int64
 		field string
 	}
-	var marks []mark
+	var entries []entry
 	o := e.Object()
 	for at, field := range due(o) {
-		if at > now || len(marks) == limit {
+		if at > now || len(entries) == limit {
 			break
 		}
-		marks = append(marks, mark{at, field})
+		entries = append(entries, entry{at, field})
 	}
-	for _, m := range marks {
+	for _, m := range entries {
 		field := []byte(m.field)
 		if at := FieldDeadline(o, field); at != object.NoDeadline && at <= now {
 			RemoveField(e, field)

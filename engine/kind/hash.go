@@ -17,8 +17,8 @@ const fieldValue = '='
 // fieldSettled names the attribute with the settled totals of a field.
 const fieldSettled = '+'
 
-// IsValue reports whether a version is one of several values of which some may be dropped, rather than an increment, a
-// sketch, or a part of what a stream and its groups know.
+// IsValue reports whether a version is a plain value, which may be dropped to limit siblings, rather than an increment,
+// a sketch, or state of a stream or its groups.
 func IsValue(name object.CellName, v *causal.Version) bool {
 	switch name.Kind() {
 	case object.None:
@@ -38,10 +38,10 @@ func IsValue(name object.CellName, v *causal.Version) bool {
 
 func isFieldValue(v *causal.Version) bool { return len(v.Payload) > 0 && v.Payload[0] == fieldValue }
 
-// HasField reports whether a hash has a field. A nil object is a key that does not exist.
+// HasField reports whether a hash has a field. A nil object is a missing key.
 func HasField(o *object.Object, field []byte) bool { return has(o, object.Hash, field) }
 
-// Field is the value of a field; false when the hash does not have it. The caller must not change it.
+// Field returns the value of a field, or false if the hash does not have it. The caller must not change it.
 func Field(o *object.Object, field []byte) ([]byte, bool) {
 	if o == nil {
 		return nil, false
@@ -53,7 +53,7 @@ func Field(o *object.Object, field []byte) ([]byte, bool) {
 	return fieldText(o, c, field), true
 }
 
-// Value is the value of an element that is a field of o.
+// Value returns the value of an element that is a field of o.
 func (el *Element) Value(o *object.Object) []byte {
 	if v := el.cell.Versions; len(v) == 1 && isFieldValue(&v[0]) {
 		return v[0].Payload[1:]
@@ -65,11 +65,11 @@ func fieldText(o *object.Object, c *object.Cell, field []byte) []byte {
 	if len(c.Versions) == 1 && isFieldValue(&c.Versions[0]) {
 		return c.Versions[0].Payload[1:]
 	}
-	t := fieldTally(c, settledOfField(o, field))
+	t := fieldCounter(c, settledOfField(o, field))
 	return t.text()
 }
 
-// settledOfField is the cell of a field's settled totals, nil when there are none.
+// settledOfField returns the cell of a field's settled totals, or nil if there are none.
 func settledOfField(o *object.Object, field []byte) *object.Cell {
 	if !o.HasAttributes(object.Hash) {
 		return nil
@@ -77,9 +77,10 @@ func settledOfField(o *object.Object, field []byte) *object.Cell {
 	return o.Cell(attributeName(object.Hash, fieldSettled, field))
 }
 
-// fieldTally takes a field apart, as tallyOf does a string: each increment as the cell that it would be there.
-func fieldTally(c, left *object.Cell) tally {
-	var t tally
+// fieldCounter decodes a field as counterOf decodes a string. Each increment gets the cell name that it would have in a
+// string.
+func fieldCounter(c, left *object.Cell) counterState {
+	var t counterState
 	for i := range c.Versions {
 		v := &c.Versions[i]
 		switch {
@@ -112,8 +113,7 @@ func appendFieldPayload(b, value []byte) []byte {
 	return append(append(b, fieldValue), value...)
 }
 
-// SetField gives a field a value over all that the node holds of it, its deadline too, and reports whether the field is
-// new.
+// SetField sets a field, superseding all its local versions and its deadline, and reports whether the field is new.
 func SetField(e *object.Edit, field, value []byte) bool {
 	name := editedName(e, object.Hash, field)
 	c := e.Cell(name)
@@ -126,7 +126,7 @@ func SetField(e *object.Edit, field, value []byte) bool {
 	return c == nil
 }
 
-// RemoveField removes a field and reports whether it was there.
+// RemoveField removes a field and reports whether it existed.
 func RemoveField(e *object.Edit, field []byte) bool {
 	name := editedName(e, object.Hash, field)
 	c := e.Cell(name)
@@ -140,8 +140,7 @@ func RemoveField(e *object.Edit, field []byte) bool {
 	return true
 }
 
-// settleField leaves what is known of other actors' increments to a field whose cell is about to be overwritten or
-// removed.
+// settleField records other actors' increments as settled before a field's cell is overwritten or removed.
 func settleField(e *object.Edit, c *object.Cell, field []byte) {
 	var left settled
 	if c != nil {
@@ -169,29 +168,29 @@ func settleField(e *object.Edit, c *object.Cell, field []byte) {
 	e.Put(name, left.bounded().encode())
 }
 
-// AddToField is the addition of delta to the integer that a field shows, 0 when it is not there, and what it shows
-// then. It fails with ErrNotInteger or ErrOverflow.
+// AddToField prepares adding delta to the integer value of a field, which is 0 if it is missing, and returns the new
+// value. It fails with ErrNotInteger or ErrOverflow.
 func AddToField(o *object.Object, field []byte, delta int64) (Addition, int64, error) {
-	t := tallyOfField(o, field)
+	t := counterOfField(o, field)
 	return t.add(delta)
 }
 
-// AddFloatToField is AddToField for numbers. It fails with ErrNotFloat or ErrNotFinite.
+// AddFloatToField is AddToField for floating-point numbers. It fails with ErrNotFloat or ErrNotFinite.
 func AddFloatToField(o *object.Object, field []byte, delta *big.Float) (Addition, []byte, error) {
-	t := tallyOfField(o, field)
+	t := counterOfField(o, field)
 	return t.addFloat(delta)
 }
 
-func tallyOfField(o *object.Object, field []byte) tally {
+func counterOfField(o *object.Object, field []byte) counterState {
 	if o != nil {
 		if c := o.Cell(elementName(object.Hash, field)); c != nil {
-			return fieldTally(c, settledOfField(o, field))
+			return fieldCounter(c, settledOfField(o, field))
 		}
 	}
-	return tally{}
+	return counterState{}
 }
 
-// MakeInField makes the addition to the field that it was computed for.
+// MakeInField applies the addition to the field that it was prepared for.
 func (a Addition) MakeInField(e *object.Edit, field []byte) {
 	name := editedName(e, object.Hash, field)
 	actor := e.Dot().Actor
@@ -213,7 +212,7 @@ func (a Addition) MakeInField(e *object.Edit, field []byte) {
 	e.PutBeside(name, payload, func(v *causal.Version) bool { return !own(v) })
 }
 
-// copyField puts what an element is into a field of another hash, with its deadline.
+// copyField copies a field and its deadline into another hash.
 func copyField(e *object.Edit, o *object.Object, el *Element, later func()) {
 	field := []byte(el.Name)
 	noteInserted(e, object.Hash, field)
@@ -227,7 +226,7 @@ func copyField(e *object.Edit, o *object.Object, el *Element, later func()) {
 	}
 }
 
-// FieldValues are the concurrent values of a field, first that which is shown, as Values gives those of a string.
+// FieldValues returns the concurrent values of a field, the visible one first, like Values for a string.
 func FieldValues(o *object.Object, field []byte) []Sibling {
 	if o == nil {
 		return nil
@@ -236,7 +235,7 @@ func FieldValues(o *object.Object, field []byte) []Sibling {
 	if c == nil {
 		return nil
 	}
-	t := fieldTally(c, settledOfField(o, field))
+	t := fieldCounter(c, settledOfField(o, field))
 	out := []Sibling{{Dot: t.newest(), Value: t.text()}}
 	for i := len(c.Versions) - 1; i >= 0; i-- {
 		v := &c.Versions[i]

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// An increment cell is named by the string kind, what it counts, and the actor: node (8 bytes), birth (8 bytes).
+// An increment cell is named by the string kind, the unit of its total, and the actor: node (8 bytes), birth (8 bytes).
 const (
 	stringPrefix = object.ValueCell
 	ones         = '+' // the total is in ones
@@ -17,7 +17,7 @@ const (
 	nameSize     = 1 + 1 + 16
 )
 
-// settledCell holds the settled totals. It is of no type: a removed key has it too.
+// settledCell holds the settled totals. It is untyped, because a deleted key needs it too.
 const settledCell object.CellName = "\x00+"
 
 func incrementName(counts byte, actor causal.Actor) object.CellName {
@@ -29,7 +29,7 @@ func incrementName(counts byte, actor causal.Actor) object.CellName {
 	return object.CellName(b)
 }
 
-// increment is what one actor has counted, as of one of its writes.
+// increment is an actor's running total as of one of its writes.
 type increment struct {
 	name object.CellName
 	// at is the time of the write. The totals of one actor are ordered by it.
@@ -48,7 +48,7 @@ func (i *increment) actor() causal.Actor {
 	}
 }
 
-// payload is epoch (8 bytes) and total.
+// payload encodes the epoch (8 bytes) and the total.
 func (i *increment) payload(b []byte) []byte {
 	return appendAmount(binary.BigEndian.AppendUint64(b, uint64(i.epoch)), i.total)
 }
@@ -62,15 +62,15 @@ func readIncrement(name object.CellName, at causal.Time, payload []byte) (increm
 	return increment{name: name, at: at, epoch: epoch, total: decodeAmount(payload[8:])}, true
 }
 
-// settled are totals that are part of a value, or were removed with one: at most one for each increment cell, in the
-// order of the names.
+// settled holds the totals that a value has superseded or that were removed with one: at most one for each increment
+// cell, in name order.
 type settled []increment
 
-// maxSettled bounds settled totals. Beyond it the oldest are given up: if their actor has been away all the time and
-// has counted on, what it counted before is counted twice.
+// maxSettled limits the number of settled totals; the oldest are dropped. If the actor of a dropped total was
+// partitioned throughout and kept incrementing, its earlier increments count twice.
 const maxSettled = 64
 
-// add takes a total in, unless a later one of the same cell is there.
+// add inserts a total, unless the same cell already has a later one.
 func (s settled) add(i increment) settled {
 	at, ok := s.find(i.name)
 	if !ok {
@@ -82,7 +82,7 @@ func (s settled) add(i increment) settled {
 	return s
 }
 
-// addEncoded takes in the totals of one version of the settled cell.
+// addEncoded adds the totals of one version of the settled cell.
 func (s settled) addEncoded(payload []byte) settled {
 	more, _ := decodeSettled(payload)
 	for _, i := range more {
@@ -97,7 +97,7 @@ func (s settled) find(name object.CellName) (int, bool) {
 	})
 }
 
-// rest is the part of a running total that is not settled.
+// rest returns the part of a running total that is not settled.
 func (s settled) rest(i increment) amount {
 	if at, ok := s.find(i.name); ok && s[at].epoch == i.epoch {
 		return i.total.minus(s[at].total)
@@ -105,7 +105,7 @@ func (s settled) rest(i increment) amount {
 	return i.total
 }
 
-// settledOf is what any live write of the key has settled.
+// settledOf returns the totals settled by any live write of the key.
 func settledOf(o *object.Object) settled {
 	c := o.Cell(settledCell)
 	if c == nil {
@@ -118,7 +118,7 @@ func settledOf(o *object.Object) settled {
 	return s
 }
 
-// encode gives each total: name without the kind (17 bytes), time (8), length of the payload (uvarint), payload.
+// encode writes for each total: name without the kind (17 bytes), time (8), length of the payload (uvarint), payload.
 func (s settled) encode() []byte {
 	var b, payload []byte
 	for i := range s {
@@ -131,7 +131,7 @@ func (s settled) encode() []byte {
 	return b
 }
 
-// decodeSettled reads totals. It reports false when b is something else.
+// decodeSettled reads totals. It reports false if b is malformed.
 func decodeSettled(b []byte) (settled, bool) {
 	const fixed = nameSize - 1 + 8
 	var s settled

@@ -43,7 +43,7 @@ type index struct {
 	kind object.Kind
 }
 
-// prefix is the byte before the sort key in a name.
+// prefix returns the byte before the sort key in a name.
 func (x index) prefix() object.CellName {
 	if x.kind == object.ZSet {
 		return scoreIndex
@@ -61,7 +61,7 @@ func (x index) visitor(visit func(SortKey) bool) func(*object.Cell) bool {
 	}
 }
 
-// walk visits the sort keys from one on, in ascending order.
+// walk visits the sort keys starting at from, in ascending order.
 func (x index) walk(from SortKey, visit func(SortKey) bool) {
 	x.tree.Each(x.name(from), x.visitor(visit))
 }

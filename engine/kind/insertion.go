@@ -9,11 +9,11 @@ import (
 )
 
 // Redis returns the elements of a small hash or set in insertion order, and those of a small integer set sorted. Cells
-// are in the order of their places, and one command writes many under one dot, so the insertion order is kept in a
-// cell of its own: the places of the elements, 4 bytes each. Overwriting an element does not touch it.
+// are in hash order, and one command writes many under one dot, so the insertion order is kept in a cell of its own:
+// the hashes of the elements, 4 bytes each. Overwriting an element does not touch it.
 //
-// The list need not be complete or exact. Elements that it does not name come first, and places without an element are
-// skipped. That covers objects of releases without the list, and it spares a list where the order is known anyway: for
+// The list need not be complete or exact. Elements that it does not name come first, and hashes without an element are
+// skipped. That covers objects of releases without the list, and it avoids a list where the order is known anyway: for
 // the first field of a hash, and for the integers that a set has before its first other member.
 
 // Redis's default limits of compact encodings. The order of a collection beyond them is unspecified.
@@ -24,7 +24,7 @@ const (
 	MaxIntset        = 512 // set-max-intset-entries
 )
 
-// The cells of the lists belong to no type: they stay with the object, and are not among a hash's attributes.
+// The lists are in untyped cells, so they stay inline and do not count as attributes of a hash.
 const (
 	hashOrderCell object.CellName = "\x00oh"
 	setOrderCell  object.CellName = "\x00os"
@@ -46,26 +46,26 @@ func insertionList(c *object.Cell) (list []byte) {
 	}
 	for i := range c.Versions {
 		next := c.Versions[i].Payload
-		next = next[:min(len(next)/placeSize, MaxHashListpack)*placeSize]
+		next = next[:min(len(next)/hashSize, MaxHashListpack)*hashSize]
 		if i == 0 {
 			list = next
 			continue
 		}
 		list = slices.Clip(list)
-		for place := range slices.Chunk(next, placeSize) {
-			if indexOfPlace(list, placeIn(place)) < 0 {
-				list = append(list, place...)
+		for hash := range slices.Chunk(next, hashSize) {
+			if indexOfHash(list, readHash(hash)) < 0 {
+				list = append(list, hash...)
 			}
 		}
 	}
 	return list
 }
 
-func placeIn(b []byte) ElementHash { return ElementHash(binary.BigEndian.Uint32(b)) }
+func readHash(b []byte) ElementHash { return ElementHash(binary.BigEndian.Uint32(b)) }
 
-func indexOfPlace(list []byte, place ElementHash) int {
-	for at := 0; at < len(list); at += placeSize {
-		if placeIn(list[at:]) == place {
+func indexOfHash(list []byte, hash ElementHash) int {
+	for at := 0; at < len(list); at += hashSize {
+		if readHash(list[at:]) == hash {
 			return at
 		}
 	}
@@ -86,25 +86,25 @@ func noteInserted(e *object.Edit, kind object.Kind, element []byte) {
 		return
 	}
 	list := insertionList(c)
-	if len(list) >= limit*placeSize {
+	if len(list) >= limit*hashSize {
 		return
 	}
 	if c == nil || c.Newest().Dot != e.Dot() { // a list of this command's own grows in place
-		list = append(make([]byte, 0, len(list)+4*placeSize), list...)
+		list = append(make([]byte, 0, len(list)+4*hashSize), list...)
 	}
-	e.Put(name, binary.BigEndian.AppendUint32(list, uint32(placeOf(element))))
+	e.Put(name, binary.BigEndian.AppendUint32(list, uint32(hashOf(element))))
 }
 
-// noteRemoved takes an element out of the list.
+// noteRemoved removes an element from the list.
 func noteRemoved(e *object.Edit, kind object.Kind, element []byte) {
 	name, _ := orderCell(kind)
 	list := insertionList(e.Cell(name))
-	switch at := indexOfPlace(list, placeOf(element)); {
+	switch at := indexOfHash(list, hashOf(element)); {
 	case at < 0:
-	case len(list) == placeSize:
+	case len(list) == hashSize:
 		e.Remove(name)
 	default:
-		e.Put(name, slices.Concat(list[:at], list[at+placeSize:]))
+		e.Put(name, slices.Concat(list[:at], list[at+hashSize:]))
 	}
 }
 

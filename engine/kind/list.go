@@ -9,29 +9,29 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// ErrNoRoom says that so many elements were inserted between two of a list that there is no position for another.
+// ErrNoRoom means that repeated insertions have exhausted the positions between two elements of a list.
 var ErrNoRoom = errors.New("too many elements were inserted at this place of the list")
 
-// Item is an element of a list. It is valid until the next is asked for.
+// Item is an element of a list. It is valid for one iteration.
 type Item struct {
 	SortKey SortKey
 	cell    *object.Cell
 }
 
-// Value is the value of the element. The caller must not change it.
+// Value returns the value of the element. The caller must not change it.
 func (it Item) Value() []byte { return it.cell.Newest().Payload }
 
-// Items yields the elements of a list from one end to the other, or from a spot on when it is not empty: that one
-// included upwards from Left, that one excluded downwards from Right. A nil object is a key that does not exist.
-func Items(o *object.Object, from Side, spot SortKey) iter.Seq[Item] {
+// Items yields the elements of a list, starting at one end or, if it is not empty, at sortKey. From Left it ascends and
+// includes sortKey; from Right it descends and excludes it. A nil object is a missing key.
+func Items(o *object.Object, from Side, sortKey SortKey) iter.Seq[Item] {
 	return func(yield func(Item) bool) {
 		if o == nil {
 			return
 		}
-		cells := o.From(listName(spot))
+		cells := o.From(listName(sortKey))
 		if from == Right {
-			end := listName(spot)
-			if spot == "" {
+			end := listName(sortKey)
+			if sortKey == "" {
 				end = object.CellName([]byte{byte(object.List) + 1})
 			}
 			cells = o.Back(end)
@@ -58,8 +58,8 @@ func ItemAt(o *object.Object, index int64) (Item, bool) {
 	}
 	c := cellAt(o, object.List, index)
 	if c == nil {
-		spot, _ := SpotAt(o, object.List, index)
-		c = o.Cell(listName(spot))
+		sortKey, _ := SortKeyAt(o, object.List, index)
+		c = o.Cell(listName(sortKey))
 	}
 	if c == nil {
 		return Item{}, false
@@ -67,7 +67,7 @@ func ItemAt(o *object.Object, index int64) (Item, bool) {
 	return Item{SortKey(c.Name[1:]), c}, true
 }
 
-// ItemsFrom yields the elements of a list from an index on, which is not negative.
+// ItemsFrom yields the elements of a list starting at an index, which is not negative.
 func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
 	it, ok := ItemAt(o, index)
 	if !ok {
@@ -76,7 +76,7 @@ func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
 	return Items(o, Left, it.SortKey)
 }
 
-// Push adds values at an end of a list, one after the other, and returns the spot of the last.
+// Push adds values at an end of a list, one after the other, and returns the sort key of the last.
 func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	n := pushedBefore(e, side)
 	for _, v := range values {
@@ -88,14 +88,14 @@ func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	return last
 }
 
-// pushedBefore is how many elements this edit has pushed at an end, those included that it has removed again. Their
-// numbers go from 0 on without a gap.
+// pushedBefore returns how many elements this edit has pushed at one end, including those it has since removed. They
+// are numbered consecutively from 0.
 func pushedBefore(e *object.Edit, side Side) int64 {
 	isNumber := func(n int64) bool { return e.Touched(pushedName(e.Dot(), side, n)) }
 	if !e.Changed() || !isNumber(0) {
 		return 0
 	}
-	low, high := int64(0), int64(1) // low is one
+	low, high := int64(0), int64(1) // element number low was pushed
 	for isNumber(high) {
 		low, high = high, 2*high
 	}
@@ -109,8 +109,8 @@ func pushedBefore(e *object.Edit, side Side) int64 {
 	return high
 }
 
-// Search yields the elements of a list that have a value, from one end on, each with how many others stand before it
-// there. It looks at up to most elements, 0 for all. A nil object is a key that does not exist.
+// Search yields the elements that equal value, with their distance from the starting end. It examines no more than most
+// elements, or all if most is 0. A nil object is a missing key.
 func Search(o *object.Object, from Side, value []byte, most int64) iter.Seq2[int64, Item] {
 	return func(yield func(int64, Item) bool) {
 		passed := int64(0)
@@ -126,7 +126,7 @@ func Search(o *object.Object, from Side, value []byte, most int64) iter.Seq2[int
 	}
 }
 
-// SortKeysOf are the spots of up to limit elements that have a value, from one end on.
+// SortKeysOf returns the sort keys of up to limit elements that equal value, starting at one end.
 func SortKeysOf(o *object.Object, from Side, value []byte, limit int64) (found []SortKey) {
 	for _, it := range Search(o, from, value, 0) {
 		found = append(found, it.SortKey.clone())
@@ -137,7 +137,7 @@ func SortKeysOf(o *object.Object, from Side, value []byte, limit int64) (found [
 	return found
 }
 
-// GapNextTo is the place beside an element of a list, at one side of it. It fails with ErrNoRoom.
+// GapNextTo returns the insertion point on one side of a list element. It fails with ErrNoRoom.
 func GapNextTo(o *object.Object, pivot SortKey, side Side) (Gap, error) {
 	gap, ok := gapBeside(pivot, neighbor(o, pivot, side), side)
 	if !ok {
@@ -146,16 +146,16 @@ func GapNextTo(o *object.Object, pivot SortKey, side Side) (Gap, error) {
 	return gap, nil
 }
 
-// Insert adds a value to a list at a place.
+// Insert adds a value to a list at a gap.
 func Insert(e *object.Edit, at Gap, value []byte) {
 	e.Put(insertedName(e.Dot(), at), bytes.Clone(value))
 }
 
-// neighbor is the spot of the element at one side of another, empty when that is the last there.
+// neighbor returns the sort key of the adjacent element on one side, or an empty key at the end of the list.
 func neighbor(o *object.Object, of SortKey, side Side) SortKey {
 	from := of
 	if side == Right {
-		from += "\x00" // what comes first behind it
+		from += "\x00" // its immediate successor
 	}
 	for it := range Items(o, !side, from) {
 		return it.SortKey.clone()
@@ -164,14 +164,18 @@ func neighbor(o *object.Object, of SortKey, side Side) SortKey {
 }
 
 // SetItem gives an element of a list another value.
-func SetItem(e *object.Edit, spot SortKey, value []byte) { e.Put(listName(spot), bytes.Clone(value)) }
+func SetItem(e *object.Edit, sortKey SortKey, value []byte) {
+	e.Put(listName(sortKey), bytes.Clone(value))
+}
 
-// HasItem reports whether a list has an element at a spot. A nil object is a key that does not exist.
-func HasItem(o *object.Object, spot SortKey) bool { return o != nil && o.Cell(listName(spot)) != nil }
+// HasItem reports whether a list has an element at a sort key. A nil object is a missing key.
+func HasItem(o *object.Object, sortKey SortKey) bool {
+	return o != nil && o.Cell(listName(sortKey)) != nil
+}
 
-// RemoveItem removes an element of a list and reports whether it was there.
-func RemoveItem(e *object.Edit, spot SortKey) bool {
-	name := listName(spot)
+// RemoveItem removes an element of a list and reports whether it existed.
+func RemoveItem(e *object.Edit, sortKey SortKey) bool {
+	name := listName(sortKey)
 	if e.Cell(name) == nil {
 		return false
 	}
@@ -198,7 +202,7 @@ func Pop(e *object.Edit, side Side, n int64) (values [][]byte) {
 	return [][]byte{it.Value()}
 }
 
-// take removes up to n elements from an end of a list, after a look at each.
+// take removes up to n elements from an end of a list, calling look for each first.
 func take(e *object.Edit, side Side, n int64, look func(Item)) {
 	if n <= 0 {
 		return
@@ -221,7 +225,8 @@ func take(e *object.Edit, side Side, n int64, look func(Item)) {
 	}
 }
 
-// Trim removes all elements but n from an index on. It costs what stays or what goes, whichever is less.
+// Trim keeps only the n elements starting at index first. Its cost is proportional to the elements kept or those
+// removed, whichever are fewer.
 func Trim(e *object.Edit, first, n int64) {
 	o := e.Object()
 	total := o.Count(object.List)
@@ -246,8 +251,8 @@ func Trim(e *object.Edit, first, n int64) {
 	take(e, Right, right, func(Item) {})
 }
 
-// clearBut clears a list in rows but for some elements, where this edit has changed nothing yet and there is nothing
-// else under the key. Else it does nothing.
+// clearBut clears a list in a tree, except for the elements in stay. It does nothing if the edit already has changes,
+// or the key holds anything besides the list.
 func clearBut(e *object.Edit, o *object.Object, stay []SortKey) bool {
 	deadline := 0
 	if o.Cell(object.ExpiryCell) != nil {
@@ -266,8 +271,7 @@ func clearBut(e *object.Edit, o *object.Object, stay []SortKey) bool {
 
 func (s SortKey) clone() SortKey { return SortKey(strings.Clone(string(s))) }
 
-// copyItems puts the elements of a list into an empty one, at the positions that they have. So it does no harm when it
-// happens twice.
+// copyItems copies a list's elements into an empty list. It keeps their positions, and is therefore idempotent.
 func copyItems(e *object.Edit, o *object.Object) {
 	for it := range Items(o, Left, "") {
 		e.Put(listName(it.SortKey), bytes.Clone(it.Value()))

@@ -267,7 +267,7 @@ func TestNoRoom(t *testing.T) {
 			return
 		}
 		outer, pivot, side = pivot, SortKey(insertedName(dot, gap)[1:]), !side
-		if len(pivot) > anchorSize+1+maxBeside {
+		if len(pivot) > anchorSize+1+maxSuffix {
 			t.Fatalf("a position of %d bytes", len(pivot))
 		}
 	}

@@ -8,38 +8,38 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Lookup tells which elements a collection has, a hash, set or sorted set. A walk over another collection asks for them
-// in the order of their places. It walks along then, for to look an element up takes as long as some steps. The
-// collection must stay as it is.
+// Lookup tests membership in a hash, set or sorted set. When queries come in hash order, as from a scan of another
+// collection, it reads ahead sequentially, because a point lookup costs as much as several steps of a scan. The
+// collection must not change.
 type Lookup struct {
 	o    *object.Object // nil for a key that does not exist
 	kind object.Kind
 
-	// near are the elements from a place on, without a gap, and last says that none follow.
+	// near buffers consecutive elements, starting at the hash from. last means that none follow.
 	from  ElementHash
-	near  []placed
+	near  []hashedName
 	last  bool
-	asked int // how many were asked for among them
-	ahead int // how many are read the next time
-	alone int // how many are to be looked up before walking along is tried again
+	asked int // queries answered from near
+	ahead int // the size of the next read-ahead
+	alone int // point lookups left before reading ahead is tried again
 }
 
-// placed is an element with its place.
-type placed struct {
-	place ElementHash
-	name  string
+// hashedName is an element's name with its hash.
+type hashedName struct {
+	hash ElementHash
+	name string
 }
 
-func (e placed) compare(o placed) int {
-	return cmp.Or(cmp.Compare(e.place, o.place), strings.Compare(e.name, o.name))
+func (e hashedName) compare(o hashedName) int {
+	return cmp.Or(cmp.Compare(e.hash, o.hash), strings.Compare(e.name, o.name))
 }
 
 const (
-	// lookupFirst and lookupMost are how many elements are read at a time.
+	// lookupFirst and lookupMost are the initial and maximum read-ahead, in elements.
 	lookupFirst, lookupMost = 16, 512
-	// lookupSteps is how many steps take as long as a look-up.
+	// lookupSteps is the cost of a point lookup, in steps of a scan.
 	lookupSteps = 8
-	// lookupAlone is how many elements are looked up where those that are asked for are far apart.
+	// lookupAlone is the number of point lookups to make after queries prove too sparse for reading ahead.
 	lookupAlone = 64
 )
 
@@ -53,7 +53,7 @@ func (l *Lookup) Has(name string) bool {
 	if l.o == nil || l.o.Outline == nil {
 		return has(l.o, l.kind, []byte(name))
 	}
-	e := placed{placeOf([]byte(name)), name}
+	e := hashedName{hashOf([]byte(name)), name}
 	if !l.isNear(e) {
 		if l.alone == 0 && l.asked*lookupSteps < len(l.near) {
 			l.near, l.last, l.ahead, l.alone = nil, false, lookupFirst, lookupAlone
@@ -62,23 +62,23 @@ func (l *Lookup) Has(name string) bool {
 			l.alone--
 			return has(l.o, l.kind, []byte(name))
 		}
-		l.read(e.place)
+		l.read(e.hash)
 	}
 	l.asked++
-	_, found := slices.BinarySearchFunc(l.near, e, placed.compare)
+	_, found := slices.BinarySearchFunc(l.near, e, hashedName.compare)
 	return found
 }
 
-// isNear reports whether near tells of an element.
-func (l *Lookup) isNear(e placed) bool {
-	return e.place >= l.from && (l.last || len(l.near) > 0 && e.compare(l.near[len(l.near)-1]) <= 0)
+// isNear reports whether an element is within the range that near covers.
+func (l *Lookup) isNear(e hashedName) bool {
+	return e.hash >= l.from && (l.last || len(l.near) > 0 && e.compare(l.near[len(l.near)-1]) <= 0)
 }
 
-// read reads the elements from a place on, up to the first beyond it.
+// read buffers elements starting at a hash, through at least the first with a greater hash.
 func (l *Lookup) read(from ElementHash) {
 	l.from, l.near, l.last, l.asked = from, l.near[:0], true, 0
 	for el := range Elements(l.o, l.kind, from) {
-		l.near = append(l.near, placed{el.Hash, strings.Clone(el.Name)})
+		l.near = append(l.near, hashedName{el.Hash, strings.Clone(el.Name)})
 		if len(l.near) >= l.ahead && el.Hash > from {
 			l.last = false
 			break

@@ -45,7 +45,7 @@ func ParseFloat(b []byte) (*big.Float, bool) {
 	return x, true
 }
 
-// parseDecimal sets x to the number that b says, rounded once: the digits and the power of ten make an exact fraction.
+// parseDecimal sets x to the number in b, rounded once: the digits and the power of ten make an exact fraction.
 func parseDecimal(x *big.Float, b []byte) bool {
 	digits, scale, rest, ok := splitNumber(b, "0123456789")
 	if !ok {
@@ -89,7 +89,8 @@ func parseHexadecimal(x *big.Float, b []byte) bool {
 	return true
 }
 
-// splitNumber takes the digits off the front of b, a point among them left out. scale is how many stood behind it.
+// splitNumber consumes the leading digits of b, skipping a point among them. scale is the number of digits after the
+// point.
 func splitNumber(b []byte, allowed string) (digits string, scale int, rest []byte, ok bool) {
 	var text strings.Builder
 	point := false
@@ -110,8 +111,8 @@ func splitNumber(b []byte, allowed string) (digits string, scale int, rest []byt
 	return text.String(), scale, nil, text.Len() > 0
 }
 
-// splitExponent reads what follows the digits: nothing, or the letter and an exponent. One of more than seven digits
-// is cut there, as no number of so few digits can make up for it.
+// splitExponent reads what follows the digits: nothing, or the letter and an exponent. An exponent is truncated to
+// seven digits, since no mantissa of the allowed length could compensate for it.
 func splitExponent(b []byte, letter byte) (int, bool) {
 	if len(b) == 0 {
 		return 0, true

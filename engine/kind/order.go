@@ -8,15 +8,15 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// SortKey is where an element stands in a type whose elements have an order: of a list the name of its position, of a
-// sorted set the score and the member, of a stream the ID. Spots compare as byte strings.
+// SortKey orders the elements of an ordered type. It is the position in a list, the score and member in a sorted set,
+// and the ID in a stream. Sort keys compare as byte strings.
 type SortKey string
 
-// MaxSortKey is above the spots of all elements.
+// MaxSortKey is above the sort keys of all elements.
 const MaxSortKey SortKey = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
 
-// spotOf is where the element of a cell stands. It is false of cells that are no elements of an ordered type.
-func spotOf(name object.CellName, versions []causal.Version) (SortKey, bool) {
+// sortKeyOf returns the sort key of a cell. It reports false if the cell is not an element of an ordered type.
+func sortKeyOf(name object.CellName, versions []causal.Version) (SortKey, bool) {
 	if len(versions) == 0 || len(name) < 2 {
 		return "", false
 	}
@@ -33,8 +33,8 @@ func spotOf(name object.CellName, versions []causal.Version) (SortKey, bool) {
 	}
 }
 
-// spots are those of all elements, in order.
-func spots(o *object.Object, kind object.Kind) (out []SortKey) {
+// sortKeys returns the sort keys of all elements, in order.
+func sortKeys(o *object.Object, kind object.Kind) (out []SortKey) {
 	if o == nil {
 		return nil
 	}
@@ -42,7 +42,7 @@ func spots(o *object.Object, kind object.Kind) (out []SortKey) {
 		if c.Name.Kind() != kind {
 			break
 		}
-		if s, ok := spotOf(c.Name, c.Versions); ok {
+		if s, ok := sortKeyOf(c.Name, c.Versions); ok {
 			out = append(out, SortKey(string([]byte(s))))
 		}
 	}
@@ -50,7 +50,7 @@ func spots(o *object.Object, kind object.Kind) (out []SortKey) {
 	return out
 }
 
-// orderOf is the order of an object's elements in rows; nil when it has none there.
+// orderOf returns the order of the elements in an object's tree, or nil if it has none there.
 func orderOf(o *object.Object, kind object.Kind) *order {
 	if o == nil || o.Outline == nil {
 		return nil
@@ -61,8 +61,8 @@ func orderOf(o *object.Object, kind object.Kind) *order {
 		if c.Name.Kind() != kind {
 			continue
 		}
-		from, was := spotOf(c.Name, o.Outline.Stored(c.Name))
-		to, is := spotOf(c.Name, c.Versions)
+		from, was := sortKeyOf(c.Name, o.Outline.Stored(c.Name))
+		to, is := sortKeyOf(c.Name, c.Versions)
 		if was == is && from == to {
 			continue
 		}
@@ -84,7 +84,7 @@ type order struct {
 	gone, added []SortKey // in order
 }
 
-// ascend visits the spots from one on.
+// ascend visits the sort keys in ascending order, starting at from.
 func (x *order) ascend(from SortKey, visit func(SortKey) bool) {
 	next, _ := slices.BinarySearch(x.added, from)
 	stopped := false
@@ -104,7 +104,7 @@ func (x *order) ascend(from SortKey, visit func(SortKey) bool) {
 	addedBefore("", true)
 }
 
-// descend visits the spots below one, downwards.
+// descend visits the sort keys below before, in descending order.
 func (x *order) descend(before SortKey, visit func(SortKey) bool) {
 	next, _ := slices.BinarySearch(x.added, before)
 	stopped := false
@@ -124,7 +124,7 @@ func (x *order) descend(before SortKey, visit func(SortKey) bool) {
 	addedAbove("")
 }
 
-// at is the spot of a rank, which is not negative and below the total.
+// at returns the sort key of a rank, which is not negative and below the total.
 func (x *order) at(rank int64) (found SortKey, ok bool) {
 	if len(x.gone)+len(x.added) == 0 {
 		return x.storedAt(rank)
@@ -143,29 +143,29 @@ func (x *order) at(rank int64) (found SortKey, ok bool) {
 	return found, ok
 }
 
-// rank is the number of elements below a spot.
-func (x *order) rank(spot SortKey) int64 {
-	gone, _ := slices.BinarySearch(x.gone, spot)
-	added, _ := slices.BinarySearch(x.added, spot)
-	return x.storedRank(spot) - int64(gone) + int64(added)
+// rank returns the number of elements below a sort key.
+func (x *order) rank(sortKey SortKey) int64 {
+	gone, _ := slices.BinarySearch(x.gone, sortKey)
+	added, _ := slices.BinarySearch(x.added, sortKey)
+	return x.storedRank(sortKey) - int64(gone) + int64(added)
 }
 
-// Ascend yields the spots of a list or sorted set from one on, upwards.
+// Ascend yields the sort keys of a list or sorted set in ascending order, starting at from.
 func Ascend(o *object.Object, kind object.Kind, from SortKey) iter.Seq[SortKey] {
 	if x := orderOf(o, kind); x != nil {
 		return func(yield func(SortKey) bool) { x.ascend(from, yield) }
 	}
-	all := spots(o, kind)
+	all := sortKeys(o, kind)
 	i, _ := slices.BinarySearch(all, from)
 	return slices.Values(all[i:])
 }
 
-// Descend yields the spots of a list or sorted set below one, downwards.
+// Descend yields the sort keys of a list or sorted set below before, in descending order.
 func Descend(o *object.Object, kind object.Kind, before SortKey) iter.Seq[SortKey] {
 	if x := orderOf(o, kind); x != nil {
 		return func(yield func(SortKey) bool) { x.descend(before, yield) }
 	}
-	all := spots(o, kind)
+	all := sortKeys(o, kind)
 	i, _ := slices.BinarySearch(all, before)
 	return func(yield func(SortKey) bool) {
 		for _, s := range slices.Backward(all[:i]) {
@@ -176,9 +176,9 @@ func Descend(o *object.Object, kind object.Kind, before SortKey) iter.Seq[SortKe
 	}
 }
 
-// SpotAt is the spot with so many others below it, false when there are no more than that. A negative rank counts from
-// the end, -1 being the last.
-func SpotAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
+// SortKeyAt returns the sort key with a rank, or false if the rank is out of range. A negative rank counts from the
+// end, -1 being the last.
+func SortKeyAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	if o == nil {
 		return "", false
 	}
@@ -190,18 +190,18 @@ func SpotAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	case rank < 0 || rank >= total:
 		return "", false
 	case o.Outline == nil:
-		return spots(o, kind)[rank], true
+		return sortKeys(o, kind)[rank], true
 	case len(o.Outline.Changed) == 0:
 		return index{o.Outline.Tree, kind}.storedAt(rank)
 	}
 	return orderOf(o, kind).at(rank)
 }
 
-// RankOf is the number of elements below a spot, whether or not an element stands there.
-func RankOf(o *object.Object, kind object.Kind, spot SortKey) int64 {
+// RankOf returns the number of elements below a sort key, whether or not an element has that key.
+func RankOf(o *object.Object, kind object.Kind, sortKey SortKey) int64 {
 	if x := orderOf(o, kind); x != nil {
-		return x.rank(spot)
+		return x.rank(sortKey)
 	}
-	i, _ := slices.BinarySearch(spots(o, kind), spot)
+	i, _ := slices.BinarySearch(sortKeys(o, kind), sortKey)
 	return int64(i)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// packed reads a payload of numbers and strings. What is missing or malformed reads as zero, and bad tells of it.
+// packed reads a payload of numbers and strings. Missing or malformed input reads as zero, and sets bad.
 type packed struct {
 	rest []byte
 	bad  bool
@@ -22,13 +22,13 @@ func (p *packed) number() uint64 {
 	return n
 }
 
-// signed is a number in the zigzag order of package binary: 0, -1, 1, -2.
+// signed reads a number in the zigzag encoding of package binary: 0, -1, 1, -2.
 func (p *packed) signed() int64 {
 	n := p.number()
 	return int64(n>>1) ^ -int64(n&1)
 }
 
-// bytes are a part of the payload.
+// bytes reads a string, which shares memory with the payload.
 func (p *packed) bytes() []byte {
 	n := p.number()
 	if n > uint64(len(p.rest)) {

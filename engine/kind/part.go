@@ -7,10 +7,10 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Part is what an object has from a cell on, as an object that can be copied by itself: fields come with their
-// deadlines, and the first part has all that is of no element. It takes about so many bytes, and has two elements at
-// least: of a stream the head, and the first entry. Cells from end on are another part's, where end is not empty. next
-// is where the next part begins, empty behind the last.
+// Part returns the cells of o in [from, end) as an object that can be copied on its own; an empty end means no limit.
+// Fields come with their deadlines, and the first part has all cells that belong to no element. A part has about most
+// bytes, but at least two elements: for a stream, the head and the first entry. next is the start of the next part, or
+// empty after the last.
 func Part(o *object.Object, from, end object.CellName, most int) (part *object.Object, next object.CellName) {
 	part = &object.Object{Context: o.Context}
 	attributes := o.HasAttributes(object.Hash)
@@ -47,7 +47,7 @@ func Part(o *object.Object, from, end object.CellName, most int) (part *object.O
 	return part, next
 }
 
-// CopyMore adds a further part to what Copy has made of the first.
+// CopyMore adds another part to a key whose first part was written by Copy.
 func CopyMore(e *object.Edit, o *object.Object, later func()) {
 	for i, k := range slices.Backward(o.Kinds()) {
 		if k.Kind == object.Stream {
@@ -63,13 +63,13 @@ func CopyMore(e *object.Edit, o *object.Object, later func()) {
 	}
 }
 
-// unfinishedCell marks a key of which further parts are to come. It is of no type.
+// unfinishedCell is an untyped cell that marks a key with more parts to come.
 const unfinishedCell object.CellName = "\x00r"
 
 // Unfinished reports whether further parts of the key are to come.
 func Unfinished(o *object.Object) bool { return o != nil && o.Cell(unfinishedCell) != nil }
 
-// SetUnfinished says whether further parts are to come.
+// SetUnfinished records whether further parts are to come.
 func SetUnfinished(e *object.Edit, more bool) {
 	switch {
 	case more:

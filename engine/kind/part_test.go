@@ -23,8 +23,8 @@ func shownOf(o *object.Object) string {
 	for el := range Elements(o, object.Set, 0) {
 		text += el.Name + ","
 	}
-	for spot := range Ascend(o, object.ZSet, "") {
-		text += fmt.Sprint(spot.Member(), spot.Score(), ",")
+	for sortKey := range Ascend(o, object.ZSet, "") {
+		text += fmt.Sprint(sortKey.Member(), sortKey.Score(), ",")
 	}
 	for it := range ItemsFrom(o, 0) {
 		text += string(it.Value()) + ","

@@ -8,28 +8,28 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// The position of a list's element is what its cell's name has behind the type. Positions compare as byte strings:
+// The position of a list element is its cell name without the type. Positions compare as byte strings:
 //
 //	anchor, middle                  an element that was pushed
 //	anchor, digits, time, node      an element inserted next to it: before it if the digits are below middle,
 //	                                otherwise after it
 //
-// An anchor is the time of a push, counted from the origin upwards for pushes at the right and downwards for those at
-// the left (8 bytes), the node (8), and an index among what it pushed (1 to 9). So a push needs to read nothing of the
-// list, its elements stay together whatever comes beside them, and a position is as long after ten million pushes as
-// after one. What a node pushes is beyond all that it has seen, popped elements included, for its clock is: see
+// An anchor consists of the time of a push (8 bytes), counted up from the origin for the right end and down for the
+// left; the node (8); and the element's index within the push (1 to 9). A push therefore reads nothing from the list,
+// its elements are not interleaved with concurrent ones, and positions do not grow with the number of pushes. A node
+// pushes beyond all elements that it has seen, including popped ones, because its clock is ahead of them: see
 // causal.Clock.Observe.
 //
-// Digits are chosen between those of the two neighbors (between). An anchor is not the beginning of another one, and a
-// time and a node are issued for one edit, so no two elements ever have one position.
+// Digits are chosen between those of the two neighbors (see between). No anchor is a prefix of another, and a time and
+// node identify one edit, so positions are unique.
 const (
-	origin     = 1 << 63
-	middle     = 0x80
-	behindAll  = 0xff  // above what stands behind any anchor
-	anchorSize = 8 + 8 // besides the index
-	tieSize    = 8 + 8
-	// maxBeside bounds what stands behind an anchor.
-	maxBeside = 1024
+	origin        = 1 << 63
+	middle        = 0x80
+	aboveSuffixes = 0xff  // greater than any suffix of an anchor
+	anchorSize    = 8 + 8 // besides the index
+	tieSize       = 8 + 8
+	// maxSuffix limits the length of the suffix that follows an anchor.
+	maxSuffix = 1024
 )
 
 // Side is an end of a list.
@@ -58,7 +58,7 @@ func pushedName(dot causal.Dot, side Side, n int64) object.CellName {
 	return object.CellName(append(appendIndex(b, index), middle))
 }
 
-// anchorOf is the anchor that a position begins with, empty when it has none.
+// anchorOf returns the anchor that a position begins with, or empty if it has none.
 func anchorOf(s SortKey) SortKey {
 	if len(s) <= anchorSize {
 		return ""
@@ -70,8 +70,8 @@ func anchorOf(s SortKey) SortKey {
 	return s[:size]
 }
 
-// Indexes are encoded so that they compare as byte strings and none is the beginning of another: in one byte around
-// indexZero, or in a byte that tells how many follow. Negative ones are the complements of positive ones.
+// The encoding of indexes is order-preserving and prefix-free: one byte around indexZero, or a length byte and that
+// many more. Negative indexes are the complements of positive ones.
 const (
 	indexZero = 0x80
 	smallest  = 0x60 // from here on an index takes more than one byte
@@ -100,7 +100,7 @@ func appendIndex(b []byte, i int64) []byte {
 	return b
 }
 
-// indexSize is the length of an index that begins with a byte.
+// indexSize returns the length of an encoded index, given its first byte.
 func indexSize(first byte) int {
 	if first < indexZero {
 		first = ^first
@@ -108,18 +108,17 @@ func indexSize(first byte) int {
 	return 1 + max(0, int(first)-indexZero-smallest)
 }
 
-// Gap is a place between two neighbors of a list: what the position of an element there begins with.
+// Gap is an insertion point between two neighbors in a list: the prefix of the new element's position.
 type Gap string
 
-// gapBeside is the place beside an element at one side of it, where outer is the next there, or empty when there is
-// none. It has the anchor of the element, so nothing but what is inserted there concurrently can come between; and it
-// is on the element's side of what was pushed at that anchor, which may have been removed here and be there elsewhere.
-// It is false when there is no room.
+// gapBeside returns the gap on one side of pivot, or false if there is no room. outer is the neighbor on that side, or
+// empty. The gap has pivot's anchor, so only concurrent insertions can come between the two. It is also on pivot's side
+// of the element pushed at that anchor, which may be removed here but still exist on another replica.
 func gapBeside(pivot, outer SortKey, side Side) (Gap, bool) {
 	anchor := anchorOf(pivot)
 	low, high := "", string(pivot[len(anchor):])
 	if side == Right {
-		low, high = high, string([]byte{behindAll})
+		low, high = high, string([]byte{aboveSuffixes})
 	}
 	if rest, same := strings.CutPrefix(string(outer), string(anchor)); same && outer != "" {
 		if side == Right {
@@ -134,13 +133,13 @@ func gapBeside(pivot, outer SortKey, side Side) (Gap, bool) {
 		low = max(low, pushed)
 	}
 	digits, ok := between(low, high)
-	if !ok || len(digits)+tieSize > maxBeside {
+	if !ok || len(digits)+tieSize > maxSuffix {
 		return "", false
 	}
 	return Gap(string(anchor) + string(digits)), true
 }
 
-// insertedName names the cell of an element that an edit puts at a place.
+// insertedName names the cell of an element that an edit inserts at a gap.
 func insertedName(dot causal.Dot, at Gap) object.CellName {
 	b := make([]byte, 0, 1+len(at)+tieSize)
 	b = append(append(b, byte(object.List)), at...)
@@ -149,18 +148,17 @@ func insertedName(dot causal.Dot, at Gap) object.CellName {
 }
 
 const (
-	// spareDigits is how many more digits are taken than are needed where those of the neighbors leave no room, so that
-	// many of the next fit without any.
+	// spareDigits is the number of extra digits added when the neighbors leave no room, so that many later insertions
+	// need no more.
 	spareDigits = 6
-	// stride is how far from a neighbor an element is put. A program that inserts one after the other at one place has
-	// 2¹³ of them and more before digits are added; an order that halves the gap each time, the worst that can be, some
-	// 40.
+	// stride is the distance of a new element from its neighbor. It allows at least 2¹³ consecutive insertions at one
+	// point before digits are added, and about 40 in the worst case, where each halves the gap.
 	stride = 1 << 36
 )
 
-// between chooses digits so that whatever begins with them is between what stands behind an anchor at two neighbors. It
-// is near the one with more digits, which was inserted later: most often the next comes between the new one and the
-// other. It is false when there is no room.
+// between chooses digits such that every suffix that starts with them sorts between the suffixes low and high. They are
+// close to the neighbor with more digits, which was inserted later, because the next insertion usually falls between
+// the new element and the other neighbor. It reports false if there is no room.
 func between(low, high string) (digits []byte, ok bool) {
 	gap, width := int64(0), 0
 	widen := func() {
@@ -172,7 +170,7 @@ func between(low, high string) (digits []byte, ok bool) {
 	}
 	if gap < 2 {
 		for gap < 2 {
-			if gap < 0 || width > maxBeside {
+			if gap < 0 || width > maxSuffix {
 				return nil, false
 			}
 			widen()
@@ -205,7 +203,7 @@ func digitAt(s string, i int) int64 {
 	return 0
 }
 
-// countDigits is the number of digits in what stands behind an anchor.
+// countDigits returns the number of digits in the suffix of an anchor.
 func countDigits(s string) int {
 	if len(s) > tieSize {
 		return len(s) - tieSize

@@ -7,11 +7,11 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What is written over a part of what a client has seen, a field or all types but one, supersedes of that part what the
-// node holds, and no more: to claim that a context is covered says so of every cell. What the client has seen and the
-// node has not is a sibling when it arrives. A coordinator asks R replicas first.
+// A write that resolves only part of a key (a field, or all types but one) supersedes only versions that the node
+// holds. It cannot adopt the client's context, because a context applies to every cell. A version that the client has
+// seen and the node has not becomes a sibling when it arrives. The coordinator reads R replicas first.
 
-// SetFieldSeen gives a field a value over what a client has seen of it. What else the node holds of it stays beside.
+// SetFieldSeen sets a field, superseding the versions that a client has seen. Other versions remain as siblings.
 func SetFieldSeen(e *object.Edit, field, value []byte, seen Seen) {
 	name := elementName(object.Hash, field)
 	stays := func(v *causal.Version) bool { return !seen.Context.Covers(v.Dot) }
@@ -45,7 +45,7 @@ func (el *Element) Conflicted(o *object.Object) bool {
 	return len(el.cell.Versions) > 1 && FieldConflicted(o, []byte(el.Name))
 }
 
-// Others are the cells of all types but that of which a client has seen a version of.
+// Others returns the cells of types other than keep that have a version the client has seen.
 func Others(o *object.Object, keep object.Kind, seen Seen) (names []object.CellName) {
 	for c := range o.From("") {
 		covered := slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return seen.Context.Covers(v.Dot) })
@@ -56,7 +56,7 @@ func Others(o *object.Object, keep object.Kind, seen Seen) (names []object.CellN
 	return names
 }
 
-// RemoveSeen removes what a client has seen of some cells, at least one.
+// RemoveSeen removes the versions that a client has seen from the named cells. names must not be empty.
 func RemoveSeen(e *object.Edit, names []object.CellName, seen Seen) {
 	var left settled
 	if slices.ContainsFunc(names, func(name object.CellName) bool { return name.Kind() == object.String }) {

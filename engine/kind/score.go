@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// The first byte of a version of a member says whether it is a score that was set, or a sum. The score that
-// it shows alone follows, then what it takes to join it with others:
+// The first byte of a member's version distinguishes an assigned score from a sum. Next is the score of this version
+// alone, and then the state needed to merge it with others:
 //
 //	'=' score (8), settled totals
 //	'+' score (8), base: 0, or 1, dot (24) and score (8); number of settled totals (uvarint),
@@ -21,29 +21,28 @@ const (
 	scoreEnd     = 1 + 8
 )
 
-// standing is a member of a sorted set taken apart: the score that was set last, and what each actor has counted since.
-// Of concurrent standings the newest base holds; of the totals of one actor, the latest; what any has settled is
-// settled.
-type standing struct {
+// scoreState is the decoded state of a sorted set member: the last assigned score (the base), and each actor's
+// increments since. A merge takes the newest base, each actor's latest total, and the union of the settled totals.
+type scoreState struct {
 	hasBase bool
 	base    float64
 	baseDot causal.Dot
-	settled totals // what the scores that were set have seen of running totals
+	settled totals // the running totals that assignments have superseded
 	running totals
 }
 
-// standingOf joins the versions of a member.
-func standingOf(versions []causal.Version) standing {
-	var s standing
+// scoreStateOf joins the versions of a member.
+func scoreStateOf(versions []causal.Version) scoreState {
+	var s scoreState
 	for i := range versions {
-		if one, ok := readStanding(&versions[i]); ok {
+		if one, ok := readScoreState(&versions[i]); ok {
 			s = s.join(one)
 		}
 	}
 	return s
 }
 
-func (s standing) join(o standing) standing {
+func (s scoreState) join(o scoreState) scoreState {
 	if o.hasBase && (!s.hasBase || s.baseDot.Compare(o.baseDot) < 0) {
 		s.hasBase, s.base, s.baseDot = true, o.base, o.baseDot
 	}
@@ -51,8 +50,8 @@ func (s standing) join(o standing) standing {
 	return s
 }
 
-// score is the base and all that is not settled. The sum is exact, and rounded once.
-func (s *standing) score() float64 {
+// score returns the base plus all unsettled increments. The sum is exact, and rounded once.
+func (s *scoreState) score() float64 {
 	if math.IsInf(s.base, 0) {
 		return s.base
 	}
@@ -60,7 +59,7 @@ func (s *standing) score() float64 {
 	return sum.float64()
 }
 
-func (s *standing) sum() dyadic {
+func (s *scoreState) sum() dyadic {
 	sum := dyadicOf(s.base)
 	for _, t := range s.running {
 		switch i, ok := s.settled.find(t); {
@@ -73,18 +72,18 @@ func (s *standing) sum() dyadic {
 	return sum
 }
 
-// set is the standing after a score was set over this one: its totals are settled. own is the epoch in which the actor
-// of the dot goes on counting, 0 when it has to begin one.
-func (s *standing) set(score float64, dot causal.Dot, own causal.Time) standing {
+// set returns the state after assigning a score, which settles all totals. own is the epoch of the total that the dot's
+// actor continues, or 0 if it must start a new one.
+func (s *scoreState) set(score float64, dot causal.Dot, own causal.Time) scoreState {
 	settled := s.settled.join(s.running)
 	if own != 0 {
 		settled = settled.join(totals{s.ownTotal(dot, own)})
 	}
-	return standing{hasBase: true, base: score, baseDot: dot, settled: settled.latest(maxSettled)}
+	return scoreState{hasBase: true, base: score, baseDot: dot, settled: settled.latest(maxSettled)}
 }
 
-// count is the standing after the score became another by an increment. own is as with set.
-func (s *standing) count(score float64, dot causal.Dot, own causal.Time) standing {
+// count returns the state after an increment that results in score. own is as in set.
+func (s *scoreState) count(score float64, dot causal.Dot, own causal.Time) scoreState {
 	if own == 0 {
 		own = dot.Time
 	}
@@ -95,8 +94,8 @@ func (s *standing) count(score float64, dot causal.Dot, own causal.Time) standin
 	return out
 }
 
-// ownTotal is what the actor of a dot has counted in an epoch, as of the dot.
-func (s *standing) ownTotal(dot causal.Dot, epoch causal.Time) total {
+// ownTotal returns the total of the dot's actor in an epoch, as of the dot.
+func (s *scoreState) ownTotal(dot causal.Dot, epoch causal.Time) total {
 	own := total{actor: dot.Actor, epoch: epoch, at: dot.Time}
 	seen := s.settled.join(s.running)
 	if i, ok := seen.find(own); ok {
@@ -105,16 +104,16 @@ func (s *standing) ownTotal(dot causal.Dot, epoch causal.Time) total {
 	return own
 }
 
-// ownEpoch is the epoch in which an actor goes on counting: the one in which its own version has a total as of itself.
-// When there is none, others have written over it, or it was removed, and what the actor counted after they saw it may
-// come back.
+// ownEpoch returns the epoch whose total an actor continues: the one in which its own version has a total as of that
+// version's write. If there is none, the version was overwritten by others or removed, and increments that they had not
+// seen may reappear.
 func ownEpoch(versions []causal.Version, actor causal.Actor) causal.Time {
 	for i := range versions {
 		v := &versions[i]
 		if v.Dot.Actor != actor {
 			continue
 		}
-		s, _ := readStanding(v)
+		s, _ := readScoreState(v)
 		for _, list := range []totals{s.running, s.settled} {
 			for _, t := range list {
 				if t.actor == actor && t.at == v.Dot.Time {
@@ -126,8 +125,8 @@ func ownEpoch(versions []causal.Version, actor causal.Actor) causal.Time {
 	return 0
 }
 
-// unsettled are the running totals of which something counts.
-func (s *standing) unsettled() (out totals) {
+// unsettled returns the running totals that still contribute to the score.
+func (s *scoreState) unsettled() (out totals) {
 	for _, t := range s.running {
 		if i, ok := s.settled.find(t); !ok || s.settled[i].at < t.at {
 			out = append(out, t)
@@ -136,8 +135,8 @@ func (s *standing) unsettled() (out totals) {
 	return out
 }
 
-// payload is the version that says s, which shows score.
-func (s *standing) payload(score float64) []byte {
+// payload encodes s, whose visible score is score.
+func (s *scoreState) payload(score float64) []byte {
 	if len(s.running) == 0 {
 		b := appendScore(append(make([]byte, 0, scoreEnd), scoreSet), score)
 		return s.settled.append(b)
@@ -175,8 +174,8 @@ func dotAt(b []byte) causal.Dot {
 	}
 }
 
-// readStanding reads a version. It reports false where it is none.
-func readStanding(v *causal.Version) (s standing, ok bool) {
+// readScoreState decodes a version. It reports false if the payload is malformed.
+func readScoreState(v *causal.Version) (s scoreState, ok bool) {
 	b := v.Payload
 	if len(b) < scoreEnd {
 		return s, false
@@ -207,7 +206,7 @@ func readStanding(v *causal.Version) (s standing, ok bool) {
 	return s, ok
 }
 
-// total is what one actor has counted for a member in one epoch, as of one of its writes.
+// total is the sum of one actor's increments to a member in one epoch, as of one of its writes.
 type total struct {
 	actor causal.Actor
 	epoch causal.Time
@@ -227,7 +226,7 @@ func (t total) compare(o total) int {
 
 func (t totals) find(o total) (int, bool) { return slices.BinarySearchFunc(t, o, total.compare) }
 
-// join has the later of two totals of the same actor and epoch. Neither is changed.
+// join merges two lists, keeping the later total for each actor and epoch. It modifies neither.
 func (t totals) join(o totals) totals {
 	if len(t) == 0 {
 		return o
@@ -262,7 +261,7 @@ func (t totals) latest(n int) totals {
 
 const totalSize = 8 + 8 + 8 + 8
 
-// append gives each total: node, birth, epoch, time of the write (8 bytes each), length of the sum (uvarint), sum.
+// append writes for each total: node, birth, epoch, time of the write (8 bytes each), length of the sum (uvarint), sum.
 func (t totals) append(b []byte) []byte {
 	var sum []byte
 	for _, one := range t {
@@ -277,7 +276,7 @@ func (t totals) append(b []byte) []byte {
 	return b
 }
 
-// readTotals reads at most n totals, up to the end of b. It reports false when b is something else.
+// readTotals reads at most n totals, up to the end of b. It reports false if b is malformed.
 func readTotals(b []byte, n int) (t totals, rest []byte, ok bool) {
 	for ; n > 0 && len(b) > 0; n-- {
 		if len(b) < totalSize {

@@ -86,7 +86,7 @@ func TestOneActorHasOneTotal(t *testing.T) {
 			}
 		})
 	}
-	s := standingOf(o.Cell(elementName(object.ZSet, []byte("m"))).Versions)
+	s := scoreStateOf(o.Cell(elementName(object.ZSet, []byte("m"))).Versions)
 	if len(s.settled) > 1 || len(s.running) > 1 {
 		t.Errorf("%d settled and %d running totals", len(s.settled), len(s.running))
 	}
@@ -113,8 +113,8 @@ func TestTotalsAreBounded(t *testing.T) {
 	}
 }
 
-// FuzzStanding reads what might come from a damaged disk or another version.
-func FuzzStanding(f *testing.F) {
+// FuzzScoreState reads what might come from a damaged disk or another version.
+func FuzzScoreState(f *testing.F) {
 	var seed []byte
 	base := at(nil, 1, 10, func(e *object.Edit) { SetScore(e, []byte("m"), 2) })
 	for i := range 3 {
@@ -128,7 +128,7 @@ func FuzzStanding(f *testing.F) {
 		scoreOf(versions[:1])
 		scoreOf(versions)
 		ownEpoch(versions, causal.Actor{})
-		s := standingOf(versions)
+		s := scoreStateOf(versions)
 		next := s.count(1, causal.Dot{Time: 3}, 0)
 		next.payload(1)
 	})

@@ -27,8 +27,8 @@ func ParseScore(b []byte) (float64, bool) {
 	return x, true
 }
 
-// ParseReach reads an end of a range of scores: a number behind a parenthesis when it is excluded. Blanks before the
-// number are skipped, nothing is 0, and what is beyond the range of a float64 is an infinity.
+// ParseReach parses a bound of a score range: a number, preceded by a parenthesis if exclusive. Leading blanks are
+// skipped, an empty number is 0, and one that overflows a float64 is infinite.
 func ParseReach(b []byte) (Reach[float64], bool) {
 	var r Reach[float64]
 	if len(b) > 0 && b[0] == '(' {
@@ -44,8 +44,8 @@ func ParseReach(b []byte) (Reach[float64], bool) {
 
 func namesInfinity(b []byte) bool { return bytes.ContainsAny(b, "iI") }
 
-// parseFloat64 reads what strtod reads. Of what Go reads as well it leaves out NaN and underscores, and it takes
-// hexadecimal digits without an exponent.
+// parseFloat64 accepts the syntax of strtod. Unlike Go's parser it rejects NaN and underscores, and accepts hexadecimal
+// digits without an exponent.
 func parseFloat64(b []byte) (float64, bool) {
 	if len(b) == 0 || bytes.ContainsAny(b, "_") {
 		return 0, false
@@ -61,8 +61,8 @@ func parseFloat64(b []byte) (float64, bool) {
 	return x, !math.IsNaN(x)
 }
 
-// ParseMemberReach reads an end of a range of members: - or +, or a member behind a bracket, or a parenthesis when it
-// is excluded.
+// ParseMemberReach parses a bound of a member range: -, +, or a member preceded by a bracket (inclusive) or a
+// parenthesis (exclusive).
 func ParseMemberReach(b []byte) (Reach[string], bool) {
 	switch {
 	case string(b) == "-":

@@ -12,8 +12,7 @@ type Seen struct {
 	settled settled
 }
 
-// Token prints a context token for all that o is: a nil object, of a key without a write, gives a token that covers
-// nothing.
+// Token encodes a context token that covers all of o. For a nil object, the token covers nothing.
 func Token(key object.Key, o *object.Object) string {
 	if o == nil {
 		return object.EncodeToken(key, object.Token{})

@@ -6,11 +6,11 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// HasMember reports whether a set has a member. A nil object is a key that does not exist.
+// HasMember reports whether a set has a member. A nil object is a missing key.
 func HasMember(o *object.Object, member []byte) bool { return has(o, object.Set, member) }
 
-// AddMember adds a member to a set, and reports whether it was not there. A present member is written again: an
-// addition wins over a removal that does not know of it.
+// AddMember adds a member to a set, and reports whether it is new. A present member is written again: an addition wins
+// over a concurrent removal.
 func AddMember(e *object.Edit, member []byte) bool {
 	name := editedName(e, object.Set, member)
 	added := e.Cell(name) == nil
@@ -22,7 +22,7 @@ func AddMember(e *object.Edit, member []byte) bool {
 }
 
 // KeepMemberOrder is called before a set is filled with members that have an order already, as by COPY and RESTORE.
-// Unless all are integers, it has leading integers listed too, which would otherwise be sorted.
+// Unless all are integers, it adds leading integers to the insertion list too, since they would otherwise be sorted.
 func KeepMemberOrder(e *object.Edit, members [][]byte) {
 	if len(members) <= MaxListpack && slices.ContainsFunc(members, func(m []byte) bool { return !isInteger(m) }) {
 		e.Put(setOrderCell, slices.Clone(insertionList(e.Cell(setOrderCell))))
@@ -49,7 +49,7 @@ func copyMembers(e *object.Edit, o *object.Object) {
 // MemberCell names the cell of a member of a set, which has no payload.
 func MemberCell(member string) object.CellName { return elementName(object.Set, []byte(member)) }
 
-// RemoveMember removes a member from a set and reports whether it was there.
+// RemoveMember removes a member from a set and reports whether it existed.
 func RemoveMember(e *object.Edit, member []byte) bool {
 	name := editedName(e, object.Set, member)
 	if e.Cell(name) == nil {

@@ -6,10 +6,10 @@ import (
 	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
-// A HyperLogLog is a string that holds a sketch, as in Redis. Sketches among the concurrent values of a string are one
-// value, which has counted what each of them has. It stands where the newest of them does.
+// A HyperLogLog is a string that holds a sketch, as in Redis. Concurrent sketches are shown as one value, their union,
+// which ranks among the siblings as the newest of them.
 
-// sketched is the newest value of a string's cell, joined with the others when it is a sketch.
+// sketched returns the newest value of a string's cell, joined with the others when it is a sketch.
 func sketched(c *object.Cell) []byte {
 	newest := c.Newest().Value()
 	if len(c.Versions) == 1 || !hyperloglog.Is(newest) {
@@ -28,12 +28,12 @@ func joinSketches(versions []causal.Version, sketch []byte) []byte {
 	}
 	joined, err := hyperloglog.Join(all...)
 	if err != nil {
-		panic("kind: what is a sketch cannot be joined") // Is has said that it can
+		panic("kind: what is a sketch cannot be joined") // Is has validated it
 	}
 	return joined
 }
 
-// otherValues are the values of a string's cell besides that which is shown, from newer to older.
+// otherValues returns the siblings of a string's visible value, from newest to oldest.
 func otherValues(c *object.Cell) []Sibling {
 	var out []Sibling
 	joined := len(c.Versions) > 1 && hyperloglog.Is(c.Newest().Value())
@@ -51,8 +51,8 @@ func otherValues(c *object.Cell) []Sibling {
 	return out
 }
 
-// putSeen puts a value beside those that are left, which the client has not seen. A sketch takes the sketches in: they
-// would be shown as one anyway, and as versions of their own nothing would bound them.
+// putSeen writes a value as a sibling of those that the client has not seen. A sketch absorbs the other sketches: they
+// would be shown as one anyway, and nothing would limit their number as separate versions.
 func putSeen(e *object.Edit, value []byte, seen causal.Context) {
 	c := e.Cell(object.ValueCell)
 	if c == nil || !hyperloglog.Is(value) {

@@ -15,16 +15,16 @@ func entryName(id StreamID) object.CellName {
 	return object.CellName(id.appendName(append(make([]byte, 0, 1+idSize), byte(object.Stream))))
 }
 
-// StreamEntry is what a stream holds under one ID. It is valid until the next is asked for.
+// StreamEntry is what a stream holds under one ID. It is valid for one iteration.
 type StreamEntry struct {
 	ID   StreamID
 	cell *object.Cell
 }
 
-// maxPerID bounds the entries of one ID that are looked at. There are as many as there are sides that were given it.
+// maxPerID limits the entries read for one ID. There is one for each side of a partition that was given the ID.
 const maxPerID = 64
 
-// Values are the fields and values of an entry, alternating. Under an ID that clients have given on two sides of a
+// Values returns the fields and values of an entry, alternating. Under an ID that clients have given on two sides of a
 // partition there are several entries, the newest last; equal ones count as one.
 func (s *StreamEntry) Values() [][][]byte {
 	var all [][][]byte
@@ -44,7 +44,7 @@ func (s *StreamEntry) Values() [][][]byte {
 	return all
 }
 
-// entryPayload holds entries one behind the other: the number of their strings, and each with its length.
+// entryPayload encodes consecutive entries, each as a count and that many length-prefixed strings.
 func entryPayload(entries ...[][]byte) []byte {
 	size := 0
 	for _, values := range entries {
@@ -63,7 +63,7 @@ func entryPayload(entries ...[][]byte) []byte {
 	return b
 }
 
-// StreamEntries yields the entries from one ID to another, both included, in ascending order.
+// StreamEntries yields the entries from one ID to another, inclusive, in ascending order.
 func StreamEntries(o *object.Object, from, to StreamID) iter.Seq[StreamEntry] {
 	return func(yield func(StreamEntry) bool) {
 		if o == nil {
@@ -78,7 +78,7 @@ func StreamEntries(o *object.Object, from, to StreamID) iter.Seq[StreamEntry] {
 	}
 }
 
-// StreamEntriesBack yields the entries from one ID down to another, both included.
+// StreamEntriesBack yields the entries from one ID down to another, inclusive.
 func StreamEntriesBack(o *object.Object, from, to StreamID) iter.Seq[StreamEntry] {
 	return func(yield func(StreamEntry) bool) {
 		if o == nil {
@@ -97,7 +97,7 @@ func StreamEntriesBack(o *object.Object, from, to StreamID) iter.Seq[StreamEntry
 	}
 }
 
-// entryID is false of the head and of cells that are no entries.
+// entryID returns the ID of an entry's cell. It reports false for the head and other cells.
 func entryID(c *object.Cell) (StreamID, bool) {
 	if c.Name.Kind() != object.Stream {
 		return StreamID{}, false
@@ -108,7 +108,7 @@ func entryID(c *object.Cell) (StreamID, bool) {
 // HasEntry reports whether a stream has an entry of that ID.
 func HasEntry(o *object.Object, id StreamID) bool { return o != nil && o.Cell(entryName(id)) != nil }
 
-// EntryOf is the entry of an ID.
+// EntryOf returns the entry of an ID.
 func EntryOf(o *object.Object, id StreamID) (StreamEntry, bool) {
 	if o == nil {
 		return StreamEntry{}, false
@@ -117,7 +117,7 @@ func EntryOf(o *object.Object, id StreamID) (StreamEntry, bool) {
 	return StreamEntry{id, c}, c != nil
 }
 
-// StreamLength is the number of entries, those of one ID counted once.
+// StreamLength returns the number of entries, those of one ID counted once.
 func StreamLength(o *object.Object) int64 {
 	if o == nil {
 		return 0
@@ -129,7 +129,7 @@ func StreamLength(o *object.Object) int64 {
 	return n
 }
 
-// FirstEntry is the ID of the first entry, false when there is none.
+// FirstEntry returns the ID of the first entry, or false if there is none.
 func FirstEntry(o *object.Object) (StreamID, bool) {
 	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
 		return entry.ID, true
@@ -137,7 +137,7 @@ func FirstEntry(o *object.Object) (StreamID, bool) {
 	return StreamID{}, false
 }
 
-// LastEntry is the ID of the last entry, false when there is none.
+// LastEntry returns the ID of the last entry, or false if there is none.
 func LastEntry(o *object.Object) (StreamID, bool) {
 	for entry := range StreamEntriesBack(o, MaxStreamID, StreamID{}) {
 		return entry.ID, true
@@ -145,8 +145,8 @@ func LastEntry(o *object.Object) (StreamID, bool) {
 	return StreamID{}, false
 }
 
-// BeginStream is called before a stream is added to that may not exist. Groups and deadlines that another node has
-// changed while the key was removed must not come back with it.
+// BeginStream must be called before adding to a stream that may not exist. It keeps groups and deadlines that were
+// changed concurrently with the key's deletion from reappearing.
 func BeginStream(e *object.Edit) {
 	if o := e.Object(); o.Tombstone() && o.HasAttributes(object.Stream) {
 		Clear(e)
@@ -162,8 +162,8 @@ func MakeStream(e *object.Edit) {
 	}
 }
 
-// AddEntry adds an entry whose ID is above that of the head. automatic says that the ID is one of NextID, made as home
-// or not.
+// AddEntry adds an entry whose ID is above the head's last ID. automatic means that the ID came from NextID, and home
+// is the argument that NextID was given.
 func AddEntry(e *object.Edit, id StreamID, values [][]byte, automatic, home bool) {
 	h := headOfCell(e.Cell(headCell))
 	h.Last, h.first = laterID(h.Last, id), earlierID(h.first, id)
@@ -177,7 +177,7 @@ func AddEntry(e *object.Edit, id StreamID, values [][]byte, automatic, home bool
 	e.Put(entryName(id), entryPayload(values))
 }
 
-// RemoveEntry removes an entry as XDEL does, and reports whether it was there.
+// RemoveEntry removes an entry as XDEL does, and reports whether it existed.
 func RemoveEntry(e *object.Edit, id StreamID) bool {
 	if e.Cell(entryName(id)) == nil {
 		return false
@@ -190,7 +190,7 @@ func RemoveEntry(e *object.Edit, id StreamID) bool {
 	return true
 }
 
-// EndRemovals is called after RemoveEntry. It notes where the stream begins when the first entries were removed.
+// EndRemovals is called after RemoveEntry. It records where the stream begins when the first entries were removed.
 func EndRemovals(e *object.Edit) {
 	h := headOfCell(e.Cell(headCell))
 	first, some := FirstEntry(e.Object())
@@ -203,7 +203,7 @@ func EndRemovals(e *object.Edit) {
 	}
 }
 
-// SetStream sets what the head says. Nil leaves a part as it is.
+// SetStream sets the fields of the head. A nil argument leaves its field unchanged.
 func SetStream(e *object.Edit, last StreamID, added *uint64, maxDeleted *StreamID) {
 	h := headOfCell(e.Cell(headCell))
 	h.Last = last
@@ -219,9 +219,8 @@ func SetStream(e *object.Edit, last StreamID, added *uint64, maxDeleted *StreamI
 	h.put(e)
 }
 
-// LoadStream makes a key that was cleared a stream of entries, which ascend, and of what they do not tell: the last ID,
-// the greatest that was removed, and how many were added. Under one ID there may be several. All are those of the actor
-// of this edit.
+// LoadStream fills a cleared key with a stream: its entries in ascending order, the last ID, the greatest deleted ID,
+// and the number of entries ever added. An ID may have several entries. All are attributed to the edit's actor.
 func LoadStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries iter.Seq2[StreamID, [][][]byte]) {
 	h := &StreamHead{Last: last, MaxDeleted: maxDeleted, first: last}
 	*h.writer(e.Dot().Actor) = streamWriter{actor: e.Dot().Actor, last: last, added: added}
@@ -232,8 +231,8 @@ func LoadStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries
 	h.put(e)
 }
 
-// copyStream makes a stream of what o shows. Its entries are those of the actor that copies now, so positions of groups
-// are told by ID alone.
+// copyStream copies the stream in o. The entries are attributed to the copying actor, so each group's positions reduce
+// to one ID.
 func copyStream(e *object.Edit, o *object.Object) {
 	from := HeadOf(o)
 	LoadStream(e, from.Last, from.MaxDeleted, from.Added(), func(yield func(StreamID, [][][]byte) bool) {
@@ -262,7 +261,7 @@ func copyStream(e *object.Edit, o *object.Object) {
 	}
 }
 
-// writtenBy reports whether yes says so of an actor that has written the entry.
+// writtenBy reports whether any writer of the entry satisfies yes.
 func (s *StreamEntry) writtenBy(yes func(causal.Actor) bool) bool {
 	return slices.ContainsFunc(s.cell.Versions, func(v causal.Version) bool { return yes(v.Dot.Actor) })
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Consumer is a consumer of a group. Of concurrent versions the later of each moment counts.
+// Consumer is a consumer of a group. A merge takes the maximum of each timestamp.
 type Consumer struct {
-	// Seen and Active are the Unix milliseconds at which it asked for entries last, and at which it was given some;
-	// Active is -1 when it never was.
+	// Seen and Active are the times of its last read attempt and last delivery, in Unix milliseconds. Active is -1
+	// before the first delivery.
 	Seen, Active int64
 }
 
@@ -18,7 +18,7 @@ func consumerName(group, consumer []byte) object.CellName {
 	return object.CellName(append(withinGroup(consumerCells, group), consumer...))
 }
 
-// ConsumerOf is a consumer of a group, nil when there is none of that name.
+// ConsumerOf returns a consumer of a group, or nil if there is none of that name.
 func ConsumerOf(o *object.Object, group, name []byte) *Consumer {
 	if o == nil {
 		return nil
@@ -38,7 +38,7 @@ func consumerOfCell(c *object.Cell) *Consumer {
 	return out
 }
 
-// Consumers yields the consumers of a group in the order of their names.
+// Consumers yields the consumers of a group in name order.
 func Consumers(o *object.Object, group []byte) iter.Seq2[string, *Consumer] {
 	return func(yield func(string, *Consumer) bool) {
 		for name, c := range streamCells(o, withinGroup(consumerCells, group)) {
@@ -49,13 +49,13 @@ func Consumers(o *object.Object, group []byte) iter.Seq2[string, *Consumer] {
 	}
 }
 
-// PutConsumer makes a consumer, or changes the present one.
+// PutConsumer creates or updates a consumer.
 func PutConsumer(e *object.Edit, group, name []byte, c Consumer) {
 	e.Put(consumerName(group, name), binary.AppendVarint(binary.AppendVarint(nil, c.Seen), c.Active))
 }
 
-// RemoveConsumer removes a consumer and what is pending for it, and returns how much that was. It costs what is pending
-// in the group.
+// RemoveConsumer removes a consumer and its pending entries, and returns their number. It scans all of the group's
+// pending entries.
 func RemoveConsumer(e *object.Edit, o *object.Object, group, name []byte) (pending int64) {
 	e.Remove(consumerName(group, name))
 	var ids []StreamID

@@ -5,11 +5,11 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// manyPassed is from how many entries on that were passed over in search of late ones it is noted that there are none,
-// since they were removed.
+// manyPassed is the number of entries that a search for late arrivals must skip before the group records that there are
+// none, because they were removed.
 const manyPassed = 64
 
-// Delivery is a step of a group through its stream.
+// Delivery is the result of one read by a consumer group.
 type Delivery struct {
 	// IDs are the entries that are delivered, ascending.
 	IDs []StreamID
@@ -19,8 +19,9 @@ type Delivery struct {
 	changed bool
 }
 
-// Deliver finds up to limit entries that a group was not given yet, 0 for any number, and calls visit with each. It
-// costs what it finds; after a partition, once, also what was added since its beginning.
+// Deliver visits up to limit entries that have not been delivered to a group; 0 means no limit. Its cost is
+// proportional to the result, except once after a partition, when it also scans the entries added since the partition
+// began.
 func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEntry)) *Delivery {
 	d := &Delivery{group: *g}
 	h := HeadOf(o)
@@ -63,7 +64,7 @@ func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEn
 // Changed reports whether the group has advanced.
 func (d *Delivery) Changed() bool { return d.changed }
 
-// Put notes how far the group is.
+// Put stores the group's new position.
 func (d *Delivery) Put(e *object.Edit, name []byte) { d.group.put(e, name) }
 
 // PutPending makes the delivered entries pending. It belongs in the same edit as Put.
@@ -74,7 +75,7 @@ func (d *Delivery) PutPending(e *object.Edit, group []byte, p Pending) {
 	}
 }
 
-// count takes an entry that is delivered into Last and Read.
+// count updates Last and Read for a delivered entry.
 func (g *StreamGroup) count(s *streamCounts, id StreamID) {
 	if !g.Last.Before(id) {
 		if g.Read != EntriesUnknown {
@@ -90,7 +91,7 @@ func (g *StreamGroup) count(s *streamCounts, id StreamID) {
 	g.Last = id
 }
 
-// Lag is the number of entries that the group was not given yet, false when that is not known.
+// Lag returns the number of entries that the group was not given yet, or false if that is not known.
 func (g *StreamGroup) Lag(o *object.Object, h *StreamHead) (int64, bool) {
 	s := &streamCounts{o: o, h: h}
 	added := int64(h.Added())
@@ -104,7 +105,7 @@ func (g *StreamGroup) Lag(o *object.Object, h *StreamHead) (int64, bool) {
 	return added - read, read != EntriesUnknown
 }
 
-// streamCounts tells how many entries there were up to an ID, as far as the counts of the stream tell that.
+// streamCounts derives the number of entries up to an ID from the stream's counters, where possible.
 type streamCounts struct {
 	o *object.Object
 	h *StreamHead
@@ -114,7 +115,7 @@ type streamCounts struct {
 	looked  bool // firstID and some are known
 }
 
-// first is the ID of the first entry, false when there is none.
+// first returns the ID of the first entry, or false if there is none.
 func (s *streamCounts) first() (StreamID, bool) {
 	if !s.looked {
 		s.firstID, s.some = FirstEntry(s.o)
@@ -123,8 +124,8 @@ func (s *streamCounts) first() (StreamID, bool) {
 	return s.firstID, s.some
 }
 
-// removedFrom reports whether an entry of that ID or a later one may have been removed from amid the stream. What was
-// removed from its beginning leaves no gap.
+// removedFrom reports whether an entry of that ID or a later one may have been removed from the middle of the stream.
+// Trimming its beginning leaves no gap.
 func (s *streamCounts) removedFrom(id StreamID) bool {
 	if s.h.MaxDeleted == (StreamID{}) || s.h.MaxDeleted.Before(id) {
 		return false
@@ -133,8 +134,8 @@ func (s *streamCounts) removedFrom(id StreamID) bool {
 	return some && !s.h.MaxDeleted.Before(first)
 }
 
-// upTo is the number of entries that were added up to an ID where the counts tell it, as they do at the ends of the
-// stream; else EntriesUnknown.
+// upTo returns the number of entries added up to an ID if the counters determine it, as they do at the ends of the
+// stream, and otherwise EntriesUnknown.
 func (s *streamCounts) upTo(id StreamID) int64 {
 	added := int64(s.h.Added())
 	first, some := s.first()

@@ -9,8 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What belongs to the groups of a stream are attributes: cells named by None (1 byte), the type (1), what it is (1),
-// and of
+// Consumer groups are stored in attributes: cells whose name is None (1 byte), the type (1), a tag (1), and then for
 //
 //	a group              its name
 //	a group's acks       its name
@@ -44,42 +43,42 @@ func groupName(group []byte) object.CellName {
 	return object.CellName(streamAttribute(groupCells, group))
 }
 
-// withinGroup begins the names of a group's consumers or pending entries.
+// withinGroup returns the name prefix of a group's consumers or pending entries.
 func withinGroup(what byte, group []byte) []byte {
 	return append(binary.AppendUvarint(streamAttribute(what), uint64(len(group))), group...)
 }
 
-// StreamGroup is a consumer group: how far it has read.
+// StreamGroup is the read position of a consumer group.
 //
-// An ID alone could not tell that. Entries that were added on the other side of a partition arrive late, with IDs below
-// those that the group was given meanwhile, and would never be delivered. But the IDs of one actor are ascending and
-// arrive in order, so what is left is told by a position for each actor that has added entries. Nodes will not do: a
-// node that has handed the stream over and forgotten it adds entries that arrive without its earlier ones.
+// A single ID is not enough. Entries added on the other side of a partition arrive late, with IDs below those delivered
+// meanwhile, and would never be delivered. But the IDs of one actor ascend and arrive in order, so the group keeps a
+// position for each actor that has added entries. One per node would not suffice: a node that has handed off and
+// forgotten the stream adds entries that arrive without its earlier ones.
 type StreamGroup struct {
 	// Last is the greatest ID that was delivered, or that the group was set to.
 	Last StreamID
 	// Read is the number of entries that were read, as Redis counts them, or EntriesUnknown.
 	Read int64
-	// set is when the group was made or set, which the later wins of concurrent ones, and wins over reading.
+	// set is when the group was created or repositioned. The later time wins a merge, also over concurrent reads.
 	set causal.Time
 	// base is what the group was set to: entries up to it are not delivered.
 	base StreamID
-	// seen are the positions beyond base, in the order of the actors; the latest, when there were many.
+	// seen holds the positions beyond base, sorted by actor. If there are too many, only the latest are kept.
 	seen []streamPosition
-	// before is the position of all others.
+	// before is the position of all other actors.
 	before StreamID
 }
 
 // EntriesUnknown stands for a number of entries read that is not known.
 const EntriesUnknown int64 = -1
 
-// streamPosition says that the entries of an actor are delivered up to an ID.
+// streamPosition means that the entries of an actor are delivered up to an ID.
 type streamPosition struct {
 	actor causal.Actor
 	id    StreamID
 }
 
-// GroupOf is a group of a stream, nil when there is none of that name.
+// GroupOf returns a group of a stream, or nil if there is none of that name.
 func GroupOf(o *object.Object, name []byte) *StreamGroup {
 	if o == nil {
 		return nil
@@ -98,7 +97,7 @@ func groupOfCell(c *object.Cell) *StreamGroup {
 	return g
 }
 
-// StreamGroups yields the groups of a stream in the order of their names.
+// StreamGroups yields the groups of a stream in name order.
 func StreamGroups(o *object.Object) iter.Seq2[string, *StreamGroup] {
 	return func(yield func(string, *StreamGroup) bool) {
 		for rest, c := range streamCells(o, streamAttribute(groupCells)) {
@@ -109,12 +108,12 @@ func StreamGroups(o *object.Object) iter.Seq2[string, *StreamGroup] {
 	}
 }
 
-// streamCells yields the cells whose names begin with a prefix, and what is behind it.
+// streamCells yields the cells whose names begin with a prefix, each with the rest of its name.
 func streamCells(o *object.Object, prefix []byte) iter.Seq2[string, *object.Cell] {
 	return cellsFrom(o, prefix, nil)
 }
 
-// cellsFrom is streamCells from prefix and rest on.
+// cellsFrom is streamCells, starting at the name prefix+rest.
 func cellsFrom(o *object.Object, prefix, rest []byte) iter.Seq2[string, *object.Cell] {
 	return func(yield func(string, *object.Cell) bool) {
 		if o == nil {
@@ -129,7 +128,7 @@ func cellsFrom(o *object.Object, prefix, rest []byte) iter.Seq2[string, *object.
 	}
 }
 
-// CountGroups is the number of groups.
+// CountGroups returns the number of groups.
 func CountGroups(o *object.Object) (n int) {
 	for range StreamGroups(o) {
 		n++
@@ -137,7 +136,7 @@ func CountGroups(o *object.Object) (n int) {
 	return n
 }
 
-// SetGroup makes a group, or sets the present one.
+// SetGroup creates or repositions a group.
 func SetGroup(e *object.Edit, name []byte, id StreamID, read int64) {
 	g := StreamGroup{Last: id, Read: read, set: e.Dot().Time, base: id}
 	g.put(e, name)
@@ -212,7 +211,7 @@ func (g *StreamGroup) find(actor causal.Actor) (int, bool) {
 		func(s streamPosition, actor causal.Actor) int { return s.actor.Compare(actor) })
 }
 
-// reach notes that the entries of an actor are delivered up to an ID.
+// reach records that the entries of an actor are delivered up to an ID.
 func (g *StreamGroup) reach(actor causal.Actor, id StreamID) {
 	at, ok := g.find(actor)
 	if !ok {
@@ -221,7 +220,7 @@ func (g *StreamGroup) reach(actor causal.Actor, id StreamID) {
 	g.seen[at].id = laterID(g.seen[at].id, id)
 }
 
-// position is up to where the entries of an actor are delivered.
+// position returns the ID up to which an actor's entries have been delivered.
 func (g *StreamGroup) position(actor causal.Actor) StreamID {
 	if at, ok := g.find(actor); ok {
 		return laterID(g.base, g.seen[at].id)
@@ -229,9 +228,8 @@ func (g *StreamGroup) position(actor causal.Actor) StreamID {
 	return laterID(g.base, g.before)
 }
 
-// undelivered is the ID behind which to look for entries that the group was not given, and whether there may be some:
-// what is behind Last, and what actors have added beyond the group's positions. A group that has all does not look at
-// the entries.
+// undelivered reports whether the group may have undelivered entries, and the ID after which to search. Those are
+// entries after Last, or beyond the group's position for their actor. A group that is up to date thus reads no entries.
 func (g *StreamGroup) undelivered(h *StreamHead) (some bool, behind StreamID) {
 	behind = g.Last
 	for i := range h.writers {

@@ -12,38 +12,38 @@ import (
 // it is the first cell of the type.
 var headCell = object.CellName([]byte{byte(object.Stream)})
 
-// StreamHead is what a stream knows besides its entries. Of concurrent versions the greater of each part counts. A
-// store that writes it has joined those it holds, so in general there is one.
+// StreamHead is a stream's metadata. A merge takes the maximum of each field. A write merges the store's versions, so
+// there is usually only one.
 type StreamHead struct {
 	// Last is the ID of the entry added last, which later ones must exceed, whether or not it is still there.
 	Last StreamID
 	// MaxDeleted is the greatest ID that XDEL has removed.
 	MaxDeleted StreamID
-	// first is an ID below which there are no entries. Without it a stream that is trimmed all the time would be walked
-	// from where it once began, over what a store still knows of removed rows. It holds across nodes as the least of
-	// all versions: for each entry there is one whose writer has seen it.
+	// first is a lower bound on the IDs of the entries, at which scans start instead of in the trimmed range. A merge
+	// takes the minimum, which is valid because each entry was seen by the writer of some version.
 	first StreamID
 	// home is the node that numbers automatic IDs 0, 1, 2, see NextID; 0 for none so far.
 	home causal.Node
-	// writers are the actors that have added entries, in their order; the latest, when there were many.
+	// writers are the actors that have added entries, sorted. If there are too many, only the latest are kept.
 	writers []streamWriter
 	// before is the number of entries that others have added.
 	before uint64
 }
 
-// streamWriter is what one actor has added to a stream. Its IDs are ascending, and a store with one of its entries has,
-// or had, all before.
+// streamWriter summarizes one actor's entries. Their IDs ascend, and a store that has one of them has, or had, all
+// earlier ones.
 type streamWriter struct {
 	actor causal.Actor
 	last  StreamID
 	added uint64
 }
 
-// maxWriters bounds the actors that a stream and its groups keep apart: a node becomes another with each restart. What
-// an earlier one has added while cut off is no longer told from what was delivered if it arrives after so many others.
+// maxWriters limits the actors that a stream and its groups track; each restart of a node creates a new one. If the
+// entries of a partitioned actor arrive after this many newer actors, they can no longer be distinguished from
+// delivered ones.
 const maxWriters = 16
 
-// HeadOf is the head of a stream, an empty one when it does not exist.
+// HeadOf returns the head of a stream, or an empty one if it does not exist.
 func HeadOf(o *object.Object) *StreamHead {
 	if o == nil {
 		return &StreamHead{}
@@ -62,7 +62,7 @@ func headOfCell(c *object.Cell) *StreamHead {
 	return h
 }
 
-// Added is the number of entries that were ever added.
+// Added returns the number of entries that were ever added.
 func (h *StreamHead) Added() (n uint64) {
 	n = h.before
 	for i := range h.writers {
@@ -72,7 +72,7 @@ func (h *StreamHead) Added() (n uint64) {
 }
 
 // IsHome reports whether a node is the stream's home, which only the first primary of the key's slot becomes: nodes
-// agree on which node that is, though some are cut off. A stream keeps its home when the ring changes, since nodes may
+// agree on which node that is, even during a partition. A stream keeps its home when the ring changes, since nodes may
 // learn of that at different times. first says that the node is that primary.
 func (h *StreamHead) IsHome(node causal.Node, first bool) bool {
 	return h.home == node || h.home == 0 && first
@@ -91,7 +91,7 @@ func (h *StreamHead) join(o *StreamHead) {
 	}
 }
 
-// writer is the part of an actor, which is made if there is none.
+// writer returns an actor's streamWriter, creating it if necessary.
 func (h *StreamHead) writer(actor causal.Actor) *streamWriter {
 	at, ok := slices.BinarySearchFunc(h.writers, actor,
 		func(w streamWriter, actor causal.Actor) int { return w.actor.Compare(actor) })
@@ -101,7 +101,7 @@ func (h *StreamHead) writer(actor causal.Actor) *streamWriter {
 	return &h.writers[at]
 }
 
-// put makes h the head.
+// put stores h as the stream's head.
 func (h *StreamHead) put(e *object.Edit) {
 	for len(h.writers) > maxWriters {
 		oldest := 0

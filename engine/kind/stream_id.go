@@ -9,10 +9,10 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// StreamID is the name of an entry of a stream: a Unix millisecond, as a rule, and a number within it.
+// StreamID identifies a stream entry: normally a Unix millisecond, and a sequence number within it.
 type StreamID struct{ MS, Seq uint64 }
 
-// MaxStreamID is the greatest.
+// MaxStreamID is the greatest ID.
 var MaxStreamID = StreamID{math.MaxUint64, math.MaxUint64}
 
 // Compare orders IDs.
@@ -40,13 +40,13 @@ func earlierID(a, b StreamID) StreamID {
 	return b
 }
 
-// String is the ID as clients see it.
+// String returns the ID as clients see it.
 func (id StreamID) String() string {
 	b := strconv.AppendUint(make([]byte, 0, 42), id.MS, 10)
 	return string(strconv.AppendUint(append(b, '-'), id.Seq, 10))
 }
 
-// Next is the ID behind id, false when there is none.
+// Next returns the ID after id, or false if there is none.
 func (id StreamID) Next() (StreamID, bool) {
 	if id.Seq++; id.Seq == 0 {
 		id.MS++
@@ -54,7 +54,7 @@ func (id StreamID) Next() (StreamID, bool) {
 	return id, id != StreamID{}
 }
 
-// Previous is the ID before id, false when there is none.
+// Previous returns the ID before id, or false if there is none.
 func (id StreamID) Previous() (StreamID, bool) {
 	if id == (StreamID{}) {
 		return id, false
@@ -81,17 +81,17 @@ func idOf(name string) (StreamID, bool) {
 	return StreamID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, true
 }
 
-// Automatic IDs are made without asking anybody, so no two nodes may make the same one. A node has a tag, 40 bits of
-// its number, at the low end of the sequence number, and a count above it. Only one node, the stream's home, numbers 0,
-// 1, 2 as a single server does: below 1<<tagBits, where no tagged number is, or with a tag of 0.
+// Automatic IDs are generated without coordination, but must be unique across nodes. The low bits of the sequence
+// number are therefore a tag, 40 bits of the node's id, with a count above them. Only one node, the stream's home,
+// numbers 0, 1, 2 like a single server: below 1<<tagBits, where there are no tagged numbers, or with a tag of 0.
 const tagBits = 40
 
 func tagOf(node causal.Node) uint64 {
 	return max(1, uint64(node)&(1<<tagBits-1))
 }
 
-// NextID is the ID of an entry that is added to a stream with this head under a dot, when the client leaves it to the
-// store. It is false when there is none left. Home says that the node is the stream's home, see StreamHead.IsHome.
+// NextID generates the ID for an entry added under a dot. It reports false if no ID is left. home indicates that the
+// node is the stream's home: see StreamHead.IsHome.
 //
 // The millisecond is that of the dot, which never repeats on a node, unless the stream is ahead of it. So IDs never go
 // backwards on one node, although its wall clock may, and although it may have forgotten the stream.
@@ -110,14 +110,13 @@ func (h *StreamHead) NextID(dot causal.Dot, home bool) (StreamID, bool) {
 	return h.NextIDIn(ms, dot, false)
 }
 
-// NextIDIn is NextID with a given millisecond, for as long as the sequence numbers in it last; then with the one behind
-// it.
+// NextIDIn is NextID for a given millisecond. It moves to the next millisecond when the sequence numbers run out.
 func (h *StreamHead) NextIDIn(ms uint64, dot causal.Dot, home bool) (StreamID, bool) {
 	id := StreamID{MS: ms}
 	switch counted := h.Last.Seq >> tagBits; {
 	case ms != h.Last.MS && home, h.Last == StreamID{} && home:
 		if ms == 0 {
-			id.Seq = 1 // 0-0 is no ID
+			id.Seq = 1 // 0-0 is not a valid ID
 		}
 		return id, true
 	case ms != h.Last.MS:
@@ -142,7 +141,7 @@ func (h *StreamHead) NextIDIn(ms uint64, dot causal.Dot, home bool) (StreamID, b
 // Exhausted reports whether no automatic ID is left.
 func (h *StreamHead) Exhausted() bool { return h.Last.MS == math.MaxUint64 && h.MillisecondExhausted() }
 
-// MillisecondExhausted reports whether no automatic ID is left in the millisecond of the last.
+// MillisecondExhausted reports whether no automatic ID is left in the millisecond of the last ID.
 func (h *StreamHead) MillisecondExhausted() bool {
 	return h.Last.Seq>>tagBits == math.MaxUint64>>tagBits
 }

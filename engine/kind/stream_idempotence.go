@@ -31,8 +31,8 @@ const sweptPerMessage = 4
 
 var idempotenceCell = object.CellName(streamAttribute(idempotenceCells))
 
-// Idempotence has the limits and counters of a stream's idempotent producers. Of concurrent versions the limits that
-// were set later count, and the greater of each counter.
+// Idempotence has the limits and counters of a stream's idempotent producers. A merge takes the limits that were set
+// last, and the maximum of each counter.
 type Idempotence struct {
 	// Duration is for how many seconds a message is remembered, from the time in its entry's ID on.
 	Duration uint64
@@ -42,7 +42,7 @@ type Idempotence struct {
 	Added, Duplicates uint64
 
 	set causal.Time // when the limits were set
-	// oldest is an ID below which there are no messages. It saves a walk over removed rows, like StreamHead.first.
+	// oldest is a lower bound on the entry IDs of the messages. Scans start there, as with StreamHead.first.
 	oldest StreamID
 }
 
@@ -51,7 +51,7 @@ type Message struct {
 	Producer, IID []byte
 	ID            StreamID
 
-	sequence uint64 // its place among the messages of the producer
+	sequence uint64 // its position among the producer's messages
 }
 
 // IdempotenceOf returns the state of a stream, which may be nil. used is false if the stream has the defaults because
@@ -100,8 +100,8 @@ func (m *Idempotence) expired(id StreamID, now int64) bool {
 	return id.MS <= uint64(now) && (uint64(now)-id.MS)/1000 >= m.Duration
 }
 
-// Recall returns the ID of the entry that a producer has added under an IID, unless it is forgotten by a Unix
-// millisecond.
+// Recall returns the ID of the entry that a producer has added under an IID, unless the message is forgotten by now, in
+// Unix milliseconds.
 func (m *Idempotence) Recall(o *object.Object, producer, iid []byte, now int64) (StreamID, bool) {
 	if o == nil {
 		return StreamID{}, false
@@ -184,7 +184,7 @@ func evict(e *object.Edit, o *object.Object, producer []byte, sequence uint64) {
 	}
 }
 
-// lastSequence is the sequence number of a producer's latest message, 0 if there is none.
+// lastSequence returns the sequence number of a producer's latest message, 0 if there is none.
 func lastSequence(o *object.Object, producer []byte) uint64 {
 	if o == nil {
 		return 0

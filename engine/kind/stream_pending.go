@@ -29,7 +29,7 @@ const (
 	deliveryTag = 'd' // followed by the group's epoch and the writers of the entry
 )
 
-// cellSource is an object, or an edit as it has left one so far.
+// cellSource is an object or an edit in progress.
 type cellSource interface {
 	Cell(name object.CellName) *object.Cell
 }
@@ -88,7 +88,7 @@ func isPending(all []acks, id StreamID, c *object.Cell) bool {
 		!slices.ContainsFunc(all, func(a acks) bool { return a.voids(id, c) })
 }
 
-// PendingOf is what is pending under an ID, nil for nothing, in an object or as an edit has left it so far.
+// PendingOf returns the pending entry with an ID in an object or edit, or nil.
 func PendingOf(o cellSource, group []byte, id StreamID) *Pending {
 	all := acksOf(o, group)
 	if c := o.Cell(pendingName(group, id)); isPending(all, id, c) {
@@ -97,7 +97,7 @@ func PendingOf(o cellSource, group []byte, id StreamID) *Pending {
 	return nil
 }
 
-// PendingEntries yields what is pending in a group from an ID on, in ascending order.
+// PendingEntries yields a group's pending entries in ascending order, starting at an ID.
 func PendingEntries(o *object.Object, group []byte, from StreamID) iter.Seq2[StreamID, *Pending] {
 	return func(yield func(StreamID, *Pending) bool) {
 		if o == nil {
@@ -130,7 +130,7 @@ func putClaim(e *object.Edit, name object.CellName, c *object.Cell, p Pending) {
 	e.PutBeside(name, append(p.encode(), trailer...), func(v *causal.Version) bool { return !isClaim(v) })
 }
 
-// putDelivery makes an entry pending that a group is given. marks has one element for each writer of the entry.
+// putDelivery makes a delivered entry pending. marks has one element for each writer of the entry.
 func putDelivery(e *object.Edit, group []byte, all []acks, marks []ackMark, p Pending) {
 	id, payload := marks[0].id, p.encode()
 	if !slices.ContainsFunc(all, func(a acks) bool { return a.passed(marks) }) { // else it would be void at once

@@ -5,8 +5,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// References tells which entries the groups of a stream still need, as far as this node knows: a group that another
-// node creates or sets back at the same time is not among them.
+// References determines which entries the groups of a stream still need, as far as this node knows: a group that
+// another node creates or sets back at the same time is not among them.
 type References struct {
 	o      *object.Object
 	names  [][]byte

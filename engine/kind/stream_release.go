@@ -10,10 +10,11 @@ import (
 )
 
 // XNACK releases a pending entry: it has no owner, and is claimed before all others, in the order of release. That is a
-// claim for the empty name whose Delivered is minus its place in that order. A node of an older release takes it for an
-// entry that has been idle since before 1970, which has the same effect.
+// claim for the empty name whose Delivered is minus its sequence number in that order. A node of an older release takes
+// it for an entry that has been idle since before 1970, which has the same effect.
 //
-// One cell of each group counts the releases. Concurrent releases may get the same place; their IDs decide then.
+// One cell of each group counts the releases. Concurrent releases may get the same sequence number, and are then
+// ordered by ID.
 
 func releasesName(group []byte) object.CellName {
 	return object.CellName(streamAttribute(releaseCells, group))
@@ -25,7 +26,7 @@ func (p *Pending) Released() bool { return p.Delivered < 0 && p.Consumer == "" }
 // OwnedBy reports whether the entry is pending for a consumer.
 func (p *Pending) OwnedBy(consumer string) bool { return p.Consumer == consumer && !p.Released() }
 
-// DeliveredAt is the Unix millisecond of the last delivery, 0 for a released entry.
+// DeliveredAt returns the Unix millisecond of the last delivery, 0 for a released entry.
 func (p *Pending) DeliveredAt() int64 {
 	if p.Released() {
 		return 0
@@ -39,28 +40,28 @@ const MaxDeliveries = math.MaxInt64
 // CountDelivery adds one to the deliveries.
 func (p *Pending) CountDelivery() { p.Deliveries = min(p.Deliveries, MaxDeliveries-1) + 1 }
 
-// Release makes an entry pending without an owner, behind those that were released before.
+// Release makes an entry pending without an owner, after those that were released before.
 func Release(e *object.Edit, group []byte, id StreamID, deliveries uint64) {
-	name, place := releasesName(group), uint64(0)
+	name, sequence := releasesName(group), uint64(0)
 	if c := e.Cell(name); c != nil {
 		for i := range c.Versions {
 			p := packed{rest: c.Versions[i].Payload}
-			place = max(place, p.number())
+			sequence = max(sequence, p.number())
 		}
 	}
-	place++
-	e.Put(name, binary.AppendUvarint(nil, place))
-	PutPending(e, group, id, Pending{Delivered: -int64(place), Deliveries: deliveries})
+	sequence++
+	e.Put(name, binary.AppendUvarint(nil, sequence))
+	PutPending(e, group, id, Pending{Delivered: -int64(sequence), Deliveries: deliveries})
 }
 
-// PendingEntry is what is pending under an ID.
+// PendingEntry is a pending entry with its ID.
 type PendingEntry struct {
 	ID StreamID
 	*Pending
 }
 
 // ClaimOrder returns the pending entries of a group that pass a filter: first the released ones in the order of their
-// release, then the others from the longest idle on. It costs what is pending in the group.
+// release, then the others by descending idle time. It scans all of the group's pending entries.
 func ClaimOrder(o *object.Object, group []byte, keep func(PendingEntry) bool) []PendingEntry {
 	var list []PendingEntry
 	for id, p := range PendingEntries(o, group, StreamID{}) {
@@ -77,7 +78,7 @@ func ClaimOrder(o *object.Object, group []byte, keep func(PendingEntry) bool) []
 	return list
 }
 
-// ReleasedEntries are the entries of a group that have no owner, in the order of their release.
+// ReleasedEntries returns the entries of a group that have no owner, in the order of their release.
 func ReleasedEntries(o *object.Object, group []byte) []PendingEntry {
 	return ClaimOrder(o, group, func(p PendingEntry) bool { return p.Released() })
 }

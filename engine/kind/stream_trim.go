@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// ReferencePolicy says what the deletion of an entry does about the groups that refer to it.
+// ReferencePolicy selects how deleting an entry affects the groups that refer to it.
 type ReferencePolicy uint8
 
 // The policies.
@@ -16,7 +16,7 @@ const (
 	OnlyAcknowledged                        // it is deleted only if all groups have read and acknowledged it
 )
 
-// StreamTrim says what is removed from the beginning of a stream.
+// StreamTrim specifies which entries to remove from the beginning of a stream.
 type StreamTrim struct {
 	// ByLength keeps MaxLength entries; else those from MinID on are kept.
 	ByLength  bool
@@ -32,7 +32,7 @@ type StreamTrim struct {
 // stream-node-max-entries.
 const trimBlock = 100
 
-// Drop removes what Doomed has named of the stream o, as the policy says.
+// Drop removes the entries that Doomed returned from the stream o, according to the policy.
 func (t *StreamTrim) Drop(e *object.Edit, o *object.Object, ids []StreamID) {
 	switch {
 	case len(ids) == 0:
@@ -77,7 +77,7 @@ func (t *StreamTrim) doomedOneByOne(o *object.Object) (ids []StreamID) {
 	return ids
 }
 
-// DropEntries removes what Doomed has named.
+// DropEntries removes the entries that Doomed returned.
 func DropEntries(e *object.Edit, ids []StreamID) {
 	if len(ids) == 0 {
 		return
@@ -92,7 +92,7 @@ func DropEntries(e *object.Edit, ids []StreamID) {
 	}
 }
 
-// Doomed are the entries to be removed. Finding them costs what their removal does.
+// Doomed returns the entries to remove, in time proportional to their number.
 func (t *StreamTrim) Doomed(o *object.Object) (ids []StreamID) {
 	if t.Policy != KeepReferences {
 		return t.doomedOneByOne(o)

@@ -8,13 +8,13 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Value is the string that the object shows: its newest value and the increments on top; nil when it has neither. The
-// caller must not change it.
+// Value returns the visible string: the newest value plus any increments, or nil if there is neither. The caller must
+// not modify it.
 func Value(o *object.Object) []byte {
 	if o == nil {
 		return nil
 	}
-	t := tallyOf(o)
+	t := counterOf(o)
 	return t.text()
 }
 
@@ -25,13 +25,13 @@ type Sibling struct {
 	Value []byte
 }
 
-// Values are the concurrent values of a string, first that which is shown, the others from newer to older. Increments
-// are part of the first. Equal values are no conflict: the newest stands for all of them.
+// Values returns the concurrent values of a string: the visible one, including increments, then the others from newest
+// to oldest. Equal values do not conflict, and only the newest of them is returned.
 func Values(o *object.Object) []Sibling {
 	if o == nil {
 		return nil
 	}
-	t := tallyOf(o)
+	t := counterOf(o)
 	if t.base == nil && len(t.increments) == 0 {
 		return nil
 	}
@@ -55,8 +55,8 @@ func Conflicted(o *object.Object) bool {
 	return c != nil && len(c.Versions) > 1 && len(Values(o)) > 1
 }
 
-// Set writes the whole value over all that the node holds of the key, of any type. The key's deadline goes, or stays
-// with keepTTL. The value is not copied: it must stay as it is for as long as the result of the edit is looked at.
+// Set replaces the key's local contents, of any type, with a string. It removes the deadline unless keepTTL is set. The
+// value is not copied, and must not change while the edit's result is in use.
 func Set(e *object.Edit, value []byte, keepTTL bool) {
 	deadline := object.NoDeadline
 	if keepTTL {
@@ -70,8 +70,8 @@ func Set(e *object.Edit, value []byte, keepTTL bool) {
 	}
 }
 
-// SetSeen writes the whole value over what a client has seen, whether the node holds that or not. What it holds besides
-// stays, as siblings or increments on top.
+// SetSeen writes a value that supersedes what a client has seen, even writes that the node has not received. Other
+// versions remain as siblings or increments.
 func SetSeen(e *object.Edit, value []byte, seen Seen) {
 	left := removeSeen(e, seen)
 	putSeen(e, bytes.Clone(value), seen.Context)
@@ -89,14 +89,14 @@ func removeSeen(e *object.Edit, seen Seen) settled {
 	return left
 }
 
-// leave puts down what a removal has settled, beside what others have.
+// leave stores the totals that a removal has settled, alongside those of concurrent writes.
 func (s settled) leave(e *object.Edit, seen Seen) {
 	if s = s.without(e); len(s) > 0 {
 		e.PutSeen(settledCell, s.encode(), seen.Context)
 	}
 }
 
-// Clear removes all that the node holds of the key, of any type, and leaves what it has settled by that.
+// Clear removes the key's local contents, of any type, and records the totals that this settles.
 func Clear(e *object.Edit) {
 	left := removed(e.Object(), everything, nil)
 	e.Clear()
@@ -105,9 +105,9 @@ func Clear(e *object.Edit) {
 	}
 }
 
-// Copy makes the key what o is, with its deadline and all that SIBLINGS shows: its types, and the concurrent values of
-// a string and of fields, from the oldest to that which shows. later is called between them, and gives what follows a
-// later dot.
+// Copy makes the key a copy of o, with its deadline and all that SIBLINGS shows: its types, and the concurrent values
+// of a string and of fields. They are written from the oldest to the visible one, and later is called between them to
+// advance the dot.
 func Copy(e *object.Edit, o *object.Object, later func()) {
 	Clear(e)
 	kinds := o.Kinds()
@@ -119,7 +119,7 @@ func Copy(e *object.Edit, o *object.Object, later func()) {
 	}
 	if at := o.Deadline(); at != object.NoDeadline {
 		if len(kinds) > 1 || Conflicted(o) {
-			later() // it is that of all values
+			later() // the deadline applies to all values
 		}
 		e.SetDeadline(at)
 	}
@@ -146,7 +146,7 @@ func copyKind(e *object.Edit, o *object.Object, k object.Kind, later func()) {
 	}
 }
 
-// putSiblings gives a cell concurrent values, of which the first is to show.
+// putSiblings writes concurrent values to a cell, such that the first is the visible one.
 func putSiblings(e *object.Edit, name object.CellName, values []Sibling, payload func([]byte) []byte, later func()) {
 	for i, v := range slices.Backward(values) {
 		e.PutBeside(name, payload(v.Value), func(*causal.Version) bool { return true })
@@ -158,8 +158,8 @@ func putSiblings(e *object.Edit, name object.CellName, values []Sibling, payload
 
 func everything(causal.Dot) bool { return true }
 
-// removed adds to left the totals that a removal of what seen covers settles: those of increments that go, and those
-// that were left by values that go.
+// removed adds to left the totals that are settled by removing the versions that seen covers: those of removed
+// increments, and those recorded by removed values.
 func removed(o *object.Object, seen func(causal.Dot) bool, left settled) settled {
 	for _, c := range o.Prefixed(stringPrefix) {
 		if v := c.Newest(); c.Name != object.ValueCell && seen(v.Dot) {

@@ -7,13 +7,12 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Commands that look at a part of a string, or change one, do so through these functions: a long string is not read for
-// it.
+// These functions read or write part of a string without loading all of a long one.
 
-// isText reports whether the string that o shows is its text, and that alone.
+// isText reports whether o's visible string is exactly its Text.
 func isText(o *object.Object) bool { return o.Text() != nil && len(o.Prefixed(stringPrefix)) == 1 }
 
-// Length is that of the string which o shows, 0 when o is nil.
+// Length returns the length of o's visible string, or 0 if o is nil.
 func Length(o *object.Object) int {
 	if isText(o) {
 		return o.Text().Len()
@@ -21,8 +20,7 @@ func Length(o *object.Object) int {
 	return len(Value(o))
 }
 
-// Substring is the bytes of the string from one on that are below another. What is beyond its end is left out. They
-// must not be changed.
+// Substring returns the bytes in [from, to), truncated to the string's length. The caller must not modify them.
 func Substring(o *object.Object, from, to int) []byte {
 	if isText(o) {
 		t := o.Text()
@@ -34,8 +32,7 @@ func Substring(o *object.Object, from, to int) []byte {
 	return value[min(from, to):to:to]
 }
 
-// Overwrite puts part into the string at a place, with zeros where the string ends before it. The key keeps its
-// deadline.
+// Overwrite writes part into the string at an offset, padding with zeros if necessary. The key keeps its deadline.
 func Overwrite(e *object.Edit, at int, part []byte) {
 	o := e.Object()
 	size := max(Length(o), at+len(part))
@@ -58,7 +55,7 @@ func Overwrite(e *object.Edit, at int, part []byte) {
 	}
 }
 
-// SameValue reports whether two objects show the same string. Both are of one task.
+// SameValue reports whether two objects show the same string. Both must have been read by the same task.
 func SameValue(a, b *object.Object) bool {
 	if isText(a) && isText(b) {
 		return a.Text().Same(b.Text())

@@ -9,25 +9,25 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// These functions tell which parts of a value the touched cells of a delta stand for.
+// These functions map the touched cells of a delta to the parts of a Redis value.
 
 // TouchedElement is a member or field that a change may have added, altered or removed.
 type TouchedElement struct {
 	Name []byte
-	// OnlyDeadline says that it is a field of which only the deadline was touched.
+	// OnlyDeadline means that it is a field of which only the deadline was touched.
 	OnlyDeadline bool
 }
 
-// TouchedElements are those of a hash, set or sorted set, each once.
+// TouchedElements returns the touched elements of a hash, set or sorted set, each once.
 func TouchedElements(d *object.Delta, of object.Kind) (all []TouchedElement) {
 	at := make(map[object.CellName]int, len(d.Touched))
 	for i := range d.Touched {
 		name, start, deadline := d.Touched[i].Name, elementAt, false
-		if name.Owner() != of || strings.HasPrefix(string(name), string(dueMarks)) {
+		if name.Owner() != of || strings.HasPrefix(string(name), string(duePrefix)) {
 			continue
 		}
 		if name.Kind() == object.None {
-			start, deadline = attributeAt+placeSize, len(name) >= attributeAt && name[attributeAt-1] == fieldDeadline
+			start, deadline = attributeAt+hashSize, len(name) >= attributeAt && name[attributeAt-1] == fieldDeadline
 		}
 		if len(name) < start {
 			continue
@@ -49,7 +49,7 @@ type TouchedItem struct {
 	Removed bool
 }
 
-// TouchedItems are those of a list, from left to right.
+// TouchedItems returns the touched positions of a list, from left to right.
 func TouchedItems(d *object.Delta) (all []TouchedItem) {
 	for i := range d.Touched {
 		c := &d.Touched[i]
@@ -84,7 +84,7 @@ type TouchedPending struct {
 	ID    StreamID
 }
 
-// TouchedOfStream sorts the touched cells of a stream by what they stand for.
+// TouchedOfStream classifies the touched cells of a stream.
 func TouchedOfStream(d *object.Delta) (t TouchedStream) {
 	for i := range d.Touched {
 		c := &d.Touched[i]
@@ -122,8 +122,8 @@ func cutGroup(b []byte) (group, rest []byte, ok bool) {
 	return b[size : size+int(n)], b[size+int(n):], true
 }
 
-// PatchOf is the parts that a change has written over the string that before shows. It reports false if the change is
-// not known in parts.
+// PatchOf returns the partial writes that a delta makes to the visible string of before. It reports false if the change
+// is not available as a patch.
 func PatchOf(d *object.Delta, before *object.Object) ([]object.PatchPart, bool) {
 	cells := before.Prefixed(stringPrefix)
 	if d.Patch == nil || len(cells) != 1 || len(cells[0].Versions) != 1 || cells[0].Versions[0].Dot != d.Patch.From {

@@ -8,28 +8,29 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// SortKeyRange is a part of an ordered type: the spots from From on, below Below.
+// SortKeyRange is the half-open range of sort keys [From, Below).
 type SortKeyRange struct{ From, Below SortKey }
 
-// empty reports whether no spot can be in the range.
+// empty reports whether no sort key can be in the range.
 func (r SortKeyRange) empty() bool { return r.From >= r.Below }
 
-// Reach is one end of a range of scores or of members.
+// Reach is a bound of a range of scores or members.
 type Reach[T any] struct {
 	At T
-	// Excluded says that what is at the end does not belong to the range.
+	// Excluded makes the bound exclusive.
 	Excluded bool
-	// Beyond is -1 for an end below all, and 1 for one above all; At counts for nothing then.
+	// Beyond is -1 for a bound below all values, and 1 for one above all. At is then ignored.
 	Beyond int
 }
 
-// RangeOfScores is what has a score from low up to high.
+// RangeOfScores returns the range of the elements with scores from low to high.
 func RangeOfScores(low, high Reach[float64]) SortKeyRange {
-	return SortKeyRange{From: scoreSpotOf(low.At, low.Excluded), Below: scoreSpotOf(high.At, !high.Excluded)}
+	return SortKeyRange{From: scoreBound(low.At, low.Excluded), Below: scoreBound(high.At, !high.Excluded)}
 }
 
-// scoreSpotOf is below all members of a score, or above them and below those of the next score.
-func scoreSpotOf(score float64, above bool) SortKey {
+// scoreBound returns a sort key below all members with a score or, if above is set, between them and those of the next
+// score.
+func scoreBound(score float64, above bool) SortKey {
 	key := scoreKey(score)
 	if above {
 		key++
@@ -37,7 +38,7 @@ func scoreSpotOf(score float64, above bool) SortKey {
 	return SortKey(binary.BigEndian.AppendUint64(nil, key))
 }
 
-// RangeOfRanks are the elements from one rank up to another, both included. Negative ranks count from the end.
+// RangeOfRanks returns the range from rank first to rank last, inclusive. Negative ranks count from the end.
 func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SortKeyRange {
 	n := o.Count(kind)
 	if first < 0 {
@@ -49,21 +50,21 @@ func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SortKey
 	if last = min(last, n-1); first > last {
 		return SortKeyRange{}
 	}
-	from, ok := SpotAt(o, kind, first)
+	from, ok := SortKeyAt(o, kind, first)
 	if !ok {
 		return SortKeyRange{}
 	}
 	if last == n-1 {
 		return SortKeyRange{from, MaxSortKey}
 	}
-	below, ok := SpotAt(o, kind, last+1)
+	below, ok := SortKeyAt(o, kind, last+1)
 	if !ok {
 		below = MaxSortKey
 	}
 	return SortKeyRange{from, below}
 }
 
-// Between yields the elements in a range, upwards or downwards, but for the first skip of them.
+// Between yields the elements of a range in either direction, omitting the first skip of them.
 func Between(o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, skip int64) iter.Seq[SortKey] {
 	if r.empty() {
 		return func(func(SortKey) bool) {}
@@ -91,14 +92,14 @@ func Between(o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, s
 	}
 }
 
-// without is the range without its first elements, upwards or downwards.
+// without returns the range without its first elements, upwards or downwards.
 func (r SortKeyRange) without(o *object.Object, kind object.Kind, reverse bool, skip int64) (SortKeyRange, bool) {
 	if reverse {
 		rank := RankOf(o, kind, r.Below) - skip
 		if rank <= 0 {
 			return r, false
 		}
-		s, ok := SpotAt(o, kind, rank)
+		s, ok := SortKeyAt(o, kind, rank)
 		if !ok {
 			return r, false
 		}
@@ -109,12 +110,12 @@ func (r SortKeyRange) without(o *object.Object, kind object.Kind, reverse bool, 
 	if skip >= o.Count(kind)-rank {
 		return r, false
 	}
-	s, ok := SpotAt(o, kind, rank+skip)
+	s, ok := SortKeyAt(o, kind, rank+skip)
 	r.From = s
 	return r, ok && !r.empty()
 }
 
-// CountBetween is the number of elements in a range.
+// CountBetween returns the number of elements in a range.
 func CountBetween(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
 	if r.empty() {
 		return 0
@@ -122,7 +123,7 @@ func CountBetween(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
 	return max(0, RankOf(o, kind, r.Below)-RankOf(o, kind, r.From))
 }
 
-// MemberRange is what is between two members.
+// MemberRange is a lexicographic range of members.
 type MemberRange struct{ Low, High Reach[string] }
 
 // reaches reports whether a member is not below the range.
@@ -143,12 +144,12 @@ func (r *MemberRange) stays(member string) bool {
 	return c < 0 || c == 0 && !r.High.Excluded
 }
 
-// among is the range of the members of one score.
+// among returns the range of the members of one score.
 func (r *MemberRange) among(score float64) SortKeyRange {
 	var out SortKeyRange
 	switch {
 	case r.Low.Beyond != 0:
-		out.From = scoreSpotOf(score, r.Low.Beyond > 0)
+		out.From = scoreBound(score, r.Low.Beyond > 0)
 	case r.Low.Excluded:
 		out.From = ScoreSortKey(score, r.Low.At+"\x00")
 	default:
@@ -156,7 +157,7 @@ func (r *MemberRange) among(score float64) SortKeyRange {
 	}
 	switch {
 	case r.High.Beyond != 0:
-		out.Below = scoreSpotOf(score, r.High.Beyond > 0)
+		out.Below = scoreBound(score, r.High.Beyond > 0)
 	case r.High.Excluded:
 		out.Below = ScoreSortKey(score, r.High.At)
 	default:
@@ -165,15 +166,15 @@ func (r *MemberRange) among(score float64) SortKeyRange {
 	return out
 }
 
-// RangeOfMembers is a range of the members of a sorted set that all have the same score, which is what such ranges are
-// for. With several scores it is the run that Redis finds: it begins at the first member that is not below the range,
-// seen upwards or downwards, and ends at the first that is beyond it.
+// RangeOfMembers returns the sort keys of a lexicographic range, which is meant for sorted sets whose members all have
+// the same score. With several scores it matches Redis: in the direction of the scan, it starts at the first member
+// that reaches the range, and ends at the first beyond it.
 func RangeOfMembers(o *object.Object, r MemberRange, reverse bool) SortKeyRange {
-	first, ok := SpotAt(o, object.ZSet, 0)
+	first, ok := SortKeyAt(o, object.ZSet, 0)
 	if !ok {
 		return SortKeyRange{}
 	}
-	last, ok := SpotAt(o, object.ZSet, -1)
+	last, ok := SortKeyAt(o, object.ZSet, -1)
 	if !ok {
 		return SortKeyRange{}
 	}

@@ -134,9 +134,9 @@ func (w scoreWorld) check(r *replica) {
 		w.t.Fatalf("node %d shows %v (%v), want %v (%v)", r.node, got, there, want, exists)
 	}
 	if there {
-		spot := ScoreSortKey(got, string(theMember))
-		if at, ok := SpotAt(r.object, object.ZSet, RankOf(r.object, object.ZSet, spot)); !ok || at != spot {
-			w.t.Fatalf("node %d has the member at %q, want %q", r.node, at, spot)
+		sortKey := ScoreSortKey(got, string(theMember))
+		if at, ok := SortKeyAt(r.object, object.ZSet, RankOf(r.object, object.ZSet, sortKey)); !ok || at != sortKey {
+			w.t.Fatalf("node %d has the member at %q, want %q", r.node, at, sortKey)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func TestCountingIsAddingFloats(t *testing.T) {
 				t.Fatalf("shows %v, want %v", got, want)
 			}
 			c := r.object.Cell(elementName(object.ZSet, theMember))
-			if s := standingOf(c.Versions); s.score() != want {
+			if s := scoreStateOf(c.Versions); s.score() != want {
 				t.Fatalf("comes to %v, want %v", s.score(), want)
 			}
 		}

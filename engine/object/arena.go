@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Arena is the memory of the objects that one txn function reads and makes. A nil arena is the heap.
+// Arena allocates the objects that one txn function reads and creates. A nil arena allocates on the heap.
 type Arena struct {
 	rooms    mem.Arena[Room]
 	outlines mem.Arena[OutlineRoom]
@@ -15,7 +15,7 @@ type Arena struct {
 	versions mem.Arena[causal.Version]
 }
 
-// Room is room for one object. What does not fit into it is in the arena, too.
+// Room allocates space for one object. Parts that do not fit are also allocated in the arena.
 func (a *Arena) Room() *Room {
 	if a == nil {
 		return &Room{}
@@ -25,10 +25,10 @@ func (a *Arena) Room() *Room {
 	return room
 }
 
-// OutlineRoom is Room for an object with cells in rows.
+// OutlineRoom is Room for an object with a tree.
 func (a *Arena) OutlineRoom() *OutlineRoom { return a.outlines.New() }
 
-// Clear ends the life of the objects.
+// Clear frees all objects.
 func (a *Arena) Clear() {
 	a.rooms.Clear()
 	a.outlines.Clear()

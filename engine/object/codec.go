@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// ErrCorrupt says that bytes are not the encoding of an object or a delta.
+// ErrCorrupt means that bytes are not the encoding of an object or a delta.
 var ErrCorrupt = errors.New("corrupt object")
 
 // The encoding of an object is its context, the number of cells, and each cell: name, number of versions, and each
@@ -32,7 +32,7 @@ func Append(b []byte, o *Object) []byte {
 	return append(binary.AppendUvarint(b, uint64(n)), cells...)
 }
 
-// AppendInline is Append without the cells that are kept in rows.
+// AppendInline is Append without the cells in the object's tree.
 func AppendInline(b []byte, o *Object) []byte {
 	b = causal.AppendContext(b, o.Context)
 	return appendCells(b, o.Cells, o.Context)
@@ -67,8 +67,8 @@ func appendPayload(b []byte, v *causal.Version) []byte {
 	return mem.Append(b, v.Payload)
 }
 
-// AppendVersions appends the encoding of a cell that is kept on its own: the number of versions, and of each node,
-// birth and time (8 bytes each) and the payload with its length.
+// AppendVersions appends the versions of a cell that is encoded without a context: their number, and for each the node,
+// birth and time (8 bytes each) and the length-prefixed payload.
 func AppendVersions(b []byte, versions []causal.Version) []byte {
 	b = binary.AppendUvarint(b, uint64(len(versions)))
 	for i := range versions {
@@ -78,8 +78,7 @@ func AppendVersions(b []byte, versions []causal.Version) []byte {
 	return b
 }
 
-// AppendCell appends the encoding of a cell on its own: its name with its length, and its versions as AppendVersions
-// has them.
+// AppendCell appends a self-contained encoding of a cell: its length-prefixed name, then AppendVersions.
 func AppendCell(b []byte, c *Cell) []byte {
 	b = append(binary.AppendUvarint(b, uint64(len(c.Name))), c.Name...)
 	return AppendVersions(b, c.Versions)
@@ -121,7 +120,7 @@ func dotOf(b []byte) causal.Dot {
 // DecodeVersions reads what AppendVersions has written, at least one version. The payloads share memory with b.
 func DecodeVersions(b []byte) ([]causal.Version, error) { return DecodeVersionsIn(nil, b) }
 
-// DecodeVersionsIn is DecodeVersions into the memory of versions that nobody looks at any more.
+// DecodeVersionsIn is DecodeVersions, but reuses the memory of room.
 func DecodeVersionsIn(room []causal.Version, b []byte) ([]causal.Version, error) {
 	const head = 1 + dotSize // of one version, as most cells have
 	if len(b) > head && b[0] == 1 && b[head] < 0x80 && int(b[head]) == len(b)-head-1 {
@@ -135,7 +134,7 @@ func DecodeVersionsIn(room []causal.Version, b []byte) ([]causal.Version, error)
 	return out, nil
 }
 
-// dotted reads versions that have their dots with them, at least one, into the memory of others.
+// dotted decodes one or more versions with explicit dots, reusing the memory of room.
 func (d *decoder) dotted(room []causal.Version) []causal.Version {
 	n := d.count(dotSize + 1)
 	if n == 0 {
@@ -176,14 +175,13 @@ type Room struct {
 // Decode reads an object. Its names and payloads share memory with b, which must not change afterwards.
 func Decode(b []byte) (*Object, error) { return DecodeIn(nil, b) }
 
-// ContextOf is the context in the encoding of an object, nil when that has none.
+// ContextOf returns the context of an encoded object, or nil if it has none.
 func ContextOf(encoding []byte) causal.Context {
 	context, _, _ := causal.DecodeContext(nil, encoding)
 	return context
 }
 
-// DecodeIn is Decode into room, which the object occupies for as long as anybody looks at it; into a new one when room
-// is nil.
+// DecodeIn is Decode into room, which must not be reused while the object is in use. A nil room allocates one.
 func DecodeIn(room *Room, b []byte) (*Object, error) {
 	if room == nil {
 		room = &Room{}
@@ -256,7 +254,7 @@ func DecodeDelta(b []byte) (*Delta, error) {
 type decoder struct {
 	b        []byte
 	context  causal.Context
-	versions []causal.Version // spare room for versions of the cells to come
+	versions []causal.Version // preallocated for the remaining cells
 	arena    *Arena
 	failed   bool
 }

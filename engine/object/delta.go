@@ -6,26 +6,25 @@ import "github.com/kindredkv/kindred/engine/causal"
 type Delta struct {
 	// Base is the context of the object that the command changed.
 	Base causal.Context
-	// Dot names the change.
+	// Dot identifies the change.
 	Dot causal.Dot
-	// Cleared says that every cell not in Touched was removed.
+	// Cleared means that every cell not in Touched was removed.
 	Cleared bool
-	// Touched are the cells that the command touched as they are after it, sorted by name; one without versions was
-	// removed.
+	// Touched holds the new state of the touched cells, sorted by name. A cell without versions was removed.
 	Touched []Cell
-	// Patch is what became of the value of a string, which Touched then has without its payload; nil for most deltas.
+	// Patch describes a partial write to a string, whose cell in Touched then has no payload. It is usually nil.
 	Patch *Patch
 }
 
-// Base is the object that the edit changes, the empty one for a key without any.
+// Base returns the object being edited, which is empty for a new key.
 func (e *Edit) Base() *Object { return e.base }
 
-// Context is the context of the object after the change.
+// Context returns the context of the object after the change.
 func (d *Delta) Context() causal.Context { return d.Base.With(d.Dot) }
 
-// Apply applies the delta to o, nil for a replica that knows nothing of the key. It reports false, and changes
-// nothing, when o has not seen all that the delta builds on: joining just the touched cells over such a gap would
-// claim writes that o does not hold. The replica then needs the whole object.
+// Apply applies the delta to o, which is nil if the replica does not have the key. It reports false, and changes
+// nothing, if o's context does not cover the delta's base: joining only the touched cells across such a gap would claim
+// writes that o does not hold. The replica then needs the whole object.
 func Apply(o *Object, d *Delta) (*Object, bool) {
 	if o == nil {
 		o = &Object{}

@@ -1,3 +1,3 @@
-// Package object holds what one key is: an object of cells, each with the versions that are still alive, under one
-// causal context; the delta that one command makes of it; and the encoding of both. It does no I/O and reads no clock.
+// Package object defines the state of a key: an object, whose cells hold their live versions under one causal context.
+// It also defines the delta that a command produces, and the encodings of both. It does no I/O and reads no clock.
 package object

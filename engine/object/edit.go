@@ -7,22 +7,21 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// Edit is the change that one command makes to one object: one dot, whatever number of cells it touches, but for what
-// comes after Later. Its methods see the effect of those before them. It is used by one goroutine.
+// Edit is one command's change to one object. All cells that it touches share one dot, unless Later is called. Its
+// methods see the effects of earlier calls. It is not safe for concurrent use.
 //
-// It holds the touched cells alone, so that a change costs what it touches, whether the others are in the object or in
-// rows of their own.
+// It holds only the touched cells, so its cost is proportional to them, whether the others are inline or in a tree.
 type Edit struct {
 	base    *Object
-	arena   *Arena // of all that the edit makes
+	arena   *Arena // for all of the edit's allocations
 	dot     causal.Dot
-	cleared bool // nothing is left of the base but what changed says
-	// the touched cells as they are now, in the order of the first touch; one without versions is gone
-	changed []Cell
-	places  map[CellName]int // where each is in changed, once there are many
-	context causal.Context   // what the command has seen besides the base, by a context token
-	touches int              // how often something was changed
-	patch   *Patch           // how the value of a string came about, where that can be told in parts
+	cleared bool // all cells that are not in changed are removed
+	// changed holds the touched cells, in order of first touch. A cell without versions is removed.
+	changed   []Cell
+	positions map[CellName]int // indexes into changed, once there are many
+	context   causal.Context   // from a context token: writes seen in addition to the base
+	touches   int              // the number of modifications
+	patch     *Patch           // the partial writes to a string, if they describe its change
 	// attributes has the bit 1<<kind for each type that a touched cell belongs to without making the key exist.
 	attributes uint8
 
@@ -31,19 +30,19 @@ type Edit struct {
 	counted              bool // Count was called
 	count                int  // the sum of its arguments
 
-	folded *Object // what Object shows, but for the touches since; nil where nothing was folded: see Fold
-	since  []int   // places in changed of what was touched after the last Fold
+	folded *Object // the object as of the last Fold, or nil
+	since  []int   // indexes into changed of the cells touched after the last Fold
 
-	// Room for the commonest change, so that it takes no allocation. Results are copied out of it.
+	// Inline space that saves the most common change an allocation. Results are copied out of it.
 	changeRoom  [2]Cell
 	versionRoom [1]causal.Version
 	inRoom      bool // versionRoom is taken
 }
 
-// manyChanges is the number of touched cells from which on they are found by a map.
+// manyChanges is the number of touched cells at which lookups switch to a map.
 const manyChanges = 8
 
-// NewEdit begins a change of base, nil for a key without an object, under the dot minted for it.
+// NewEdit begins a change of base, nil for a key without an object, under the dot issued for it.
 func NewEdit(base *Object, dot causal.Dot) *Edit {
 	e := &Edit{}
 	e.Reset(base, dot)
@@ -53,7 +52,7 @@ func NewEdit(base *Object, dot causal.Dot) *Edit {
 // nothing is the base of a key without an object.
 var nothing Object
 
-// Reset makes e a new change, as NewEdit does. What earlier results hold stays as it is.
+// Reset reinitializes e like NewEdit. Earlier results remain valid.
 func (e *Edit) Reset(base *Object, dot causal.Dot) {
 	if base == nil {
 		base = &nothing
@@ -62,19 +61,19 @@ func (e *Edit) Reset(base *Object, dot causal.Dot) {
 	e.changed = e.changeRoom[:0]
 }
 
-// In has all that the edit makes live in an arena, until Reset.
+// In makes the edit allocate from an arena until Reset.
 func (e *Edit) In(a *Arena) { e.arena = a }
 
 // Buffer returns an empty slice with capacity n, for a name or payload. It is valid as long as the edit's results.
 func (e *Edit) Buffer(n int) []byte { return e.arena.Bytes(n) }
 
-// Dot is the name of this change.
+// Dot returns the dot of this change.
 func (e *Edit) Dot() causal.Dot { return e.dot }
 
-// BaseContext is what the replica had seen of the key before this change.
+// BaseContext returns the key's context before this change.
 func (e *Edit) BaseContext() causal.Context { return e.base.Context }
 
-// BaseCount is the number of cells of a type that the edit started from, 0 after Clear.
+// BaseCount returns the number of cells of a type that the edit started from, 0 after Clear.
 func (e *Edit) BaseCount(kind Kind) int64 {
 	if e.cleared {
 		return 0
@@ -87,12 +86,11 @@ func (e *Edit) MayHave(kind Kind) bool {
 	return e.BaseCount(kind) > 0 || slices.ContainsFunc(e.changed, func(c Cell) bool { return c.Name.Kind() == kind })
 }
 
-// Later gives what follows a dot of the same actor at a later time, minted for it. What was put before stays as it is,
-// and can be a sibling of what follows.
+// Later gives subsequent writes a dot of the same actor with a later, newly issued time. Earlier writes keep their dot,
+// and can become siblings of the later ones.
 func (e *Edit) Later(t causal.Time) { e.dot.Time = t }
 
-// Cell is the cell of that name as the edit has left it so far, nil when it has no live version. It is valid until the
-// next change.
+// Cell returns the current state of a cell, or nil if it has no live version. It is valid until the next change.
 func (e *Edit) Cell(name CellName) *Cell {
 	if i, ok := e.find(name); ok {
 		if len(e.changed[i].Versions) == 0 {
@@ -106,7 +104,7 @@ func (e *Edit) Cell(name CellName) *Cell {
 	return e.base.Cell(name)
 }
 
-// Touched reports whether the edit has changed the cell of that name, by a removal too.
+// Touched reports whether the edit has changed or removed a cell.
 func (e *Edit) Touched(name CellName) bool {
 	_, ok := e.find(name)
 	return ok
@@ -120,17 +118,16 @@ func (e *Edit) HasAttributes(kind Kind) bool {
 	return e.attributes&(1<<kind) != 0
 }
 
-// Touches rises with every change that is made through the edit. So a caller that notes it knows whether there were any
-// since.
+// Touches returns the number of modifications so far. Callers compare two results to detect a change.
 func (e *Edit) Touches() int { return e.touches }
 
 // Changed reports whether the edit has changed anything.
 func (e *Edit) Changed() bool { return e.cleared || len(e.changed) > 0 }
 
-// find returns the place in changed of a cell that the edit has touched.
+// find returns the index in changed of a touched cell.
 func (e *Edit) find(name CellName) (int, bool) {
-	if e.places != nil {
-		i, ok := e.places[name]
+	if e.positions != nil {
+		i, ok := e.positions[name]
 		return i, ok
 	}
 	for i := range e.changed {
@@ -175,8 +172,8 @@ func (e *Edit) PutSeen(name CellName, payload []byte, seen causal.Context) {
 	e.PutBeside(name, payload, func(v *causal.Version) bool { return !seen.Covers(v.Dot) })
 }
 
-// PutBeside adds a version that supersedes those of the cell that stay says false of. A version that this edit has put
-// before goes in any case.
+// PutBeside adds a version that supersedes those for which stay returns false. It always replaces a version that this
+// edit wrote earlier.
 func (e *Edit) PutBeside(name CellName, payload []byte, stay func(*causal.Version) bool) {
 	var versions []causal.Version
 	if c := e.Cell(name); c != nil {
@@ -195,8 +192,8 @@ func (e *Edit) PutBeside(name CellName, payload []byte, stay func(*causal.Versio
 // that the client has seen and this replica has not are superseded too when they arrive. seen must be a context that a
 // replica of this key had, and the edit must leave nothing that depends on what only seen covers.
 //
-// A replica may hold cells that seen covers and the base knows nothing of. They go too, so that equal contexts stay
-// equal objects: the delta then tells of every cell.
+// Another replica may hold cells that seen covers and the base lacks. Those must be removed too, so that equal contexts
+// still imply equal objects. The delta therefore lists every cell.
 func (e *Edit) RemoveSeen(seen causal.Context) {
 	e.touches++
 	e.context = e.context.Merge(seen)
@@ -217,7 +214,7 @@ func (e *Edit) RemoveSeen(seen causal.Context) {
 	e.cleared = e.cleared || tellsAll
 }
 
-// RemoveVersions removes those versions of the cell that goes says true of.
+// RemoveVersions removes the versions of a cell for which goes returns true.
 func (e *Edit) RemoveVersions(name CellName, goes func(*causal.Version) bool) {
 	if c := e.Cell(name); c != nil {
 		e.set(name, slices.DeleteFunc(slices.Clone(c.Versions), func(v causal.Version) bool { return goes(&v) }))
@@ -227,36 +224,36 @@ func (e *Edit) RemoveVersions(name CellName, goes func(*causal.Version) bool) {
 // Remove removes all versions of the cell.
 func (e *Edit) Remove(name CellName) { e.set(name, nil) }
 
-// Expect makes room for changes of so many more cells, where they are most of all.
+// Expect preallocates for the given number of additional cells, if they will be the majority of the touched cells.
 func (e *Edit) Expect(cells int) {
 	if cells <= manyChanges || cells < len(e.changed) {
 		return
 	}
 	e.changed = slices.Grow(e.changed, cells)
-	places := make(map[CellName]int, len(e.changed)+cells)
+	positions := make(map[CellName]int, len(e.changed)+cells)
 	for i := range e.changed {
-		places[e.changed[i].Name] = i
+		positions[e.changed[i].Name] = i
 	}
-	e.places = places
+	e.positions = positions
 }
 
 // Clear removes every cell.
 func (e *Edit) Clear() {
 	e.touches++
-	e.cleared, e.changed, e.places, e.attributes, e.patch = true, e.changed[:0], nil, 0, nil
+	e.cleared, e.changed, e.positions, e.attributes, e.patch = true, e.changed[:0], nil, 0, nil
 	e.folded, e.since = nil, nil
 }
 
-// Keep puts back the versions that the base holds of a cell, after a Clear that was meant for the others.
+// Keep restores the base's versions of a cell after Clear.
 func (e *Edit) Keep(name CellName) {
 	if c := e.base.Cell(name); c != nil {
 		e.set(name, c.Versions)
 	}
 }
 
-// KeepNewest leaves at most n versions of each touched cell among those that bounded says true of, the newest, and
-// returns how many went. They are removed as by any change: a bound on what is joined would make replicas differ, for a
-// context then covers versions that others hold.
+// KeepNewest limits each touched cell to the n newest of the versions for which bounded returns true, and returns the
+// number removed. This is an ordinary removal. Applying the limit in Join would make replicas diverge, because a
+// context would cover versions that other replicas still hold.
 func (e *Edit) KeepNewest(n int, bounded func(CellName, *causal.Version) bool) (dropped int) {
 	for i := range e.changed {
 		c := &e.changed[i]
@@ -309,22 +306,22 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 		e.attributes |= 1 << name.Owner()
 	}
 	switch {
-	case e.places != nil:
-		e.places[name] = len(e.changed) - 1
+	case e.positions != nil:
+		e.positions[name] = len(e.changed) - 1
 	case len(e.changed) > manyChanges:
-		e.places = make(map[CellName]int, 4*manyChanges)
+		e.positions = make(map[CellName]int, 4*manyChanges)
 		for i := range e.changed {
-			e.places[e.changed[i].Name] = i
+			e.positions[e.changed[i].Name] = i
 		}
 	}
 }
 
-// sorted is a copy of the touched cells in the order of their names, which shares nothing with the edit.
+// sorted returns a copy of the touched cells in name order, which shares no memory with the edit.
 func (e *Edit) sorted() []Cell {
 	return e.arranged(append(e.arena.Cells(len(e.changed)), e.changed...))
 }
 
-// arranged puts copies of touched cells in order, and has them share nothing with the edit.
+// arranged sorts copies of touched cells, and detaches them from the edit's memory.
 func (e *Edit) arranged(out []Cell) []Cell {
 	slices.SortFunc(out, func(a, b Cell) int { return strings.Compare(string(a.Name), string(b.Name)) })
 	for i := range out {
@@ -336,7 +333,7 @@ func (e *Edit) arranged(out []Cell) []Cell {
 	return out
 }
 
-// cells are the cells after the edit.
+// cells returns the cells after the edit.
 func (e *Edit) cells() ([]Cell, *Outline) {
 	changed := e.sorted()
 	switch {
@@ -352,7 +349,7 @@ func (e *Edit) cells() ([]Cell, *Outline) {
 	}
 }
 
-// Finish returns the object after the change, and the delta that brings other replicas there.
+// Finish returns the resulting object, and the delta for other replicas.
 func (e *Edit) Finish() (*Object, *Delta) {
 	o := e.Result()
 	return o, e.Delta(o)
@@ -362,7 +359,7 @@ func (e *Edit) Finish() (*Object, *Delta) {
 // with the base.
 func (e *Edit) Result() *Object { return e.ResultIn(&Room{}) }
 
-// ResultIn is Result in a room, which the object occupies for as long as anybody looks at it.
+// ResultIn is Result into room, which must not be reused while the object is in use.
 func (e *Edit) ResultIn(room *Room) *Object {
 	base := e.base.Context.Merge(e.context)
 	if e.isSingle() {
@@ -388,7 +385,7 @@ func (e *Edit) isSingle() bool {
 	return e.cleared || e.base.Outline == nil && (len(own) == 0 || len(own) == 1 && own[0].Name == e.changed[0].Name)
 }
 
-// OutlineRoom is the memory of an object whose cells are in rows, of which one has changed.
+// OutlineRoom is the memory for an object with a tree and one changed cell.
 type OutlineRoom struct {
 	object   Object
 	kept     Outline
@@ -397,7 +394,7 @@ type OutlineRoom struct {
 	versions [1]causal.Version
 }
 
-// InTree reports whether the cells of the result that can be in rows are there.
+// InTree reports whether the result keeps the base's tree.
 func (e *Edit) InTree() bool { return !e.cleared && e.base.Outline != nil }
 
 // ResultInTree is Result in a room, for an edit that is InTree. What does not fit is allocated.
@@ -419,7 +416,7 @@ func (e *Edit) ResultInTree(room *OutlineRoom) *Object {
 	return &room.object
 }
 
-// Delta returns the change alone. o is the result of the edit.
+// Delta returns the edit's delta. o is the result of the edit.
 func (e *Edit) Delta(o *Object) *Delta {
 	d := e.delta(e.sorted(), o)
 	return &d
@@ -439,10 +436,10 @@ func (e *Edit) AppendDelta(b []byte, o *Object) []byte {
 	return AppendDelta(slices.Grow(b, size), &d)
 }
 
-// deltaRest is what the encoding of a delta of one cell takes besides the parts that are counted, in most cases.
+// deltaRest is the usual encoding overhead of a one-cell delta, beyond the parts that are counted.
 const deltaRest = 16
 
-// delta is the change alone, with the touched cells sorted.
+// delta builds the delta from the sorted touched cells.
 func (e *Edit) delta(touched []Cell, o *Object) Delta {
 	for i := range touched {
 		t := &touched[i]

@@ -1,9 +1,9 @@
 package object
 
-// Cells is how many cells the edit has touched.
+// Cells returns how many cells the edit has touched.
 func (e *Edit) Cells() int { return len(e.changed) }
 
-// SizeFrom is about the memory that the touched cells take, in the order of their first touch from one on.
+// SizeFrom estimates the memory of the touched cells from index first on, in order of first touch.
 func (e *Edit) SizeFrom(first int) (size int) {
 	for _, c := range e.changed[min(first, len(e.changed)):] {
 		size += cellOverhead + len(c.Name)

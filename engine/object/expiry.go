@@ -9,12 +9,12 @@ import (
 // NoDeadline is the deadline of an object that does not expire.
 const NoDeadline int64 = 0
 
-// Deadline is the Unix millisecond at which the object expires, or NoDeadline. Of concurrent deadlines the latest
-// holds, and having none is later than any.
+// Deadline returns the object's expiry time in Unix milliseconds, or NoDeadline. Among concurrent deadlines the latest
+// wins, and NoDeadline is later than any.
 //
-// Writing the whole value of a string states a deadline too: the one set in the same edit, or none. Without that rule a
-// SET would vanish with the deadline that a concurrent SET … EX put on another value. No cell records the none, as
-// plain strings would pay for it; it follows from the dots, see outlives.
+// Writing the whole value of a string also determines the deadline: the one set in the same edit, or none. Without that
+// rule a SET would vanish with the deadline that a concurrent SET … EX put on another value. The absence of a deadline
+// is not stored, which would cost every plain string a cell. It is inferred from the dots: see outlives.
 func (o *Object) Deadline() int64 {
 	if len(o.Cells) == 0 || o.Cells[0].Name.Kind() != None {
 		return NoDeadline // cells of no type come first

@@ -2,11 +2,11 @@ package object
 
 import "slices"
 
-// Fold has what the edit has touched so far become part of the object that Object shows, so that the next commands pay
-// for their own changes alone. take makes the change: changed are cells in the order of their names, those without
-// versions are gone. What Object has returned is void then.
+// Fold merges the changes so far into the object that Object returns, so that later commands pay only for their own
+// changes. take applies the changed cells, which are in name order; those without versions are removed. Earlier results
+// of Object become invalid.
 //
-// Few touched cells are left as they are: to look at them again costs less.
+// It does nothing if only a few cells were touched, because revisiting them is cheaper.
 func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {
 	switch {
 	case e.folded == nil && len(e.changed) < manyChanges:
@@ -23,7 +23,7 @@ func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {
 	e.since = e.since[:0]
 }
 
-// touchedSince are the cells that were touched after the last Fold, in the order of their names.
+// touchedSince returns the cells that were touched after the last Fold, in name order.
 func (e *Edit) touchedSince() []Cell {
 	slices.Sort(e.since)
 	e.since = slices.Compact(e.since)
@@ -34,7 +34,7 @@ func (e *Edit) touchedSince() []Cell {
 	return e.arranged(touched)
 }
 
-// With is o with changed cells, which are in the order of their names. Those without versions are gone.
+// With returns o with the changed cells, which must be in name order. Those without versions are removed.
 func (o *Object) With(changed []Cell) *Object {
 	out := &Object{Context: o.Context}
 	if o.Outline == nil {

@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// Without is o as it would look without some cells, whose names are in order. It is for reading: what it leaves out is
-// still there, and o.Context covers it.
+// Without returns a view of o that hides the named cells; names must be sorted. It is only for reading: the hidden
+// cells still exist, and o.Context covers them.
 func (o *Object) Without(names []CellName) *Object {
 	if len(names) == 0 {
 		return o

@@ -6,8 +6,8 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// Join merges what two replicas know. Either may be nil, a replica that knows nothing. The result has a's birth: a is
-// this store's object, and merging makes it forget nothing.
+// Join merges the objects of two replicas. Either may be nil. a is this store's object, and the result keeps its birth,
+// because a merge forgets no writes.
 func Join(a, b *Object) *Object {
 	b = b.Whole()
 	switch {
@@ -50,12 +50,12 @@ func joinCells(a []Cell, aContext causal.Context, b []Cell, bContext causal.Cont
 	return out
 }
 
-// replaceFactor is how many times fewer cells a later object has for it to take the place of the rows rather than being
-// compared with each of them.
+// replaceFactor is how many times fewer cells a newer object must have to replace the tree, instead of being compared
+// with it cell by cell.
 const replaceFactor = 8
 
-// join is Join for a, whose rows k tells of, and an object that has all its cells with it. Only rows that are different
-// afterwards are among the changes.
+// join is Join for an object a with outline k, and an object b whose cells are all inline. Only cells of the tree that
+// end up different are recorded as changed.
 func (k *Outline) join(a, b *Object) *Object {
 	if b.Context.CoversAll(a.Context) && int64(len(b.Cells)) <= k.Rest()/replaceFactor {
 		return &Object{Context: b.Context, Cells: b.Cells, Birth: a.Birth}
@@ -89,7 +89,7 @@ func (k *Outline) join(a, b *Object) *Object {
 	return out
 }
 
-// Clone is a copy that outlives the visit of a cell.
+// Clone returns a copy that outlives the visit of a cell.
 func (c *Cell) Clone() Cell {
 	versions := make([]causal.Version, len(c.Versions))
 	for i, v := range c.Versions {

@@ -18,18 +18,18 @@ type Key struct {
 	Name string
 }
 
-// Slot is the hash slot of the key's name.
+// Slot returns the hash slot of the key's name.
 func (k Key) Slot() Slot { return SlotOf(k.Name) }
 
-// SlotOf is the hash slot of a key name as Redis Cluster defines it: CRC16 (XMODEM) of the hash tag, the bytes between
-// the first '{' and the first '}' after it when there is at least one, else of the whole name; modulo Slots.
+// SlotOf returns the hash slot of a key name as Redis Cluster defines it: CRC16 (XMODEM) of the hash tag, the bytes
+// between the first '{' and the first '}' after it when there is at least one, else of the whole name; modulo Slots.
 func SlotOf[T string | []byte](name T) Slot {
 	return Slot(crc16(hashTag(view(name))) % Slots)
 }
 
-// view is the name as a string without a copy. It is good for as long as the bytes stay as they are.
+// view returns the name as a string without copying it. The bytes must not change while it is in use.
 func view[T string | []byte](name T) string {
-	// A slice begins as a string does: with the pointer to its bytes.
+	// Slice and string headers both start with the data pointer.
 	return unsafe.String(*(**byte)(unsafe.Pointer(&name)), len(name))
 }
 
@@ -45,8 +45,7 @@ func hashTag(name string) string {
 	return name[open+1 : open+1+length]
 }
 
-// crc16Tables hold the CRC under the XMODEM polynomial 0x1021 of every single byte, and in the n-th that of the byte
-// with n zeros behind it.
+// crc16Tables[n] holds the CRC (XMODEM polynomial 0x1021) of each byte followed by n zero bytes.
 var crc16Tables = func() (tables [4][256]uint16) {
 	for i := range 256 {
 		crc := uint16(i) << 8
@@ -64,7 +63,7 @@ var crc16Tables = func() (tables [4][256]uint16) {
 	return tables
 }()
 
-// crc16 takes four bytes at a time, whose look-ups do not wait for each other.
+// crc16 processes four bytes at a time, with independent table lookups.
 func crc16(s string) uint16 {
 	var crc uint16
 	t := &crc16Tables

@@ -14,7 +14,7 @@ const (
 	Stream Kind = 6
 )
 
-// String is the name that TYPE gives.
+// String returns the name that TYPE reports.
 func (k Kind) String() string {
 	switch k {
 	case String:
@@ -34,11 +34,11 @@ func (k Kind) String() string {
 	}
 }
 
-// CellName names a cell within its object: one byte of Kind, then what the kind makes of it. The kind leads, so the
+// CellName names a cell within its object: one byte of Kind, then a type-specific suffix. The kind comes first, so the
 // cells of concurrently created kinds never mix. Kind None is for cells that belong to no type, such as the expiry.
 type CellName string
 
-// Kind is the type the cell belongs to.
+// Kind returns the type the cell belongs to.
 func (n CellName) Kind() Kind {
 	if n == "" {
 		return None

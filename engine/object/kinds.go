@@ -12,8 +12,8 @@ type KindDot struct {
 	Dot  causal.Dot
 }
 
-// Kinds are all types that an object has, first that which it shows, the others from newer to older. There is more than
-// one where they were written concurrently.
+// Kinds returns the object's types: the visible one, then the others from newest to oldest. There are several if they
+// were written concurrently.
 func (o *Object) Kinds() []KindDot {
 	var out []KindDot
 	take := func(k Kind, dot causal.Dot) {

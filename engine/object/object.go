@@ -7,14 +7,14 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// Cell is the smallest thing that has versions: the value of a string, one field of a hash, one member of a set. Its
-// versions are in the order of causal.Dot.Compare, newest last; more than one are siblings.
+// Cell is the unit of versioning: the value of a string, one field of a hash, one member of a set. Its versions are in
+// the order of causal.Dot.Compare, newest last; more than one are siblings.
 type Cell struct {
 	Name     CellName
 	Versions []causal.Version
 }
 
-// Newest is the version with the greatest dot, which is shown. It panics on a cell without versions.
+// Newest returns the version with the greatest dot, which is shown. It panics on a cell without versions.
 func (c *Cell) Newest() *causal.Version { return &c.Versions[len(c.Versions)-1] }
 
 // has reports whether a version of that dot is alive.
@@ -22,18 +22,18 @@ func (c *Cell) has(dot causal.Dot) bool {
 	return slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return v.Dot == dot })
 }
 
-// Object is all that a replica knows of one key. It is immutable: Edit, Apply and Join return new objects, which share
-// what did not change.
+// Object is a replica's state of one key. It is immutable: Edit, Apply and Join return new objects, which share what
+// did not change.
 type Object struct {
 	// Context covers every write of the key that this replica has applied.
 	Context causal.Context
-	// Cells are the cells with live versions, in the order of their names, those in Outline aside. An object without
-	// cells of any type is a tombstone: it remembers what was removed.
+	// Cells are the inline cells with live versions, in name order. An object without typed cells is a tombstone, whose
+	// context records what was removed.
 	Cells []Cell
-	// Outline is nil when all cells are in Cells. Else those of CellName.InTree are not.
+	// Outline is nil if all cells are inline. Otherwise the cells for which CellName.InTree is true are in its tree.
 	Outline *Outline
-	// Birth is the birth under which this store writes the key, 0 when its next own write must start a new one. It is
-	// knowledge of this store about itself: it is kept in the row and never sent to another node.
+	// Birth is the actor epoch under which this store writes the key, or 0 if its next write must start a new one. It
+	// is local to the store: kept in the record, and never sent to another node.
 	Birth causal.Time
 	// Cut is the length of a long string that was left out, in an object that is read only for its context and size.
 	Cut int
@@ -48,7 +48,7 @@ func (o *Object) Tombstone() bool {
 	return o.Outline == nil || o.Outline.empty()
 }
 
-// OrNone is the object, nil for the empty one, which stands for a key that was forgotten.
+// OrNone returns o, or nil if it is the empty object, which represents a forgotten key.
 func (o *Object) OrNone() *Object {
 	if o != nil && len(o.Context) == 0 {
 		return nil
@@ -56,7 +56,7 @@ func (o *Object) OrNone() *Object {
 	return o
 }
 
-// Cell returns the cell of that name, nil when it has no live version.
+// Cell returns the cell of that name, or nil if it has no live version.
 func (o *Object) Cell(name CellName) *Cell {
 	if o.Outline != nil && name.InTree() {
 		return o.Outline.cell(name)
@@ -70,7 +70,7 @@ func (o *Object) Cell(name CellName) *Cell {
 
 func (o *Object) find(name CellName) (int, bool) { return findCell(o.Cells, name) }
 
-// findCell is a binary search. That of package slices has the name escape to the heap, and copies a cell for each
+// findCell is a binary search. The one in package slices makes the name escape to the heap, and copies a cell for each
 // comparison.
 func findCell(cells []Cell, name CellName) (int, bool) {
 	low, high := 0, len(cells)
@@ -88,7 +88,7 @@ func findCell(cells []Cell, name CellName) (int, bool) {
 	return low, false
 }
 
-// Prefixed returns the cells in the object itself whose names begin with prefix, in order.
+// Prefixed returns the inline cells whose names begin with prefix, in order.
 func (o *Object) Prefixed(prefix CellName) []Cell {
 	from, _ := o.find(prefix)
 	to := from
@@ -98,8 +98,8 @@ func (o *Object) Prefixed(prefix CellName) []Cell {
 	return o.Cells[from:to]
 }
 
-// Kind is the type that the object shows: that of the newest live version, the expiry aside. Cells of other kinds,
-// written concurrently, stay until a write that has seen them removes them.
+// Kind returns the visible type: that of the newest live version, ignoring the expiry. Cells of other kinds, written
+// concurrently, stay until a write that has seen them removes them.
 func (o *Object) Kind() Kind {
 	kind := None
 	var newest causal.Dot
@@ -119,7 +119,7 @@ func (o *Object) Kind() Kind {
 	return kind
 }
 
-// Size estimates the bytes of memory that the object takes, or of a store in memory what its rows do.
+// Size estimates the object's memory in bytes, including the cells in its tree.
 func (o *Object) Size() int {
 	size := objectOverhead + len(o.Context)*contextEntrySize + o.Cut
 	for i := range o.Cells {
@@ -131,7 +131,7 @@ func (o *Object) Size() int {
 	return size
 }
 
-// Size is the part of the cell in the size of its object.
+// Size returns the cell's contribution to Object.Size.
 func (c *Cell) Size() int {
 	size := cellOverhead + len(c.Name)
 	for i := range c.Versions {
@@ -140,7 +140,7 @@ func (c *Cell) Size() int {
 	return size
 }
 
-// What the Go heap holds for each part, size classes included.
+// The heap overhead of each part, including rounding to size classes.
 const (
 	objectOverhead   = 64
 	contextEntrySize = 24
@@ -148,5 +148,6 @@ const (
 	versionOverhead  = 56
 )
 
-// LatestWrite is the Unix millisecond of the newest write that the object has seen, removals of a part of it included.
+// LatestWrite returns the Unix millisecond of the newest write that the object has seen, removals of a part of it
+// included.
 func (o *Object) LatestWrite() int64 { return o.Context.Newest().Milliseconds() }

@@ -12,8 +12,8 @@ import (
 type Tree interface {
 	// Versions returns the live versions of a cell, or none.
 	Versions(name CellName) []causal.Version
-	// Each visits the cells from a name on, until visit returns false. A cell is valid during its visit. From a local
-	// name it visits local cells, and otherwise it ends before them.
+	// Each visits the cells starting at a name, until visit returns false. A cell is valid during its visit. From a
+	// local name it visits local cells, and otherwise it ends before them.
 	Each(from CellName, visit func(*Cell) bool)
 	// Back is Each for the cells below a name, in descending order.
 	Back(before CellName, visit func(*Cell) bool)
@@ -27,7 +27,7 @@ type Tree interface {
 // sorted set by score, and they are not part of the object. They have no versions.
 const CellsEnd CellName = "\xf0"
 
-// Local reports whether the name is that of a row which a store has derived.
+// Local reports whether the name is that of a cell derived by the store: see CellsEnd.
 func (n CellName) Local() bool { return n != "" && n[0] > CellsEnd[0] }
 
 // Outline describes the cells that an object has in a tree. It is local to a store: replicas may lay out one object
@@ -45,22 +45,21 @@ type Outline struct {
 	Arena *Arena
 }
 
-// KindCount is what is known of the rows of one type.
+// KindCount summarizes the cells of one type in a tree.
 type KindCount struct {
 	Kind Kind
 	// Elements is the number of cells that make the key exist, Attributes that of the others.
 	Elements, Attributes int64
-	// Newest is the newest version among the elements; it may be newer than that when Inexact, for the newest may be
-	// gone.
+	// Newest is the newest dot among the elements. If Inexact it is an upper bound, because that version may have been
+	// removed.
 	Newest  causal.Dot
 	Inexact bool
 }
 
-// InTree reports whether a store may keep the cell in a row of its own. Strings, and what belongs to no type, are
-// always with the object.
+// InTree reports whether a store may keep the cell in a tree. String and untyped cells are always inline.
 func (n CellName) InTree() bool { return n.Owner() > String }
 
-// Owner is the type whose values the cell is part of: its kind, or of an attribute the type that it belongs to.
+// Owner returns the type that the cell belongs to: its kind, or for an attribute the type that it describes.
 func (n CellName) Owner() Kind {
 	if len(n) > 1 && n[0] == 0 && Kind(n[1]) <= Stream {
 		return Kind(n[1])
@@ -86,7 +85,7 @@ func (k *Outline) replaced(changed []Cell) *Outline {
 	return &out
 }
 
-// Replace takes a change of a cell into the counts. Either may be without versions.
+// Replace updates the counts for a changed cell. Either state may have no versions.
 func (k *Outline) Replace(before, after *Cell) {
 	owner := after.Name.Owner()
 	i := slices.IndexFunc(k.Counts, func(c KindCount) bool { return c.Kind >= owner })
@@ -108,7 +107,7 @@ func (k *Outline) Replace(before, after *Cell) {
 	}
 }
 
-// Rest is the number of rows, changes aside.
+// Rest returns the number of cells in the tree, ignoring Changed.
 func (k *Outline) Rest() (n int64) {
 	for _, c := range k.Counts {
 		n += c.Elements + c.Attributes
@@ -116,8 +115,8 @@ func (k *Outline) Rest() (n int64) {
 	return n
 }
 
-// Settle finds out what the newest elements are where that is not known and matters: when there are several types, the
-// newest decides which of them shows. others says that there are elements that are not in rows.
+// Settle recomputes inexact Newest dots if there are several types, because the newest then decides the visible type.
+// others indicates that there are also inline elements.
 func (k *Outline) Settle(others bool) {
 	if len(k.Counts) < 2 && !others {
 		return
@@ -148,7 +147,7 @@ func (k *Outline) Stored(name CellName) []causal.Version {
 	return k.Tree.Versions(name)
 }
 
-// cell is a cell of the rows as the changes leave it, nil when it is not there.
+// cell returns a cell of the tree with Changed applied, or nil.
 func (k *Outline) cell(name CellName) *Cell {
 	if i, ok := findCell(k.Changed, name); ok {
 		if len(k.Changed[i].Versions) == 0 {
@@ -162,7 +161,7 @@ func (k *Outline) cell(name CellName) *Cell {
 	return nil
 }
 
-// Count is what is known of the rows of one type, changes included.
+// Count returns the counts of one type, with Changed applied.
 func (k *Outline) Count(kind Kind) KindCount {
 	out := KindCount{Kind: kind}
 	for _, c := range k.Counts {
@@ -190,7 +189,7 @@ func (k *Outline) sizes(kind Kind) (elements, attributes int64) {
 	return 0, 0
 }
 
-// Replace takes into account that a cell has other versions than before; either may be none.
+// Replace updates the counts for a cell whose versions have changed. Either list may be empty.
 func (c *KindCount) Replace(name CellName, before, after []causal.Version) {
 	difference := int64(0)
 	if len(before) > 0 {
@@ -216,7 +215,7 @@ func (c *KindCount) Replace(name CellName, before, after []causal.Version) {
 	}
 }
 
-// empty reports whether no row makes the key exist.
+// empty reports whether no cell of the tree makes the key exist.
 func (k *Outline) empty() bool {
 	if len(k.Changed) == 0 {
 		return !slices.ContainsFunc(k.Counts, func(c KindCount) bool { return c.Elements > 0 })
@@ -229,7 +228,7 @@ func (k *Outline) empty() bool {
 	return true
 }
 
-// newest calls take with each type that has elements in rows, and their newest version.
+// newest calls take with each type that has elements in the tree, and their newest version.
 func (k *Outline) newest(take func(Kind, causal.Dot)) {
 	if len(k.Changed) == 0 {
 		for i := range k.Counts {
@@ -246,7 +245,7 @@ func (k *Outline) newest(take func(Kind, causal.Dot)) {
 	}
 }
 
-// Known is what is known of the rows of one type, changes aside; nil when it has none.
+// Known returns the counts of one type, ignoring Changed, or nil if the tree has no cells of it.
 func (k *Outline) Known(kind Kind) *KindCount {
 	for i := range k.Counts {
 		if k.Counts[i].Kind == kind {
@@ -256,7 +255,7 @@ func (k *Outline) Known(kind Kind) *KindCount {
 	return nil
 }
 
-// Each visits the cells of the rows from a name on, changes included.
+// Each visits the tree's cells starting at a name, with Changed applied.
 func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
 	next, _ := findCell(k.Changed, from)
 	stopped := false
@@ -277,7 +276,7 @@ func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
 	changesBefore("", true)
 }
 
-// Back visits the cells of the rows below a name in falling order, changes included.
+// Back visits the tree's cells below a name in descending order, with Changed applied.
 func (k *Outline) Back(before CellName, visit func(*Cell) bool) {
 	next, _ := findCell(k.Changed, before)
 	stopped := false
@@ -298,8 +297,7 @@ func (k *Outline) Back(before CellName, visit func(*Cell) bool) {
 	changesAbove("")
 }
 
-// From yields the cells from a name on in the order of their names, wherever they are kept. A cell is valid until the
-// next.
+// From yields inline and tree cells in name order, starting at name. A cell is valid for one iteration.
 func (o *Object) From(name CellName) iter.Seq[*Cell] {
 	return func(yield func(*Cell) bool) {
 		next, _ := o.find(name)
@@ -319,8 +317,7 @@ func (o *Object) From(name CellName) iter.Seq[*Cell] {
 	}
 }
 
-// Back yields the cells whose names are below one, in falling order, wherever they are kept. A cell is valid until the
-// next.
+// Back yields inline and tree cells below a name, in descending order. A cell is valid for one iteration.
 func (o *Object) Back(before CellName) iter.Seq[*Cell] {
 	return func(yield func(*Cell) bool) {
 		next, _ := o.find(before)
@@ -340,7 +337,7 @@ func (o *Object) Back(before CellName) iter.Seq[*Cell] {
 	}
 }
 
-// Count is the number of elements of a type: of its cells, attributes aside.
+// Count returns the number of elements of a type, excluding attributes.
 func (o *Object) Count(kind Kind) int64 {
 	if o.Outline != nil && kind > String {
 		elements, _ := o.Outline.sizes(kind)
@@ -351,7 +348,7 @@ func (o *Object) Count(kind Kind) int64 {
 	return int64(to - from)
 }
 
-// NumCells is the number of cells, wherever they are kept.
+// NumCells returns the number of cells, wherever they are kept.
 func (o *Object) NumCells() int {
 	if o.Outline == nil {
 		return len(o.Cells)
@@ -369,7 +366,7 @@ func (o *Object) HasAttributes(kind Kind) bool {
 	return at < len(o.Cells) && o.Cells[at].Name.Kind() == None && o.Cells[at].Name.Owner() == kind
 }
 
-// Whole is the object with all its cells in it.
+// Whole returns the object with all its cells inline.
 func (o *Object) Whole() *Object {
 	if o == nil || o.Outline == nil {
 		return o
@@ -381,7 +378,7 @@ func (o *Object) Whole() *Object {
 	return out
 }
 
-// Part divides cells into those that are with the object and those that are in rows, each in order.
+// Part partitions cells into those that stay inline and those that belong in a tree, preserving order.
 func Part(cells []Cell) (inline, inTree []Cell) {
 	for _, c := range cells {
 		if c.Name.InTree() {
@@ -393,15 +390,15 @@ func Part(cells []Cell) (inline, inTree []Cell) {
 	return inline, inTree
 }
 
-// overlay is merged without the cells that are gone.
+// overlay is merged without the removed cells.
 func overlay(cells, changed []Cell) []Cell { return live(merged(cells, changed)) }
 
-// live takes the cells out that are gone.
+// live filters out removed cells.
 func live(cells []Cell) []Cell {
 	return slices.DeleteFunc(cells, func(c Cell) bool { return len(c.Versions) == 0 })
 }
 
-// merged is sorted cells with others in their place, or between them.
+// merged merges two sorted lists of cells. For equal names, changed wins.
 func merged(cells, changed []Cell) []Cell {
 	return appendMerged(make([]Cell, 0, len(cells)+len(changed)), cells, changed)
 }

@@ -8,25 +8,25 @@ import (
 	"github.com/kindredkv/kindred/internal/text"
 )
 
-// LongString is from how many bytes on a string that is changed in parts is a text.
+// LongString is the length at which a partially written string becomes a text.Text.
 const LongString = 2 * text.BlockBytes
 
-// Patch tells a replica what became of a long string without sending it.
+// Patch describes a change to a long string, so that replicas need not be sent the whole value.
 type Patch struct {
-	// From is the version that the parts go over; zero for the empty string.
+	// From is the version that the patch applies to, or zero for the empty string.
 	From causal.Dot
-	// Parts go over it in turn, with zeros where there is a gap.
+	// Parts are applied in order. Gaps are filled with zeros.
 	Parts []PatchPart
 }
 
-// PatchPart is bytes that stand at a place.
+// PatchPart is a run of bytes at an offset.
 type PatchPart struct {
 	At    int
 	Bytes []byte
 }
 
-// Overwrite puts part into the value of a string at a place. The string has one value at most. clear removes all that
-// the key has.
+// Overwrite writes part into a string at an offset. The string must have no siblings. clear removes all of the key's
+// contents.
 func (e *Edit) Overwrite(at int, part []byte, clear func()) {
 	patch, before := e.patch, causal.Version{}
 	c := e.Cell(ValueCell)
@@ -55,7 +55,7 @@ func (e *Edit) Overwrite(at int, part []byte, clear func()) {
 // Patched reports whether the delta of the edit has a patch.
 func (e *Edit) Patched() bool { return e.patch != nil }
 
-// overwritten is a version whose value has part at a place.
+// overwritten returns v with part written at an offset.
 func overwritten(v causal.Version, at int, part []byte) causal.Version {
 	if v.Text == nil {
 		v.Text = text.Of(v.Payload)
@@ -64,7 +64,8 @@ func overwritten(v causal.Version, at int, part []byte) causal.Version {
 	return v
 }
 
-// Text is the value of a string that a store may keep in blocks: one that has no siblings. It is nil for any other.
+// Text returns the value of a string that a store may keep in blocks, which requires that it has no siblings. Otherwise
+// it returns nil.
 func (o *Object) Text() *text.Text {
 	if o == nil || o.Outline != nil {
 		return nil
@@ -89,7 +90,7 @@ func (o *Object) WithText() *Object {
 	return &out
 }
 
-// PutText gives the value of a string that was just decoded as a text. It reports false when there is no such value.
+// PutText attaches t as the value of a newly decoded string. It reports false if there is no such value.
 func (o *Object) PutText(t *text.Text) bool {
 	i, ok := o.find(ValueCell)
 	if !ok || len(o.Cells[i].Versions) != 1 {
@@ -101,7 +102,7 @@ func (o *Object) PutText(t *text.Text) bool {
 	return true
 }
 
-// value is the version that the patch is about, nil when there is none.
+// value returns the version that the patch produces, or nil.
 func (d *Delta) value() *causal.Version {
 	i, ok := findCell(d.Touched, ValueCell)
 	if !ok || len(d.Touched[i].Versions) != 1 {
@@ -110,7 +111,7 @@ func (d *Delta) value() *causal.Version {
 	return &d.Touched[i].Versions[0]
 }
 
-// withValue is the touched cells with another version in place of that which the patch is about.
+// withValue returns the touched cells with the patch's version replaced.
 func (d *Delta) withValue(version causal.Version) []Cell {
 	touched := slices.Clone(d.Touched)
 	i, _ := findCell(touched, ValueCell)
@@ -118,8 +119,7 @@ func (d *Delta) withValue(version causal.Version) []Cell {
 	return touched
 }
 
-// patched is the touched cells with the value that the patch makes of what a replica has; nil when the replica lacks
-// the version that it goes over.
+// patched returns the touched cells with the patch applied to o's value, or nil if o lacks the patch's base version.
 func (d *Delta) patched(o *Object) []Cell {
 	var v causal.Version
 	if d.Patch.From != (causal.Dot{}) {
@@ -136,7 +136,7 @@ func (d *Delta) patched(o *Object) []Cell {
 	return d.withValue(v)
 }
 
-// append appends the encoding of the patch: dot, number of parts, and each place and bytes.
+// append appends the encoding of the patch: dot, number of parts, and each part's offset and bytes.
 func (p *Patch) append(b []byte) []byte {
 	b = binary.AppendUvarint(appendDot(b, p.From), uint64(len(p.Parts)))
 	for _, part := range p.Parts {
@@ -146,7 +146,7 @@ func (p *Patch) append(b []byte) []byte {
 	return b
 }
 
-// longestText bounds the place of a part: no string that a client may store is longer.
+// longestText bounds the offset of a part: no string that a client may store is longer.
 const longestText = 1 << 40
 
 func (d *decoder) patch() *Patch {

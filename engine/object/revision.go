@@ -55,13 +55,13 @@ func (e *Edit) MarkRedundant(since int) { e.redundant += e.touches - since }
 // MarkUnwatched declares that WATCH and caches are to ignore the changes since Touches returned a number.
 func (e *Edit) MarkUnwatched(since int) { e.unwatched += e.touches - since }
 
-// Signal has WATCH and caches take the key as changed, even if the edit changes nothing.
+// Signal makes WATCH and client-side caches treat the key as changed, even if the edit changes nothing.
 func (e *Edit) Signal() { e.signalled = true }
 
 // Count declares that a command has changed n elements of the key.
 func (e *Edit) Count(n int) { e.counted, e.count = true, e.count+n }
 
-// Changes is how many changes the edit counts as: the sum of Count, or 1 without it.
+// Changes returns how many changes the edit counts as: the sum of Count, or 1 without it.
 func (e *Edit) Changes() int {
 	if e.counted {
 		return e.count

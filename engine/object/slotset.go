@@ -11,7 +11,7 @@ type SlotSet [Slots / 64]uint64
 // Add adds a slot.
 func (s *SlotSet) Add(slot Slot) { s[slot/64] |= 1 << (slot % 64) }
 
-// AddRun adds the slots from first on that are below end.
+// AddRun adds the slots in [first, end).
 func (s *SlotSet) AddRun(first, end Slot) {
 	for slot := first; slot < end; slot++ {
 		s.Add(slot)
@@ -21,7 +21,7 @@ func (s *SlotSet) AddRun(first, end Slot) {
 // Has reports whether the slot is in the set.
 func (s *SlotSet) Has(slot Slot) bool { return s[slot/64]&(1<<(slot%64)) != 0 }
 
-// Without is the slots of the set that are not in another.
+// Without returns the slots of the set that are not in another.
 func (s *SlotSet) Without(other *SlotSet) *SlotSet {
 	out := &SlotSet{}
 	for i := range s {
@@ -30,10 +30,10 @@ func (s *SlotSet) Without(other *SlotSet) *SlotSet {
 	return out
 }
 
-// All is the slots of the set, in order.
+// All yields the slots in order.
 func (s *SlotSet) All() iter.Seq[Slot] { return s.From(0) }
 
-// From is the slots of the set from one on, in order. It costs little where the set is almost empty.
+// From yields the slots in order, starting at first. It is fast for a sparse set.
 func (s *SlotSet) From(first Slot) iter.Seq[Slot] {
 	return func(yield func(Slot) bool) {
 		mask := ^uint64(0) << (first % 64)

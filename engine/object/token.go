@@ -11,28 +11,27 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// What may be wrong with a context token.
+// Errors of DecodeToken.
 var (
-	// ErrTokenMalformed says that bytes are not a token, or a token that was damaged on its way.
+	// ErrTokenMalformed means that the input is not a token, or is corrupt.
 	ErrTokenMalformed = errors.New("malformed context token")
-	// ErrTokenForeign says that a token was given out for another key.
+	// ErrTokenForeign means that the token was issued for another key.
 	ErrTokenForeign = errors.New("context token of another key")
 )
 
-// Token is what a client has seen of one key. It takes it from a read and hands it back with a write, on any node:
-// the write supersedes what the token covers, and nothing else.
+// Token records which writes of a key a client has seen. The client gets it from a read and passes it with a write, on
+// any node. That write supersedes exactly what the token covers.
 type Token struct {
 	// Context covers every write that the client has seen the effect of.
 	Context causal.Context
-	// Settled is for the kind of the key: what it must know, besides the context, of what the client has seen.
+	// Settled is type-specific state about what the client has seen, in addition to the context.
 	Settled []byte
 }
 
-// MaxToken is the most bytes that a printed token may have.
+// MaxToken is the maximum length of an encoded token.
 const MaxToken = 1 << 20
 
-// A token is, printed in unpadded base64url: format (1 byte), hash of the key (8), context, settled, hash of all before
-// (8).
+// A token is the unpadded base64url encoding of: format (1 byte), key hash (8), context, settled, checksum (8).
 const (
 	tokenFormat = 1
 	tokenHashes = 16
@@ -51,8 +50,8 @@ func EncodeToken(key Key, t Token) string {
 	return tokenEncoding.EncodeToString(b)
 }
 
-// DecodeToken reads a token that was given out for key. It fails with ErrTokenMalformed or ErrTokenForeign. The hashes
-// guard against mistakes, not against a client that makes up a token: such a client could as well remove the key.
+// DecodeToken reads a token that was issued for key. It fails with ErrTokenMalformed or ErrTokenForeign. The hashes
+// guard against mistakes, not against forgery: a client that forges a token could just as well delete the key.
 func DecodeToken(key Key, token []byte) (Token, error) {
 	if len(token) > MaxToken || bytes.ContainsAny(token, "\r\n") { // base64 would skip line ends
 		return Token{}, ErrTokenMalformed

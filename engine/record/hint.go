@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Owner is the id of a node that a hint is owed to. To the store it is a name.
+// Owner is the id of a node that a hint is destined for. It is opaque to the store.
 type Owner string
 
 // Hint is a copy of an object that a store keeps for nodes that were down. It is separate from the store's own object
@@ -18,19 +18,19 @@ type Hint struct {
 	Object *object.Object
 }
 
-// Debt is one node that a hint is owed to.
+// Debt is a pending delivery of a hint to one node.
 type Debt struct {
 	Owner Owner
-	// Since is the Unix millisecond of the oldest write that it is owed.
+	// Since is the time of the oldest write that the node misses, in Unix milliseconds.
 	Since int64
 }
 
-// Owes reports whether the hint is owed to the node.
+// Owes reports whether the hint has yet to be delivered to the node.
 func (h *Hint) Owes(owner Owner) bool {
 	return slices.ContainsFunc(h.Debts, func(d Debt) bool { return d.Owner == owner })
 }
 
-// Owe adds owners to the debts. An owner that is among them already keeps the older date.
+// Owe returns debts with owners added. An owner that is already present keeps its older time.
 func Owe(debts []Debt, owners []Owner, since int64) []Debt {
 	out := slices.Clone(debts)
 	for _, o := range owners {
@@ -42,12 +42,12 @@ func Owe(debts []Debt, owners []Owner, since int64) []Debt {
 	return out
 }
 
-// Without takes an owner off the debts.
+// Without returns a copy of debts without an owner.
 func Without(debts []Debt, owner Owner) []Debt {
 	return slices.DeleteFunc(slices.Clone(debts), func(d Debt) bool { return d.Owner == owner })
 }
 
-// OrNone is the hint, nil when it is owed to nobody.
+// OrNone returns h, or nil if it has no pending deliveries.
 func (h *Hint) OrNone() *Hint {
 	if h == nil || len(h.Debts) == 0 {
 		return nil

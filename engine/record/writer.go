@@ -133,7 +133,7 @@ func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*ob
 		return flat, cells.id
 	}
 	collection := w.isLargeCollection(o)
-	if t := o.Text(); !collection && t != nil && old.Header.Tree != 0 && t.Generation() == uint64(old.Header.Tree) {
+	if t := o.Text(); !collection && t != nil && old.Header.Tree != 0 && t.TreeID() == uint64(old.Header.Tree) {
 		w.batch.EditTree(slot, old.Header.Tree)
 		writeBlocks(&w.batch, t, false)
 		w.batch.Prepare(old.Tree)

@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Changes are kept and forgotten in pieces of an eighth of the bound, within these sizes. A larger change has a piece
-// of its own.
+// Deltas are stored and dropped in segments of an eighth of the limit, clamped to these sizes. A larger delta gets its
+// own segment.
 const (
-	leastSegment   = 4 << 10
-	largestSegment = 256 << 10
+	minSegment = 4 << 10
+	maxSegment = 256 << 10
 )
 
 // Backlog keeps the latest deltas of large collections in memory, like Redis's replication backlog: a replica that was
@@ -39,7 +39,7 @@ type history struct {
 	last    uint64 // the segment of the latest
 }
 
-// change is where the encoding of a delta is. It holds no pointers, for there are many.
+// change locates an encoded delta. There are many, so it has no pointers for the garbage collector to trace.
 type change struct {
 	dot          causal.Dot
 	segment      uint64
@@ -49,7 +49,7 @@ type change struct {
 // NewBacklog returns an empty log of at most bound bytes; 0 keeps nothing.
 func NewBacklog(bound int64) *Backlog { return &Backlog{bound: bound, keys: map[object.Key]*history{}} }
 
-// Resize bounds what is kept.
+// Resize sets the limit in bytes.
 func (l *Backlog) Resize(bound int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,15 +57,14 @@ func (l *Backlog) Resize(bound int64) {
 	l.trim()
 }
 
-// Size is how many bytes are kept.
+// Size returns how many bytes are kept.
 func (l *Backlog) Size() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.size
 }
 
-// BacklogEntry is one change: the dot, and the encoding of the delta. Without a delta it says that the changes from
-// before are to be forgotten.
+// BacklogEntry is a change's dot and encoded delta. A nil delta discards the key's earlier changes.
 type BacklogEntry struct {
 	Key   object.Key
 	Dot   causal.Dot
@@ -107,9 +106,9 @@ func (l *Backlog) add(e *BacklogEntry) {
 	s.data = append(s.data, e.Delta...)
 }
 
-func (l *Backlog) segmentSize() int { return int(min(max(l.bound/8, leastSegment), largestSegment)) }
+func (l *Backlog) segmentSize() int { return int(min(max(l.bound/8, minSegment), maxSegment)) }
 
-// forget forgets a key.
+// forget drops a key's history.
 func (l *Backlog) forget(key object.Key) {
 	if h := l.keys[key]; h != nil {
 		h.changes = nil
@@ -117,7 +116,7 @@ func (l *Backlog) forget(key object.Key) {
 	}
 }
 
-// trim forgets the oldest until what is left is within the bound.
+// trim drops the oldest segments until the backlog is within its limit.
 func (l *Backlog) trim() {
 	for l.size > l.bound {
 		s := l.segments[0]
@@ -138,8 +137,8 @@ func (l *Backlog) trim() {
 	}
 }
 
-// Since is the changes of a key that are not covered by a context, in order, up to about so many bytes; the rest is for
-// another time. ok says that all of them together lead from seen to a context that covers until.
+// Since returns the deltas of a key that seen does not cover, in order. It stops after about most bytes, leaving the
+// rest for another call. ok reports whether all of them, including that rest, advance seen to cover until.
 func (l *Backlog) Since(key object.Key, seen, until causal.Context, most int) (deltas [][]byte, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,10 +20,10 @@ type Ledger struct {
 	owners map[record.Owner]*ownerAccount
 }
 
-// ownerAccount is of the hints that are owed to one node.
+// ownerAccount counts the hints for one node.
 type ownerAccount struct {
 	keys, bytes int64
-	since       map[int64]int64 // how many since each Unix second
+	since       map[int64]int64 // the number of hints by Debt.Since, in Unix seconds
 }
 
 // hintOverhead is the bytes that a hint takes besides its key and record.
@@ -81,13 +81,13 @@ func (l *Ledger) Clear() {
 	l.owners = map[record.Owner]*ownerAccount{}
 }
 
-// Bound changes the bytes that hints may take. What is there stays.
+// Bound sets the limit on the bytes of hints. Existing hints are kept.
 func (l *Ledger) Bound(bytes int64) { l.bound.Store(bytes) }
 
-// Room is how many bytes of hints may be added.
+// Room returns the bytes left below the limit.
 func (l *Ledger) Room() int64 { return l.bound.Load() - l.bytes.Load() }
 
-// For is how many hints there are for a node.
+// For returns the number of hints for a node.
 func (l *Ledger) For(owner record.Owner) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,13 +99,13 @@ func (l *Ledger) For(owner record.Owner) int64 {
 
 // HintStats are statistics of a store's hints.
 type HintStats struct {
-	// Keys is the number of hints, Bytes what they take.
+	// Keys is the number of hints, Bytes their size.
 	Keys, Bytes int64
-	// Owners are the nodes that they are owed to, by id.
+	// Owners has an entry for each node with hints, sorted by id.
 	Owners []OwnerStats
 }
 
-// OwnerStats are figures of the hints that are owed to one node.
+// OwnerStats are statistics of the hints for one node.
 type OwnerStats struct {
 	Owner       record.Owner
 	Keys, Bytes int64
@@ -113,7 +113,7 @@ type OwnerStats struct {
 	Oldest time.Time
 }
 
-// Stats are the figures of now.
+// Stats returns the current statistics.
 func (l *Ledger) Stats() HintStats {
 	out := HintStats{Keys: l.keys.Load(), Bytes: l.bytes.Load()}
 	if out.Keys == 0 {

@@ -57,7 +57,9 @@ func (access *Access) RequireShards() bool {
 
 // Stopped reports whether the function is going to run again. Its scans end early from then on, so it must not loop
 // on their results.
-func (access *Access) Stopped() bool { return access.failed == ErrRestart || access.failed == ErrNeedsShard }
+func (access *Access) Stopped() bool {
+	return access.failed == ErrRestart || access.failed == ErrNeedsShard
+}
 
 // limit is the record.Limit of a function.
 type limit Access

@@ -11,47 +11,47 @@ import (
 // Observed is a key that has changed in the store.
 type Observed struct {
 	Key object.Key
-	// Digest is that of what the store knows of the key: the same at all stores that know the same. It is 0 for a hint.
+	// Digest is the digest of the key's state, equal on stores that have the same writes. It is 0 for a hint.
 	Digest causal.Digest
 	// By is the Origin of the task that changed it.
 	By uint64
 }
 
-// Observer is told of all keys that change, while somebody wants to know. All methods may be called from any goroutine.
+// Observer reports every changed key to a callback, while it is enabled. It is safe for concurrent use.
 type Observer struct {
-	on   atomic.Bool
-	mu   sync.RWMutex // guards tell
-	tell func(changed []Observed, all bool)
+	on       atomic.Bool
+	mu       sync.RWMutex // guards tell
+	callback func(changed []Observed, all bool)
 }
 
-// Call has tell called with what has changed, as Watched.Call does. all means that the store was emptied.
-func (o *Observer) Call(tell func(changed []Observed, all bool)) {
+// SetCallback is like Watched.SetCallback. all means that the store was cleared.
+func (o *Observer) SetCallback(callback func(changed []Observed, all bool)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.tell = tell
+	o.callback = callback
 }
 
-// Switch says whether the observer is to be told.
-func (o *Observer) Switch(on bool) { o.on.Store(on) }
+// SetEnabled turns observation on or off.
+func (o *Observer) SetEnabled(on bool) { o.on.Store(on) }
 
-// On reports whether it is.
+// On reports whether the observer is enabled.
 func (o *Observer) On() bool { return o.on.Load() }
 
-// Tell tells of keys that have changed.
-func (o *Observer) Tell(changed []Observed) {
+// Notify passes changed keys to the callback.
+func (o *Observer) Notify(changed []Observed) {
 	if len(changed) > 0 {
 		o.call(changed, false)
 	}
 }
 
-// TellAll tells that the store was emptied.
-func (o *Observer) TellAll() { o.call(nil, true) }
+// NotifyAll reports that the store was cleared.
+func (o *Observer) NotifyAll() { o.call(nil, true) }
 
 func (o *Observer) call(changed []Observed, all bool) {
 	o.mu.RLock()
-	tell := o.tell
+	callback := o.callback
 	o.mu.RUnlock()
-	if tell != nil {
-		tell(changed, all)
+	if callback != nil {
+		callback(changed, all)
 	}
 }

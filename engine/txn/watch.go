@@ -9,24 +9,23 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Watched are the keys whose changes somebody wants to be told of. The zero value has none. All methods may be called
-// from any goroutine.
+// Watched is a set of keys whose changes trigger a callback. The zero value is empty. It is safe for concurrent use.
 type Watched struct {
 	count atomic.Int64 // of keys
 
-	mu   sync.RWMutex // guards the two below
-	keys map[object.Key]struct{}
-	tell func(keys []object.Key)
+	mu       sync.RWMutex // guards the two below
+	keys     map[object.Key]struct{}
+	callback func(keys []object.Key)
 }
 
-// Call has tell called with watched keys that have changed. It must not wait; the slice is valid until it returns.
-func (w *Watched) Call(tell func(keys []object.Key)) {
+// SetCallback sets the function that receives changed keys. It must not block or retain the slice.
+func (w *Watched) SetCallback(callback func(keys []object.Key)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.tell = tell
+	w.callback = callback
 }
 
-// Add has a key watched.
+// Add starts watching a key.
 func (w *Watched) Add(key object.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -37,7 +36,7 @@ func (w *Watched) Add(key object.Key) {
 	w.count.Store(int64(len(w.keys)))
 }
 
-// Remove ends Add.
+// Remove stops watching a key.
 func (w *Watched) Remove(key object.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,20 +55,20 @@ func (w *Watched) Has(key object.Key) bool {
 	return ok
 }
 
-// Tell tells of watched keys that have changed.
-func (w *Watched) Tell(keys []object.Key) {
+// Notify passes changed keys to the callback.
+func (w *Watched) Notify(keys []object.Key) {
 	w.mu.RLock()
-	tell := w.tell
+	callback := w.callback
 	w.mu.RUnlock()
-	if tell != nil && len(keys) > 0 {
-		tell(keys)
+	if callback != nil && len(keys) > 0 {
+		callback(keys)
 	}
 }
 
-// TellAll tells of all watched keys: the store was emptied.
-func (w *Watched) TellAll() {
+// NotifyAll reports every watched key as changed, after the store was cleared.
+func (w *Watched) NotifyAll() {
 	w.mu.RLock()
 	keys := slices.Collect(maps.Keys(w.keys))
 	w.mu.RUnlock()
-	w.Tell(keys)
+	w.Notify(keys)
 }

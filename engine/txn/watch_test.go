@@ -16,20 +16,20 @@ func TestKeys(t *testing.T) {
 		return slices.DeleteFunc(keys, func(key object.Key) bool { return !w.Has(key) })
 	}
 	w.Add(a)
-	w.Tell(change(a)) // nobody is there to be told
-	w.Call(func(keys []object.Key) { told = append(told, slices.Clone(keys)) })
+	w.Notify(change(a)) // no callback is set
+	w.SetCallback(func(keys []object.Key) { told = append(told, slices.Clone(keys)) })
 	w.Add(b)
 	w.Add(b)
 	if got := change(c, b, a); !slices.Equal(got, []object.Key{b, a}) {
 		t.Errorf("of three changed keys %v are watched", got)
 	}
-	w.Tell(change(c))
+	w.Notify(change(c))
 	w.Remove(a)
 	w.Remove(c)
-	w.Tell(change(a, b))
-	w.TellAll()
+	w.Notify(change(a, b))
+	w.NotifyAll()
 	w.Remove(b)
-	w.TellAll()
+	w.NotifyAll()
 	if w.Has(b) || len(told) != 2 || !slices.Equal(told[0], []object.Key{b}) ||
 		!slices.Equal(told[1], []object.Key{b}) {
 		t.Errorf("told of %v", told)
@@ -39,10 +39,10 @@ func TestKeys(t *testing.T) {
 // An observer is told of everything, and of a store that was emptied.
 func TestObserver(t *testing.T) {
 	var o Observer
-	o.Tell([]Observed{{}}) // nobody is there to be told
+	o.Notify([]Observed{{}}) // no callback is set
 	var told []Observed
 	emptied := 0
-	o.Call(func(changed []Observed, all bool) {
+	o.SetCallback(func(changed []Observed, all bool) {
 		told = append(told, changed...)
 		if all {
 			emptied++
@@ -51,11 +51,11 @@ func TestObserver(t *testing.T) {
 	if o.On() {
 		t.Error("it is on at the beginning")
 	}
-	o.Switch(true)
+	o.SetEnabled(true)
 	want := Observed{Key: object.Key{Name: "k"}, Digest: 1, By: 2}
-	o.Tell([]Observed{want})
-	o.Tell(nil)
-	o.TellAll()
+	o.Notify([]Observed{want})
+	o.Notify(nil)
+	o.NotifyAll()
 	if !o.On() || !slices.Equal(told, []Observed{want}) || emptied != 1 {
 		t.Errorf("told of %v, and %d times that the store was emptied", told, emptied)
 	}

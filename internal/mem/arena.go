@@ -1,6 +1,7 @@
-// Package mem has memory helpers for low latency: Arena (arena.go) reuses memory from batch to batch, Strings
-// (strings.go) allocates many short strings at once, and Copy and Append (bulk.go) copy large buffers without stalling
-// other goroutines.
+// Package mem has memory helpers for low latency. Arena (arena.go) reuses memory from batch to batch, and Strings
+// (strings.go) allocates many short strings at once. Copy and Append (bulk.go) copy large buffers without stalling
+// other goroutines; string.go has their counterparts for strings, and a conversion without a copy. Prefetch
+// (prefetch.go) loads memory into the CPU cache ahead of use on amd64 and arm64, and does nothing elsewhere.
 package mem
 
 import "unsafe"
@@ -8,9 +9,8 @@ import "unsafe"
 // Arena allocates values of one type that are freed together, like those of a batch. The zero value is ready to use. It
 // is not safe for concurrent use.
 //
-// Next to a large cache, the heap returns memory last used seconds ago, so each allocation is a CPU cache miss. Each
-// also hastens the next garbage collection, which traces the whole cache. An arena returns the same memory for every
-// batch.
+// Next to a large dataset, the heap returns memory last used seconds ago, so each allocation is a CPU cache miss. Each
+// also hastens the next garbage collection. An arena returns the same memory for every batch.
 type Arena[T any] struct {
 	chunk []T
 	used  int

@@ -1,8 +1,7 @@
-// Package text is long strings in blocks, for a change to cost what it touches: the store writes the blocks that are
-// different, and no others.
+// Package text represents long strings as blocks, so that a store writes only the blocks that a change touches.
 //
-// Blocks that are not there are zeros, and so is what a block lacks at its end. A bitmap that is mostly empty takes
-// little, however long it is.
+// Missing blocks, and the missing tail of a short block, read as zeros. A sparse bitmap therefore takes little space,
+// however long it is.
 package text
 
 import (
@@ -14,51 +13,51 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// BlockBytes is how long a block is. What a store has written depends on it.
+// BlockBytes is the size of a block. It is part of the storage format.
 const BlockBytes = 2 << 10
 
-// Source has the blocks of a text as somebody has written them.
+// Source provides the stored blocks of a text.
 type Source interface {
-	// Blocks visits the blocks from one on that are below another, in order. A block is good for its visit.
+	// Blocks visits the blocks in [from, to) in order. A block is valid only during its visit.
 	Blocks(from, to int, visit func(number int, block []byte))
 }
 
-// Text is a string in blocks. It never changes: With returns another, which shares all blocks that are the same.
+// Text is an immutable string in blocks. With returns a new one that shares the unchanged blocks.
 type Text struct {
-	generation uint64
-	size       int
-	source     Source
-	changed    btree.Map[int, []byte] // blocks that are different from those of the source
-	may        func(bytes int) bool   // see Guard; nil: always
+	treeID  uint64
+	size    int
+	source  Source
+	changed btree.Map[int, []byte] // blocks that are different from those of the source
+	may     func(bytes int) bool   // see Guard; nil: always
 }
 
-// Of is the text of a value in memory, which must stay as it is. No store has its blocks.
+// Of returns a text that is backed by value instead of a store. The value must not change afterwards.
 func Of(value []byte) *Text { return New(0, len(value), Bytes(value)) }
 
-// New is a text of so many bytes. generation is by what name the store has the blocks; 0 says that it has none of them.
-func New(generation uint64, size int, source Source) *Text {
-	return &Text{generation: generation, size: size, source: source}
+// New returns a text of size bytes. treeID identifies the store's tree of its blocks, or is 0 if there is none.
+func New(treeID uint64, size int, source Source) *Text {
+	return &Text{treeID: treeID, size: size, source: source}
 }
 
-// Guard has Part ask whether so many bytes may be read here. It gives none when they may not.
+// Guard sets a function that Part asks before it reads a number of bytes. If that refuses, Part returns nothing.
 func (t *Text) Guard(may func(bytes int) bool) *Text {
 	t.may = may
 	return t
 }
 
-// Generation is the name by which a store has the blocks, those aside that have changed. 0 says that it has none.
-func (t *Text) Generation() uint64 { return t.generation }
+// TreeID returns the id of the tree that holds the unchanged blocks, or 0 if the text is not stored.
+func (t *Text) TreeID() uint64 { return t.treeID }
 
-// Len is the length in bytes.
+// Len returns the length in bytes.
 func (t *Text) Len() int { return t.size }
 
-// blocks is the number of blocks of so many bytes.
+// blocks returns the number of blocks needed for a length.
 func blocks(bytes int) int { return (bytes + BlockBytes - 1) / BlockBytes }
 
-// With is the text with part at a place. Between its end and the place there are zeros.
+// With returns the text with part written at an offset. A gap after the old end is filled with zeros.
 func (t *Text) With(at int, part []byte) *Text {
 	out := &Text{
-		generation: t.generation, size: max(t.size, at+len(part)), source: t.source,
+		treeID: t.treeID, size: max(t.size, at+len(part)), source: t.source,
 		changed: *t.changed.Copy(), may: t.may,
 	}
 	for len(part) > 0 {
@@ -70,7 +69,7 @@ func (t *Text) With(at int, part []byte) *Text {
 	return out
 }
 
-// blockWith is a copy of a block with part in it.
+// blockWith returns a copy of a block with part in it.
 func (t *Text) blockWith(number, from int, part []byte) []byte {
 	to := from + len(part)
 	if from == 0 && number*BlockBytes+to >= t.size || len(part) == BlockBytes {
@@ -88,7 +87,7 @@ func (t *Text) blockWith(number, from int, part []byte) []byte {
 	return out
 }
 
-// each visits the blocks from one on that are below another, as they are.
+// each visits the blocks in [from, to), including changes.
 func (t *Text) each(from, to int, visit func(number int, block []byte)) {
 	if to-from == 1 {
 		if block, ok := t.changed.Get(from); ok {
@@ -112,11 +111,11 @@ func (t *Text) each(from, to int, visit func(number int, block []byte)) {
 	changedBelow(to)
 }
 
-// Blocks are the blocks that the store of the text does not have. With all they are all that are not zeros.
+// Blocks yields the blocks that are not stored yet or, if all is set, every nonzero block.
 func (t *Text) Blocks(all bool) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		more := true
-		if !all && t.generation != 0 {
+		if !all && t.treeID != 0 {
 			t.changed.Scan(yield)
 			return
 		}
@@ -126,10 +125,10 @@ func (t *Text) Blocks(all bool) iter.Seq2[int, []byte] {
 	}
 }
 
-// ToWrite is about how many bytes a store has to write for the text.
+// ToWrite estimates the bytes that a store must write for the text.
 func (t *Text) ToWrite() int {
 	size := t.changed.Len() * BlockBytes
-	if whole, ok := t.source.(Bytes); ok && t.generation == 0 {
+	if whole, ok := t.source.(Bytes); ok && t.treeID == 0 {
 		size += len(whole)
 	}
 	return size
@@ -139,7 +138,7 @@ var zeros [BlockBytes]byte
 
 func isZero(block []byte) bool { return bytes.Equal(block, zeros[:len(block)]) }
 
-// Part is the bytes from one on that are below another, both within the text. They must not be changed.
+// Part returns the bytes in [from, to), which must be within the text. The caller must not modify them.
 func (t *Text) Part(from, to int) []byte {
 	if t.may != nil && !t.may(to-from) {
 		return nil
@@ -158,7 +157,7 @@ func (t *Text) appendPart(b []byte, from, to int) []byte {
 		return b
 	}
 	var turn mem.Yielder
-	at := from // what b has been given up to
+	at := from // the offset up to which b is filled
 	t.each(from/BlockBytes, blocks(to), func(number int, block []byte) {
 		start := number * BlockBytes
 		b = appendZeros(b, start-at)
@@ -181,12 +180,12 @@ func appendZeros(b []byte, n int) []byte {
 	return b
 }
 
-// Same reports whether two texts are equal, without a look at the blocks that they share.
+// Same reports whether two texts are equal, without reading the blocks that they share.
 func (t *Text) Same(other *Text) bool {
 	if t.size != other.size {
 		return false
 	}
-	if t.generation == 0 || t.generation != other.generation {
+	if t.treeID == 0 || t.treeID != other.treeID {
 		return bytes.Equal(t.Part(0, t.size), other.Part(0, t.size))
 	}
 	same := true
@@ -200,10 +199,10 @@ func (t *Text) Same(other *Text) bool {
 	return same
 }
 
-// Bytes are the blocks of a value in memory.
+// Bytes is a Source backed by a value in memory.
 type Bytes []byte
 
-// Blocks is described with Source.
+// Blocks implements Source.
 func (s Bytes) Blocks(from, to int, visit func(number int, block []byte)) {
 	for number := from; number < min(to, blocks(len(s))); number++ {
 		visit(number, s[number*BlockBytes:min((number+1)*BlockBytes, len(s))])

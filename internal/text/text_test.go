@@ -26,7 +26,7 @@ func TestTextsAreLikeStrings(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testkit.Seed, 1))
 	for range 200 {
 		value := bytes.Repeat([]byte("v"), rng.IntN(3*BlockBytes))
-		x, rows := Of(bytes.Clone(value)), stored{}
+		x, saved := Of(bytes.Clone(value)), stored{}
 		for range 30 {
 			at, part := rng.IntN(6*BlockBytes), bytes.Repeat([]byte{byte('a' + rng.IntN(26))}, 1+rng.IntN(2*BlockBytes))
 			if rng.IntN(4) == 0 {
@@ -58,11 +58,11 @@ func TestTextsAreLikeStrings(t *testing.T) {
 				all := rng.IntN(4) == 0
 				written := stored{}
 				if !all {
-					maps.Copy(written, rows)
+					maps.Copy(written, saved)
 				}
 				maps.Insert(written, x.Blocks(all))
-				rows = written
-				x = New(1, x.Len(), rows)
+				saved = written
+				x = New(1, x.Len(), saved)
 			}
 		}
 	}
@@ -71,10 +71,10 @@ func TestTextsAreLikeStrings(t *testing.T) {
 // TestEmptyPlacesTakeNothing sets a byte far behind the end of a string.
 func TestEmptyPlacesTakeNothing(t *testing.T) {
 	x := Of([]byte("a")).With(1<<30, []byte("b"))
-	rows := stored{}
-	maps.Insert(rows, x.Blocks(true))
-	if len(rows) != 2 || x.Len() != 1<<30+1 || x.ToWrite() > 2*BlockBytes {
-		t.Errorf("%d blocks of %d bytes, %d to write", len(rows), x.Len(), x.ToWrite())
+	saved := stored{}
+	maps.Insert(saved, x.Blocks(true))
+	if len(saved) != 2 || x.Len() != 1<<30+1 || x.ToWrite() > 2*BlockBytes {
+		t.Errorf("%d blocks of %d bytes, %d to write", len(saved), x.Len(), x.ToWrite())
 	}
 	if got := x.Part(1<<30-2, 1<<30+1); string(got) != "\x00\x00b" {
 		t.Errorf("its end is %q", got)

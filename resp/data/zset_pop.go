@@ -35,7 +35,7 @@ func popSingle(c *command.Call, key object.Key, o *object.Object, greatest bool)
 	if greatest {
 		rank = -1
 	}
-	s, found := kind.SpotAt(o, object.ZSet, rank)
+	s, found := kind.SortKeyAt(o, object.ZSet, rank)
 	if !found {
 		c.Reply.Array(0)
 		return
