@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// serve handles a request that may block or read many rows. It runs on its own goroutine.
+// serve handles a request that may block or read many records. It runs on its own goroutine.
 func (n *Node) serve(request *transport.Request) {
 	var out []byte
 	var err error

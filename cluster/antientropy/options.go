@@ -33,7 +33,7 @@ const (
 // Settings can change while the node runs.
 type Settings struct {
 	// Rate limits the work that this node initiates, in bytes per second: requests, responses, objects and verified
-	// rows. 0 pauses all of it. Exchanges that peers initiate run at their rate.
+	// records. 0 pauses all of it. Exchanges that peers initiate run at their rate.
 	Rate int64
 	// Timeout is how long a message with objects may be in flight. Older ones are refused.
 	Timeout time.Duration

@@ -33,8 +33,8 @@ const (
 	// forgetTries is the number of attempts to send kindForget to a node, forgetPause apart.
 	forgetTries = 3
 	forgetPause = time.Second
-	// rowCost is the approximate cost of scanning a row, in bytes charged to the throttle.
-	rowCost = 64
+	// recordCost is the approximate cost of scanning a record, in bytes charged to the throttle.
+	recordCost = 64
 )
 
 // reapLoop reaps tombstones until ctx ends.
@@ -120,14 +120,14 @@ func (w *reapPass) blocked() (Reason, bool) {
 // gather returns the next batch of tombstones that are old enough.
 func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
 	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
-	rows, names := 0, 0
+	records, names := 0, 0
 	err = w.r.o.Store.Scan(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes) && p != w.from {
 			w.from, more = p, true
 			return false
 		}
 		w.from = p
-		rows++
+		records++
 		switch {
 		case !o.Tombstone():
 		case w.r.o.Without&RuleLate == 0 && o.Context.Newest().Milliseconds() > young:
@@ -138,7 +138,7 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 		}
 		return true
 	})
-	w.r.limiter.Spend(rows * rowCost)
+	w.r.limiter.Spend(records * recordCost)
 	return items, more, err
 }
 

@@ -8,7 +8,7 @@ import (
 // storeView adapts a store to View.
 type storeView struct{ *engine.Store }
 
-// Leaves visits the rows of each bucket of the range.
+// Leaves visits the records of each bucket of the range.
 func (v storeView) Leaves(r Range, from Position, visit func(Leaf) bool) error {
 	set := &engine.SlotSet{}
 	set.Add(r.Slot)

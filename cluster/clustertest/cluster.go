@@ -31,11 +31,11 @@ type Config struct {
 	Sync     engine.SyncPolicy
 	// MaxSiblings limits the number of concurrent values; 0 means no limit.
 	MaxSiblings int
-	// InlineBytes limits the size of the cells stored in an object's own row: 0 keeps the default and -1 inlines
+	// InlineBytes limits the size of the cells stored in an object's record: 0 keeps the default and -1 inlines
 	// nothing. Any value but 0 also makes stores queue small commits.
 	InlineBytes int
-	// LongBytes limits the length of a row; 0 keeps the default. Any other value also moves commands that scan a few
-	// rows off the shard, to the background.
+	// LongBytes limits the length of a string in a record; 0 keeps the default. Any other value also moves commands
+	// that scan a few cells off the shard, to the background.
 	LongBytes int
 	// MaxWhole limits the size in bytes of an object that is sent in one message; 0 keeps the default.
 	MaxWhole int64

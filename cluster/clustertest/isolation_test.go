@@ -51,7 +51,7 @@ func allOrNone(words []string) bool {
 
 func none(words []string) bool { return words[0] == "(integer) 0" }
 
-// wide pads the fields of a hash so that they do not fit in one row.
+// wide pads the fields of a hash so that they do not fit in its record.
 var wide = strings.Repeat("x", 200)
 
 var isolations = []isolation{

@@ -42,7 +42,7 @@ func TestFlippedTreeIsRepaired(t *testing.T) {
 			c.do(0, []string{"SET", key, "v"})
 		}
 		c.Await("alike", c.alike)
-		for range 2 { // the first start writes what the journal had into the row
+		for range 2 { // so that the log is checkpointed and the summary's row is current
 			c.Stop(1)
 			c.Start(1)
 			c.AwaitConnected()

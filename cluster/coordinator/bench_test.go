@@ -84,7 +84,7 @@ func BenchmarkAlone(b *testing.B) {
 						}
 					}
 					if !c.Execute(commands, func() { done <- struct{}{} }) {
-						<-done // another goroutine was at work in the applier
+						<-done // another goroutine was draining the shard
 					}
 				}
 			})

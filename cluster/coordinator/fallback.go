@@ -119,8 +119,8 @@ func (o *op) addHint(hintRequests []*hintRequest, id ring.NodeID, owners []ring.
 	return hintRequests
 }
 
-// maxHinted bounds the size of a multi-row collection that can be hinted, in bytes of cells. A hint is a whole object,
-// so each write to a large one would transfer all of it.
+// maxHinted bounds the size of a large collection that can be hinted, in bytes of cells. A hint is a whole object, so
+// each write to a large one would transfer all of it.
 const maxHinted = 1 << 20
 
 // hintOf returns the encoded object for a change's hint, or nil if it is too large.

@@ -7,8 +7,8 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// message is a request payload under construction. Large values are not copied into it: it refers to the store's row,
-// and the transport reads them from there.
+// message is a request payload under construction. Large values are not copied into it: it refers to their memory, and
+// the transport reads them from there.
 type message struct {
 	b    []byte
 	refs []reference

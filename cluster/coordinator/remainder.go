@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Long replies are streamed. A command that scans many rows runs on its own goroutine, outside the shard, and emits its
-// output in pages. The first page is its Reply, and the command counts as done with it. Its Remainder produces the
+// Long replies are streamed. A command that scans many cells runs on its own goroutine, outside the shard, and emits
+// its output in pages. The first page is its Reply, and the command counts as done with it. Its Remainder produces the
 // other pages on demand. A large string is emitted directly from the store, without a copy.
 
 // PageBytes is roughly how much of a long reply is in memory at a time. A page may exceed it by one element.

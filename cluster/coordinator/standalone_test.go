@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 )
 
-// pushing pushes enough for the list to be in rows, and then calls a function.
+// pushing pushes enough for the list to be in a tree, and then calls a function.
 type pushing func()
 
 func (then pushing) Run(access *engine.Access, c *Command) {

@@ -49,7 +49,7 @@ func summarize(o *object.Object, now int64) Summary {
 		}
 	}
 	if o.Outline != nil {
-		h.Versions += int(o.Outline.Rest()) // siblings of cells stored in separate rows are not counted
+		h.Versions += int(o.Outline.Rest()) // siblings of cells in the tree are not counted
 	}
 	slices.SortFunc(h.Dots, func(a, b causal.Dot) int { return b.Compare(a) })
 	h.Dots = slices.Compact(h.Dots)

@@ -23,8 +23,8 @@ const (
 	expireBatch, expireRound = 256, 256
 )
 
-// expireDutyCycle pauses for half as long as a batch took, since compactions follow on another CPU, and for as long as
-// it took when the CPUs are contended.
+// expireDutyCycle pauses for half as long as a batch took, since checkpoints and compactions follow on another CPU, and
+// for as long as it took when the CPUs are contended.
 var expireDutyCycle = throttle.DutyCycle{RestRatio: 1, Uncontended: 4 * time.Millisecond}
 
 // Expire removes expired keys from the slots that this node coordinates, until the node stops. Keys that their

@@ -8,7 +8,7 @@ const (
 	AcknowledgesEarly = false
 	// ReusesForgottenEpochs: a store writes a key that it has forgotten under its earlier actor epoch.
 	ReusesForgottenEpochs = false
-	// KeepsEpochsAfterCrash: rows from before a crash keep their actor epochs.
+	// KeepsEpochsAfterCrash: records from before a crash keep their actor epochs.
 	KeepsEpochsAfterCrash = false
 	// AppliesOverGaps: a store applies a delta although it misses a change that the delta depends on.
 	AppliesOverGaps = false

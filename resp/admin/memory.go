@@ -78,7 +78,7 @@ func memoryUsage(c *command.Call) {
 
 func memoryDoctor(r *command.Request) {
 	store := r.Handler.Store()
-	text := "The hot cache is within its bound."
+	text := "The store is on disk, and the data in memory is within its limit."
 	switch {
 	case r.Handler.MemoryFull():
 		text = "The store holds more than maxmemory: commands that may need memory are refused."
@@ -87,7 +87,7 @@ func memoryDoctor(r *command.Request) {
 	case store.InMemory:
 		text = "The store is within maxmemory."
 	case store.MaxMemory == 0:
-		text = "maxmemory is not set: the hot cache has its default size."
+		text = "maxmemory is not set: the data in memory has its default limit."
 	case store.Policy != "noeviction":
 		text = "The store is on disk: maxmemory bounds what is in memory, and maxmemory-policy evicts nothing. A " +
 			"cache of a fixed size has dir \"\"."

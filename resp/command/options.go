@@ -258,8 +258,8 @@ type Process struct {
 type StoreFacts struct {
 	// InMemory says that nothing is written to disk.
 	InMemory bool
-	// DiskBytes is the store's size on disk, CacheBytes that of the hot cache, and HeldBytes that of an in-memory
-	// store.
+	// DiskBytes is the store's size on disk, CacheBytes that of its records and pages in memory, and HeldBytes that of
+	// an in-memory store.
 	DiskBytes, CacheBytes, HeldBytes int64
 	// DiskFree is the free disk space. DiskShort says that it is too low for writes, and DiskRefused counts the writes
 	// rejected for that reason.

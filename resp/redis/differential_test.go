@@ -36,7 +36,7 @@ func TestCommandsBehaveLikeRedis(t *testing.T) {
 	})
 }
 
-// compareFamily compares replies with inline cells and with cells in rows, in RESP2 and RESP3. A nil family means all
+// compareFamily compares replies with inline cells and with cells in trees, in RESP2 and RESP3. A nil family means all
 // commands.
 func compareFamily(t *testing.T, f *family, commands int) {
 	if !testkit.Soak {
@@ -45,7 +45,7 @@ func compareFamily(t *testing.T, f *family, commands int) {
 	for i, proto := range []string{"2", "3"} {
 		o := engine.DefaultOptions()
 		if proto == "3" {
-			o.InlineBytes = 0 // all but the smallest collections use rows
+			o.InlineBytes = 0 // all but the smallest collections use trees
 		}
 		n := newKeyspaceOver(t, o)
 		seed := testkit.Seed + uint64(i)

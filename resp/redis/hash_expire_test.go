@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// clocked returns a node whose clock the test advances, with hashes inline or in rows.
+// clocked returns a node whose clock the test advances, with hashes inline or in trees.
 func clocked(t *testing.T, inline int) (n *node, s *frontend.Session, pass func(time.Duration)) {
 	var now atomic.Int64
 	now.Store(time.Now().UnixMilli() / 1000 * 1000)
@@ -23,7 +23,7 @@ func clocked(t *testing.T, inline int) (n *node, s *frontend.Session, pass func(
 	return n, n.session(), func(d time.Duration) { now.Add(d.Milliseconds()) }
 }
 
-// bothWays runs a test with inline cells and with cells in rows.
+// bothWays runs a test with inline cells and with cells in trees.
 func bothWays(t *testing.T, test func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration))) {
 	for _, inline := range []int{2048, 0} {
 		t.Run(fmt.Sprint("inline ", inline), func(t *testing.T) {

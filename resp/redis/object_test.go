@@ -77,7 +77,7 @@ func TestIdleTime(t *testing.T) {
 	})
 }
 
-// MEMORY USAGE covers a key's whole contents, inline or in rows, and decreases when elements are removed.
+// MEMORY USAGE covers a key's whole contents, inline or in a tree, and decreases when elements are removed.
 func TestMemoryUsageOfTypes(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, _ func(time.Duration)) {
 		usage := func(key string) int64 {

@@ -24,7 +24,7 @@ var scanned = map[string]struct {
 }
 
 // An iteration returns every element that exists throughout it, and none that never existed during it. Concurrent
-// writes include those that move a collection from inline to rows and back.
+// writes include those that move a collection from inline to a tree and back.
 func TestIterationsWhileOthersWrite(t *testing.T) {
 	for command, c := range scanned {
 		for _, inline := range []int{2048, 0} {

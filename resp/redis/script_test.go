@@ -217,7 +217,7 @@ func TestScriptsBelongToTheCluster(t *testing.T) {
 // A script may read as much as it likes, and publish; what it publishes goes out once.
 func TestScriptsReadLargeCollections(t *testing.T) {
 	o := engine.DefaultOptions()
-	o.InlineBytes = 0 // elements are in rows
+	o.InlineBytes = 0 // elements are in trees
 	n := newKeyspaceOver(t, o)
 	s := n.session()
 	n.expect(t, s,

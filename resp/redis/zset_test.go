@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 )
 
-// overStores runs a test over a store that keeps collections with their objects, and over another that keeps them in
-// rows.
+// overStores runs a test over a store that keeps collections in their records, and over another that keeps them in
+// trees.
 func overStores(t *testing.T, test func(*testing.T, *node)) {
 	for _, inline := range []int{2 << 10, 0} {
 		t.Run(fmt.Sprint("inline bytes ", inline), func(t *testing.T) {

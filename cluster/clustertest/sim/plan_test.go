@@ -197,7 +197,7 @@ func (p *plan) String() string {
 		map[bool]string{true: " and often W=1"}[p.loose]
 	fmt.Fprintf(&b, "seed %d: %d nodes, %d that join and %d that depart, N=%d R=%d W=%d %s, appendfsync %s, timeout "+
 		"%s, hedge-delay %s, messages take %s, repair-rate %d KB, reaping every %s, %d bytes of cells with an "+
-		"object, rows of %d bytes, backlog %d KB\n",
+		"object, strings of %d bytes, backlog %d KB\n",
 		p.seed, p.nodes, p.joins, len(p.departures), replicas, p.r, p.w, strict, sync, p.timeout, p.hedge, p.delay,
 		p.repairRate>>10, p.reapPause, p.inline, p.long, p.backlog>>10)
 	fmt.Fprintf(&b, "  %d clients with pauses of %s, %d keys of each class, hot %v, %d bank clients on %d accounts; "+

@@ -12,7 +12,7 @@ func TestOrderSurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
 	n := serve(t, dir)
 	c := n.client()
-	values := map[string]string{"inline": "v", "in rows": strings.Repeat("v", 60)}
+	values := map[string]string{"inline": "v", "in a tree": strings.Repeat("v", 60)}
 	var fields []string
 	add := func(field string) {
 		fields = append(fields, field)
