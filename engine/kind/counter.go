@@ -174,7 +174,7 @@ func (t *counterState) addFloat(delta *big.Float) (Addition, []byte, error) {
 // Make applies the addition to the object that it was prepared for. It adds to the running total of the edit's actor,
 // or starts one.
 func (a Addition) Make(e *object.Edit) {
-	name := incrementName(a.counts, e.Dot().Actor)
+	name := incrementNameIn(e.Buffer(nameSize), a.counts, e.Dot().Actor)
 	i := increment{name: name, epoch: e.Dot().Time}
 	if c := e.Cell(name); c != nil {
 		v := c.Newest()

@@ -21,12 +21,16 @@ const (
 const settledCell object.CellName = "\x00+"
 
 func incrementName(counts byte, actor causal.Actor) object.CellName {
-	b := make([]byte, 0, nameSize)
+	return incrementNameIn(make([]byte, 0, nameSize), counts, actor)
+}
+
+// incrementNameIn is incrementName in an empty buffer.
+func incrementNameIn(b []byte, counts byte, actor causal.Actor) object.CellName {
 	b = append(b, stringPrefix...)
 	b = append(b, counts)
 	b = binary.BigEndian.AppendUint64(b, uint64(actor.Node))
 	b = binary.BigEndian.AppendUint64(b, uint64(actor.Birth))
-	return object.CellName(b)
+	return object.CellName(text(b))
 }
 
 // increment is an actor's running total as of one of its writes.

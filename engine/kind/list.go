@@ -80,7 +80,7 @@ func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
 func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	n := pushedBefore(e, side)
 	for _, v := range values {
-		name := pushedName(e.Dot(), side, n)
+		name := pushedNameIn(e.Buffer(maxPushedName), e.Dot(), side, n)
 		e.Put(name, append(e.Buffer(len(v)), v...))
 		last = SortKey(name[1:])
 		n++

@@ -47,15 +47,21 @@ func listName(s SortKey) object.CellName {
 
 // pushedName names the cell of the nth element that an edit pushes at one end.
 func pushedName(dot causal.Dot, side Side, n int64) object.CellName {
+	return pushedNameIn(make([]byte, 0, maxPushedName), dot, side, n)
+}
+
+const maxPushedName = 1 + anchorSize + 9 + 1
+
+// pushedNameIn is pushedName in an empty buffer.
+func pushedNameIn(b []byte, dot causal.Dot, side Side, n int64) object.CellName {
 	at, index := origin-uint64(dot.Time), -n
 	if side == Right {
 		at, index = origin+uint64(dot.Time), n
 	}
-	var room [1 + anchorSize + 9 + 1]byte
-	b := append(room[:0], byte(object.List))
+	b = append(b, byte(object.List))
 	b = binary.BigEndian.AppendUint64(b, at)
 	b = binary.BigEndian.AppendUint64(b, uint64(dot.Node))
-	return object.CellName(append(appendIndex(b, index), middle))
+	return object.CellName(text(append(appendIndex(b, index), middle)))
 }
 
 // anchorOf returns the anchor that a position begins with, or empty if it has none.
