@@ -336,6 +336,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 			ID: string(id), Cluster: c.ClusterName, Secret: []byte(c.Secret),
 			Listen: net.JoinHostPort(bind, strconv.Itoa(c.PeerPort())), Network: n.network, Logger: n.log,
 			RequestTimeout: c.RequestTimeout, MaxClockDrift: c.MaxClockDrift, Certificate: certificate,
+			Watch: n.clients.Watch,
 		},
 		Membership: membership.Options{
 			Self: self, Cluster: c.ClusterName, Secret: []byte(c.Secret), Bind: bind, Join: join, Written: written,

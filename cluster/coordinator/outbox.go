@@ -236,20 +236,17 @@ func (p *envelope) answered(reply transport.Reply) {
 	p.dispatch(reply)
 }
 
-// dispatch gives each receiver its part of the reply, under one Hold, so that their follow-up work is batched.
+// dispatch gives each receiver its part of the reply. The transport's reader batches their follow-up work.
 func (p *envelope) dispatch(reply transport.Reply) {
 	err := reply.Err
 	if err == nil && (reply.Status != StatusOK || !wellFormed(p.kind, reply.Payload, p.items)) {
 		err = ErrMalformed
 	}
-	c := p.box.c
 	r := wire.NewReader(reply.Payload)
-	c.Hold()
 	p.box.arrived(p)
 	for _, to := range p.parts {
 		to.received(&r, err)
 	}
-	c.Release()
 	p.recycle()
 }
 

@@ -13,12 +13,12 @@ import (
 )
 
 // ServeBatch serves requests of another coordinator, in the order they arrived: a digest sees every change that came
-// before it. It does not wait; requests are answered when their work is done.
+// before it. It does not wait; requests are answered when their work is done. The caller should Hold the
+// Coordinator, so that the requests share commits and messages.
 func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 	work := c.replica.newWork(from)
 	settings := c.Settings()
 	timeout, hedge := settings.Timeout, settings.HedgeDelay
-	c.Hold()
 	for _, request := range batch {
 		if request.Delay > timeout {
 			request.Respond(StatusRefused)
@@ -50,7 +50,6 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 		}
 	}
 	work.submit()
-	c.Release()
 }
 
 // serveRun coordinates commands that another node has forwarded. They are never forwarded again: if two nodes disagree

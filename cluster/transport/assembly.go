@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/internal/mem"
@@ -25,7 +26,7 @@ type assembly struct {
 	reservation *reservation // nil if the message needs no grant
 }
 
-// assemblies holds the assemblies of one connection. It belongs to the reader goroutine.
+// assemblies holds the assemblies of one connection. It belongs to the reader.
 type assemblies struct {
 	budget *budget
 	share  share
@@ -40,6 +41,11 @@ func (a *assemblies) find(id uint64) *assembly {
 		}
 	}
 	return nil
+}
+
+// anyReserved reports whether a message that needs a grant is arriving.
+func (a *assemblies) anyReserved() bool {
+	return slices.ContainsFunc(a.open, func(m *assembly) bool { return m.reservation != nil })
 }
 
 // begin opens an assembly. onGrant is called, from any goroutine and possibly at once, when the sender may continue.

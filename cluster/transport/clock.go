@@ -24,7 +24,7 @@ const heartbeatsPerWindow = 16
 // The highest bound of the last two windows is used, so the error is the fastest delivery among them rather than that
 // of the handshake, and drift does not accumulate.
 type peerClock struct {
-	ahead atomic.Int64 // the current bound; the other fields belong to the reader goroutine
+	ahead atomic.Int64 // the current bound; the other fields belong to the reader
 
 	current, previous int64
 	heartbeats        int

@@ -32,15 +32,17 @@ const (
 //
 // Long messages are not in the buffer. The writer appends some of their parts each time it takes it (stream.go).
 //
-// A sender can batch frames explicitly: between Transport.Hold and Release, or in a handler that responds to the
-// requests of one read. The writer is then not woken, and push writes the frames on the sender's goroutine at the end.
+// A sender can batch frames explicitly, between Transport.Hold and Release, and readers do so around their callbacks.
+// The writer is then not woken, and push writes the frames on the sender's goroutine at the end.
 // Waking the writer would cost a thread switch per message, which is most of the cost when there are few clients.
 type endpoint struct {
-	conn  net.Conn
-	send  quickSender // nil if conn is not a socket
-	clock stopwatch
-	walls *wallClocks
-	limit int // maximum queued bytes
+	transport *Transport
+	conn      net.Conn
+	socket    socket      // under conn; nil if there is none
+	send      quickSender // nil if conn is not a socket
+	clock     stopwatch
+	walls     *wallClocks
+	limit     int // maximum queued bytes
 
 	// mu guards the fields below, and the calls of an outgoing, so that making a call takes one lock. It is never held
 	// across a read, a write or a callback.
@@ -71,7 +73,8 @@ type endpoint struct {
 	bytesIn  atomic.Uint64
 	bytesOut atomic.Uint64
 
-	assemblies assemblies // owned by the reader goroutine
+	assemblies assemblies // owned by the reader
+	lent       bool       // the reader is an event loop
 	maxMessage int        // Options.MaxMessage
 	longs      *atomic.Int64
 
@@ -79,27 +82,10 @@ type endpoint struct {
 	sending, sent func(*stream)
 }
 
-// quickSender writes what a socket accepts without blocking. Only one goroutine may call it at a time.
-type quickSender interface {
-	send(b []byte) (int, error)
-}
-
-func quickSenderOf(conn net.Conn) quickSender {
-	if s, ok := conn.(*tlsConn); ok {
-		if s.quick == nil {
-			return nil
-		}
-		return s
-	}
-	if s := newSender(conn); s != nil {
-		return s
-	}
-	return nil
-}
-
 // open initializes w. Heartbeats start with startHeartbeats.
 func (w *endpoint) open(conn net.Conn, clock stopwatch, t *Transport) {
-	w.conn, w.send, w.clock, w.walls = conn, quickSenderOf(conn), clock, t.walls
+	w.use(conn)
+	w.transport, w.clock, w.walls = t, clock, t.walls
 	w.limit, w.period = t.options.MaxInFlightBytes, t.options.Heartbeat
 	w.assemblies.budget, w.maxMessage, w.longs = t.budget, t.options.MaxMessage, &t.longs
 	w.wake, w.ended = make(chan struct{}, 1), make(chan struct{})

@@ -11,12 +11,11 @@ const requestChunk = 16
 // incoming is the accepting end of a connection: requests in, replies out.
 type incoming struct {
 	endpoint
-	transport *Transport
-	from      string
-	process   uint64 // of the peer
-	address   string // where it accepts peers
+	from    string
+	process uint64 // of the peer
+	address string // where it accepts peers
 
-	// Owned by the reader goroutine.
+	// Owned by the reader.
 	batch []*Request
 	chunk []Request // free requests
 	slab  slab
@@ -24,22 +23,16 @@ type incoming struct {
 
 // serve reads requests until the connection breaks, and closes it.
 func (in *incoming) serve() {
-	defer in.discardStreams()
-	defer in.assemblies.close()
-	frames := newFrameReader(receiverOf(in.conn), &in.received, &in.bytesIn)
-	for {
-		// Backpressure: stop reading from a peer that does not read its replies.
-		in.await(in.limit / 4)
-		if err := in.serveRead(frames); err != nil {
-			in.close(err)
-			return
-		}
-	}
+	in.read(in.serveRead, in.limit/4) // backpressure on a peer that does not read its replies
+	in.discardStreams()
 }
 
 // serveRead reads once and passes the requests to the handler.
 func (in *incoming) serveRead(frames *frameReader) error {
 	err := frames.fill()
+	if err != nil {
+		return err
+	}
 	now := in.clock.micros()
 	for err == nil {
 		var body []byte
@@ -50,10 +43,9 @@ func (in *incoming) serveRead(frames *frameReader) error {
 		err = in.handleFrame(body, now)
 	}
 	if len(in.batch) > 0 {
-		in.serving.Store(true)
+		in.beginCallbacks()
 		in.transport.options.Handler.ServeBatch(in.from, in.batch)
-		in.serving.Store(false)
-		in.push() // the replies that the handler sent synchronously
+		in.endCallbacks()
 		clear(in.batch)
 		in.batch = in.batch[:0]
 	}
@@ -122,7 +114,7 @@ func (in *incoming) notePart(s *stream) {
 }
 
 func newIncoming(t *Transport, conn net.Conn, from dialerInfo, clock stopwatch) *incoming {
-	in := &incoming{transport: t, from: from.id, process: from.process, address: from.address}
+	in := &incoming{from: from.id, process: from.process, address: from.address}
 	in.open(conn, clock, t)
 	in.sending = in.notePart
 	return in

@@ -28,7 +28,7 @@ type outgoing struct {
 
 	silence atomic.Int64 // microseconds, as measured by Suspect; reset by a reply or heartbeat
 
-	completions []completion // the replies from the current read; owned by the reader goroutine
+	completions []completion // the replies from the current read; owned by the reader
 	slab        slab
 }
 
@@ -80,8 +80,7 @@ func (o *outgoing) send(
 		} else {
 			o.buf = appendRequest(o.buf, h, append([][]byte{head}, tail...)...)
 		}
-		mustWake = o.appended(lengthSize+size, o.peer.transport.held.Load() > 0 ||
-			o.peer.transport.relay.defers(&o.endpoint))
+		mustWake = o.appended(lengthSize+size, o.transport.relay.defers(&o.endpoint))
 	}
 	if c.deadline < o.sweepAt {
 		o.sweepIn(now, c.deadline)
@@ -180,17 +179,7 @@ func (o *outgoing) onSweep() {
 }
 
 // serve reads replies until the connection breaks, and closes it.
-func (o *outgoing) serve() {
-	defer o.assemblies.close()
-	frames := newFrameReader(receiverOf(o.conn), &o.received, &o.bytesIn)
-	for {
-		err := o.serveRead(frames)
-		if err != nil {
-			o.close(err)
-			return
-		}
-	}
-}
+func (o *outgoing) serve() { o.read(o.serveRead, math.MaxInt) }
 
 // serveRead reads once and completes the calls whose replies arrived.
 func (o *outgoing) serveRead(frames *frameReader) error {
@@ -291,15 +280,13 @@ func (o *outgoing) finish() {
 	o.peer.roundTrip.Store(int64(latency))
 	o.peer.deviation.Store(int64(deviation))
 	o.peer.counters.replies.Add(uint64(len(o.completions)))
-	o.serving.Store(true)
-	o.peer.transport.relay.begin()
+	o.beginCallbacks()
 	for i := range o.completions {
 		if e := &o.completions[i]; e.done != nil {
 			e.done(e.reply)
 		}
 	}
-	o.peer.transport.relay.end()
-	o.serving.Store(false)
+	o.endCallbacks()
 	clear(o.completions)
 	o.completions = o.completions[:0]
 }

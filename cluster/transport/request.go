@@ -4,9 +4,15 @@ import "time"
 
 // Handler serves the requests of peers.
 type Handler interface {
-	// ServeBatch receives the requests from one read of a peer's connection, in call order. It runs on the connection's
-	// reader goroutine, so it must not block for long. The slice is reused after it returns; the requests are not.
+	// ServeBatch receives the requests from one read of a peer's connection, in call order. It may run on an event
+	// loop, so it must not block. The slice is reused after it returns; the requests are not.
 	ServeBatch(from string, batch []*Request)
+}
+
+// Batcher defers work from Hold until Release, to do it in one batch.
+type Batcher interface {
+	Hold()
+	Release()
 }
 
 // Request is one request from a peer. Small requests and payloads share allocations of a few KB, so copy anything that
@@ -67,7 +73,7 @@ func (r *Request) Respond(status uint8, payload ...[]byte) {
 		mustWake = in.addStream(s)
 	default:
 		in.buf = appendReply(in.buf, r.id, status, size-replyHead, payload)
-		mustWake = in.appended(lengthSize+size, in.serving.Load() || in.transport.relay.defers(&in.endpoint))
+		mustWake = in.appended(lengthSize+size, in.transport.relay.defers(&in.endpoint))
 	}
 	in.mu.Unlock()
 	if mustWake {

@@ -50,9 +50,8 @@ func identity() (tls.Certificate, error) {
 type tlsConn struct {
 	net.Conn
 	stream      *tlsstream.Stream
-	from        io.Reader // the underlying connection
-	quick       *sender   // nil if the connection is not a socket
-	nonblocking bool      // writes must not block
+	quick       quickSender // nil if the connection is not a socket
+	nonblocking bool        // writes must not block
 }
 
 // usesTLS reports whether connections with a peer of this version use TLS.
@@ -98,7 +97,7 @@ func (t *Transport) tlsHandshake(conn net.Conn, dialed bool) (*tlsConn, error) {
 		return nil, err
 	}
 	stream.MaxKeptBuffer = keptBuffer
-	s := &tlsConn{Conn: conn, stream: stream, from: receiverOf(conn), quick: newSender(conn)}
+	s := &tlsConn{Conn: conn, stream: stream}
 	stream.Use(s)
 	return s, nil
 }
@@ -184,7 +183,7 @@ func (s *tlsConn) send(b []byte) (int, error) {
 }
 
 // Receive and Send carry the stream's encrypted bytes.
-func (s *tlsConn) Receive(b []byte) (int, error) { return s.from.Read(b) }
+func (s *tlsConn) Receive(b []byte) (int, error) { return s.Conn.Read(b) }
 
 // Send blocks unless nonblocking is set.
 func (s *tlsConn) Send(b []byte) (int, error) {

@@ -24,7 +24,6 @@ type Transport struct {
 	refusals         *refusalLog
 	walls            *wallClocks
 	peers            atomic.Pointer[map[string]*peer] // copy-on-write
-	held             atomic.Int32                     // calls to Hold not yet released
 	relay            relay
 	budget           *budget
 	begun            time.Time
@@ -254,22 +253,12 @@ func (t *Transport) HasSlowTransfer(window time.Duration) bool {
 	return false
 }
 
-// Hold defers the writing of calls until Release, so that a caller with many calls writes those to each peer together,
-// on its own goroutine. The hold must be brief, because it delays other goroutines' calls too.
-func (t *Transport) Hold() { t.held.Add(1) }
+// Hold defers the writing of short messages until the next Release, so that a caller with many writes those to each
+// peer together, on its own goroutine. The hold must be brief, because it delays other goroutines' messages too.
+func (t *Transport) Hold() { t.relay.begin() }
 
-// Release writes the deferred calls, as far as it can without blocking. Every Hold must be followed by one Release.
-//
-// A call reads held under its connection's lock, so a call that saw the hold is in the buffer before Release flushes
-// it.
-func (t *Transport) Release() {
-	t.held.Add(-1)
-	for _, p := range *t.peers.Load() {
-		if conn := p.conn.Load(); conn != nil {
-			conn.push()
-		}
-	}
-}
+// Release writes the deferred messages, as far as it can without blocking. Every Hold must be followed by one Release.
+func (t *Transport) Release() { t.relay.end() }
 
 // call is CallParts for one peer.
 func (p *peer) call(kind uint8, ring uint64, head []byte, tail [][]byte, timeout time.Duration, done func(Reply)) {

@@ -17,8 +17,8 @@ import (
 
 // loopSet holds a server's event loops. Connections are assigned to them round-robin.
 type loopSet struct {
-	all  []*loop
-	next atomic.Uint32
+	all             []*loop
+	next, nextWatch atomic.Uint32
 }
 
 func (s *loopSet) counters() []*counters {

@@ -35,8 +35,10 @@
 //     together.
 //   - Batched replies. Replies are sent at the end of the round, so a client with many connections wakes once for
 //     several replies.
-//   - Inline completion. A goroutine that finishes a suspended batch, typically on a response from another node, takes
-//     over the sleeping loop and writes the reply itself, without waking another thread.
+//   - Peers. The loop also reads the connections of other nodes ([Server.Watch]), so a replicated command needs no
+//     second goroutine on any node.
+//   - Inline completion. A goroutine that finishes a suspended batch takes over the sleeping loop and writes the reply
+//     itself, without waking another thread.
 //   - Shared memory. Read buffers, batches and reply buffers belong to the loop and are lent only to busy connections.
 //
 // These need control over the loop's scheduling and memory. Kindred uses redcon only to encode replies (resp.Writer)

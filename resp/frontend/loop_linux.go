@@ -17,8 +17,8 @@ import (
 //
 // Only the loop's owner touches its connections; other goroutines post tasks. The owner is normally the loop's
 // goroutine. While that sleeps, a goroutine that posts a task may take ownership and run the task inline (see help). A
-// reply that depends on a response from another node is thus written by the goroutine that received the response, which
-// is cheaper than waking the loop.
+// reply that is completed elsewhere is thus written by the goroutine that completed it, which is cheaper than waking
+// the loop.
 //
 // Events identify a socket by descriptor and generation, because a closed descriptor's number may be reused while an
 // event for the old socket is still pending.
@@ -27,6 +27,7 @@ type loop struct {
 	epoll      int
 	wake       int // eventfd that wakes the loop
 	waiter     waiter
+	watches    watches
 	ioCounters counters
 
 	owner sync.Mutex // held by the loop's owner; guards the fields up to mu
@@ -69,8 +70,11 @@ const (
 	actQuit                       // exit the loop
 )
 
-// wakeEvent identifies the eventfd in epoll events.
-const wakeEvent = -1
+// Values of Fd in epoll events that are not a client's.
+const (
+	wakeEvent  = -1 // the eventfd
+	watchEvent = -2 // a descriptor of Server.Watch, which is in Pad
+)
 
 func newLoop(s *Server) (*loop, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
@@ -82,7 +86,7 @@ func newLoop(s *Server) (*loop, error) {
 		unix.Close(epoll)
 		return nil, err
 	}
-	l := &loop{server: s, epoll: epoll, wake: wake, waiter: waiter{epoll: epoll}}
+	l := &loop{server: s, epoll: epoll, wake: wake, waiter: waiter{epoll: epoll}, watches: watches{epoll: epoll}}
 	l.memory.account = &s.memory
 	err = unix.EpollCtl(epoll, unix.EPOLL_CTL_ADD, wake,
 		&unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: wakeEvent})
@@ -102,11 +106,17 @@ func (l *loop) run() {
 	events := make([]unix.EpollEvent, 256)
 	l.owner.Lock()
 	defer l.owner.Unlock()
+	l.watches.beginRound()
 	for !l.quit {
 		l.waiter.round()
 		n := l.poll(events)
 		l.now = time.Now().UnixMilli()
 		l.server.hold()
+		for _, e := range events[:n] {
+			if e.Fd == watchEvent {
+				l.watches.serve(int(e.Pad))
+			}
+		}
 		for i := range events[:n] {
 			l.handle(&events[i])
 		}
@@ -114,7 +124,9 @@ func (l *loop) run() {
 		l.server.release()
 		l.writeAgain()
 		l.runTasks()
+		l.watches.nextRound()
 	}
+	l.watches.close()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stopped = true
@@ -137,7 +149,9 @@ func (l *loop) poll(events []unix.EpollEvent) int {
 		return 0
 	}
 	l.owner.Unlock()
+	l.watches.endRound()
 	n := l.waiter.wait(events, helped)
+	l.watches.beginRound()
 	l.owner.Lock()
 	l.mu.Lock()
 	l.asleep = false
@@ -261,8 +275,8 @@ func (l *loop) runTask(t task) {
 
 // handle processes one epoll event.
 func (l *loop) handle(e *unix.EpollEvent) {
-	if e.Fd == wakeEvent {
-		return // edge-triggered: the eventfd need not be read
+	if e.Fd == wakeEvent || e.Fd == watchEvent {
+		return // the eventfd is edge-triggered and need not be read; watches have been served
 	}
 	s := l.conns[e.Fd]
 	if s == nil || s.generation != e.Pad {

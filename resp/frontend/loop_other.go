@@ -17,3 +17,6 @@ func (*Server) runDeferredTasks() {}
 
 func (*loopSet) counters() []*counters { return nil }
 func (*loopSet) stop()                 {}
+
+// Watch returns false: there is no event loop to serve the descriptor.
+func (*Server) Watch(int, func() bool) bool { return false }

@@ -9,11 +9,10 @@ import (
 
 // waiter waits for the events of an epoll instance, either blocking in the kernel or parking in the Go runtime.
 //
-// Blocking in epoll_wait is cheapest when the loop does all the work, as on a standalone node. But a goroutine in a
-// system call keeps its processor until the runtime's monitor (sysmon) retakes it, after 20 µs at the earliest, and the
-// monitor stays busy meanwhile. In a cluster, the goroutines that deliver responses from other nodes must wait for that
-// processor: with three nodes on two processors, this was a fifth of the CPU time of an unpipelined GET. There the
-// waiter registers the epoll instance with the runtime's poller and parks like any goroutine.
+// Blocking in epoll_wait is cheapest when the loop does all the work. But a goroutine in a system call keeps its
+// processor until the runtime's monitor (sysmon) retakes it, after 20 µs at the earliest, and the monitor stays busy
+// meanwhile. Goroutines that finish suspended batches must wait for that processor. For their sake the waiter can
+// register the epoll instance with the runtime's poller, and park like any goroutine.
 //
 // That registration costs the runtime a wake-up for each event. The waiter therefore parks only while other goroutines
 // often run the loop's tasks (see loop.help).

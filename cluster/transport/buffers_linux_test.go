@@ -44,7 +44,10 @@ func TestUnreadBytes(t *testing.T) {
 		}
 		return buffer, near
 	}
-	got, near := look(func(conn net.Conn) { newSender(conn) })
+	got, near := look(func(conn net.Conn) {
+		raw, _ := conn.(*net.TCPConn).SyscallConn()
+		limitBuffers(raw)
+	})
 	want, _ := look(func(conn net.Conn) {
 		if near {
 			_ = conn.(*net.TCPConn).SetReadBuffer(unreadBytes) // which the kernel doubles and bounds
