@@ -125,6 +125,7 @@ func (l *loop) run() {
 		l.writeAgain()
 		l.runTasks()
 		l.watches.nextRound()
+		l.waiter.yield(l.now)
 	}
 	l.watches.close()
 	l.mu.Lock()

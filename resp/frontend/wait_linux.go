@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"os"
+	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -17,7 +18,8 @@ import (
 // That registration costs the runtime a wake-up for each event. The waiter therefore parks only while other goroutines
 // often run the loop's tasks (see loop.help).
 type waiter struct {
-	epoll int
+	epoll   int
+	yielded int64 // when the loop last yielded, in units of yieldMillis
 
 	poller   *os.File // duplicate of epoll for the runtime's poller; nil when blocking in the kernel
 	conn     syscall.RawConn
@@ -74,6 +76,20 @@ func (w *waiter) round() {
 	w.score = max(0, w.score-1)
 	if w.score == 0 {
 		w.close()
+	}
+}
+
+// yieldMillis is shorter than the Go scheduler's time slice of 10 ms.
+const yieldMillis = 8
+
+// yield starts a new time slice before the current one runs out. now is in milliseconds.
+//
+// Time in epoll_wait counts towards the slice. At its end the runtime's monitor takes the processor away, and then
+// wakes every 20 µs for the next millisecond. That costs a loop that often waits up to a fifth of its CPU time.
+func (w *waiter) yield(now int64) {
+	if period := now / yieldMillis; period != w.yielded && w.poller == nil {
+		w.yielded = period
+		runtime.Gosched()
 	}
 }
 
