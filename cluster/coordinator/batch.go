@@ -38,6 +38,7 @@ type batch struct {
 	txn      *txn                     // runs in place of the ops; nil unless the batch is a transaction
 	spareTxn *txn                     // kept for reuse
 	changes  mem.Arena[engine.Change] // memory for ops on several keys
+	names    mem.Strings              // of the commands' first keys
 	planned  bool                     // the writes are counted in Coordinator.drains
 	view     *engine.View             // the compared keys of a read-only batch
 	tasks    []*engine.Task

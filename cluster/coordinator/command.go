@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Mode says what a command does to its keys, and so which quorums it needs and whether it may run twice.
@@ -100,6 +101,13 @@ func (c *Command) Key(i int) object.Key {
 		c.first = c.name(i)
 	}
 	return object.Key{DB: c.DB, Name: c.first}
+}
+
+// shareName builds the name of the first key in shared memory, so that Key need not allocate it.
+func (c *Command) shareName(names *mem.Strings) {
+	if c.first == "" && len(c.Known) == 0 && c.FirstKey < len(c.Args) {
+		c.first = names.Of(c.Args[c.FirstKey])
+	}
 }
 
 // maxKnown is the longest Known that is searched. Beyond it, copying the name is faster.

@@ -117,6 +117,7 @@ type Coordinator struct {
 	drains     drains
 	takeover   takeover
 	running    background
+	runs       sync.Pool // of *servedRun
 	batches    sync.Pool
 	// lastBatchLogID is the id of this node's latest entry in another node's batch log.
 	lastBatchLogID atomic.Uint64
@@ -246,6 +247,7 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, 
 	reads := false
 	for i, command := range commands {
 		o := &b.ops[i]
+		command.shareName(&b.names)
 		o.plan(b, command, table)
 		reads = reads || o.needsRead()
 		b.writes = b.writes || command.Mode&Write != 0 || o.FallbackFor != nil

@@ -127,7 +127,7 @@ func TestARetryIsNotRunAgain(t *testing.T) {
 		command := sampleCommand()
 		command.RequestID = sampleID
 		command.RequestID.Attempt = attempt
-		kind, payload := RunParts([]*Command{command}, 0, true)
+		kind, payload := new(RunRequest).Encode([]*Command{command}, 0, true)
 		r := c.ask(t, kind, bytes.Join(payload, nil))
 		if err := DecodeOutcomes(r.Payload, []*Command{command}, noPeers{}, ""); err != nil || command.Err != nil {
 			t.Fatalf("attempt %d: %v, %v", attempt, err, command.Err)
@@ -240,7 +240,7 @@ func TestRollBack(t *testing.T) {
 func FuzzServeRequestIDs(f *testing.F) {
 	command := sampleCommand()
 	command.RequestID = sampleID
-	_, run := RunParts([]*Command{command, sampleCommand()}, time.Hour, true)
+	_, run := new(RunRequest).Encode([]*Command{command, sampleCommand()}, time.Hour, true)
 	f.Add(uint8(0), bytes.Join(run, nil))
 	f.Add(uint8(1), prepareOf(1))
 	f.Add(uint8(2), changeWithID(0))

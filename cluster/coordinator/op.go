@@ -101,6 +101,7 @@ type dedupProgress struct {
 	superseded   bool          // a replica has promised the command to another attempt
 	held         bool          // another store holds the changes
 	unreplicated bool          // the local store alone may acknowledge them (W=1)
+	reply        []byte        // recorded with the request id; nil if it is too long
 	unshared     []object.Key  // keys whose changes are recorded as held by the local store alone
 	oneKey       [1]object.Key // backs unshared for a single key
 }

@@ -45,6 +45,7 @@ type envelope struct {
 	cut     [][]byte // message.parts, as passed to the transport
 	items   int
 	parts   []receiver
+	reply   wire.Reader
 	done    func(transport.Reply) // p.answered, bound once
 	// While it is in outbox.long: the slots of its changes, and the requests that wait for its response, in order.
 	slots   map[object.Slot]struct{}
@@ -85,7 +86,7 @@ func (o *outbox) post(peer ring.NodeID, kind uint8, version uint64, m *message, 
 	p.parts = append(p.parts, to)
 	var send []*envelope
 	if o.held == 0 {
-		send = o.take()
+		send = o.take(make([]*envelope, 0, usualPeers))
 	}
 	o.mu.Unlock()
 	o.send(send)
@@ -136,12 +137,12 @@ func (o *outbox) fresh(peer ring.NodeID, kind uint8, version uint64) *envelope {
 	return p
 }
 
-// take removes and returns the requests that are ready to send. mu must be held.
-func (o *outbox) take() []*envelope {
+// take removes the requests that are ready to send, and returns them in an empty buffer. mu must be held.
+func (o *outbox) take(buffer []*envelope) []*envelope {
 	if len(o.open) == 0 {
 		return nil
 	}
-	all := append(o.full, o.open...)
+	all := append(append(buffer, o.full...), o.open...)
 	o.full, o.open = nil, o.open[:0]
 	return o.ordered(all)
 }
@@ -194,7 +195,7 @@ func (o *outbox) hold() {
 func (o *outbox) release() {
 	o.mu.Lock()
 	o.held--
-	send := o.take()
+	send := o.take(make([]*envelope, 0, usualPeers))
 	o.mu.Unlock()
 	o.send(send)
 }
@@ -242,10 +243,10 @@ func (p *envelope) dispatch(reply transport.Reply) {
 	if err == nil && (reply.Status != StatusOK || !wellFormed(p.kind, reply.Payload, p.items)) {
 		err = ErrMalformed
 	}
-	r := wire.NewReader(reply.Payload)
+	p.reply = wire.NewReader(reply.Payload)
 	p.box.arrived(p)
 	for _, to := range p.parts {
-		to.received(&r, err)
+		to.received(&p.reply, err)
 	}
 	p.recycle()
 }
@@ -254,6 +255,7 @@ func (p *envelope) recycle() {
 	clear(p.parts)
 	clear(p.cut)
 	p.message.clear()
+	p.reply = wire.Reader{}
 	p.peer, p.items, p.parts, p.cut = "", 0, p.parts[:0], p.cut[:0]
 	o := p.box
 	o.mu.Lock()

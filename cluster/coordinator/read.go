@@ -56,7 +56,7 @@ func (b *batch) readReplicas() {
 	if !b.writes {
 		b.openView()
 	}
-	var requests []*readRequest
+	requests := make([]*readRequest, 0, usualPeers)
 	for i := range b.ops {
 		o := &b.ops[i]
 		if !o.needsRead() {
@@ -110,7 +110,14 @@ func (b *batch) knows(o *op) bool {
 	if o.FallbackFor != nil {
 		return b.keepsHints(o)
 	}
-	return !b.c.replica.missesAnyRefused(o.Keys)
+	if b.c.replica.refusals.some.Load() {
+		for key := range o.command.Keys {
+			if b.c.replica.missesRefused(key) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // openView looks up the keys that are about to be compared. A read-only batch later runs on this view, which is the

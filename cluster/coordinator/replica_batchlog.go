@@ -267,7 +267,7 @@ func decodeBatchLogEntry(b []byte) (all []replayItem, err error) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		before := r.Peek()
 		in := incoming{key: r.Key()}
-		if err := readChange(&r, &in); err != nil {
+		if err := readChange(&r, &in, nil); err != nil {
 			return nil, err
 		}
 		all = append(all, replayItem{incoming: in, item: before[:len(before)-r.Len()]})

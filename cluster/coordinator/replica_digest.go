@@ -61,7 +61,9 @@ func (w *replicaWork) digest(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	from := len(w.queries)
 	for r.Len() > 0 {
-		w.queries = append(w.queries, digestQuery{key: r.Key(), theirs: causal.Digest(r.Uint64())})
+		w.queries = append(w.queries, digestQuery{})
+		q := &w.queries[len(w.queries)-1]
+		q.key, q.theirs = w.readKey(&r), causal.Digest(r.Uint64())
 	}
 	if r.Failed() || len(w.queries) == from {
 		w.queries = w.queries[:from]
@@ -98,8 +100,7 @@ func (w *replicaWork) compare() {
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.rep.respondWhenShared(r.request, status, w.reply, w.exposed(&r))
-		w.sent()
+		w.respond(&r, status)
 	}
 }
 

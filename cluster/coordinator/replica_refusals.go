@@ -112,18 +112,6 @@ func (rep *replica) pollRefusals() {
 	})
 }
 
-// missesAnyRefused is missesRefused for several keys.
-func (rep *replica) missesAnyRefused(keys func(yield func(object.Key) bool)) bool {
-	if rep.refusals.some.Load() {
-		for key := range keys {
-			if rep.missesRefused(key) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // missesRefused reports whether the store still misses a change of the key that it refused.
 func (rep *replica) missesRefused(key object.Key) bool {
 	refused, known := rep.refusals.of(key)

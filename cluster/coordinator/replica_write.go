@@ -1,14 +1,17 @@
 package coordinator
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/mutant"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -27,7 +30,8 @@ func (rep *replica) mergingOf(peer string) *atomic.Int64 {
 	return n.(*atomic.Int64)
 }
 
-// replicaWork is the work of one ServeBatch: changes to apply and digests to compare. It is pooled.
+// replicaWork is the work of one ServeBatch: changes to apply and digests to compare. It is pooled, and so are the
+// payloads of its requests and the objects decoded from them: the store must copy what it keeps of a merged object.
 type replicaWork struct {
 	rep      *replica
 	merging  *atomic.Int64
@@ -37,6 +41,8 @@ type replicaWork struct {
 	requests []servedRequest
 	tasks    []*engine.Task
 	reply    []byte
+	names    mem.Strings
+	rooms    mem.Arena[object.Room]
 }
 
 // servedRequest is a request with its range of replicaWork.changes or replicaWork.queries.
@@ -83,7 +89,7 @@ func (w *replicaWork) done() {
 			if r.isReplicate() {
 				in := &w.changes[j]
 				if in.Err != nil {
-					w.rep.refused(in.Err, in.key, in.context())
+					w.rep.refused(in.Err, in.key, slices.Clone(in.context()))
 					in.forget()
 				}
 				w.reply = append(w.reply, in.status())
@@ -94,26 +100,31 @@ func (w *replicaWork) done() {
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.rep.respondWhenShared(r.request, status, w.reply, w.exposed(r))
-		w.sent()
+		w.respond(r, status)
 	}
 	w.recycle()
 }
 
-// sent is called after a response. A long reply buffer now belongs to the transport and cannot be reused.
-func (w *replicaWork) sent() {
+// respond answers a request with w.reply. A long reply then belongs to the transport, and its buffer cannot be reused.
+func (w *replicaWork) respond(r *servedRequest, status uint8) {
+	exposed := w.exposed(r)
+	w.rep.respondWhenShared(r.request, status, w.reply, exposed)
+	if len(exposed) == 0 {
+		r.request.Free()
+	}
 	if len(w.reply) > transport.MaxShort {
 		w.reply = nil
 	}
 }
 
 // keptServed bounds the changes and queries of pooled work.
-const keptServed = 1024
+const keptServed = 2048
 
 func (w *replicaWork) recycle() {
 	if cap(w.changes)+cap(w.queries) > 2*keptServed || cap(w.reply) > keptEnvelope {
 		return
 	}
+	w.rooms.Clear()
 	clear(w.changes)
 	clear(w.queries)
 	clear(w.requests)
@@ -181,13 +192,14 @@ func (w *replicaWork) replicate(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	from := len(w.changes)
 	for r.Len() > 0 {
-		in := incoming{key: r.Key()}
-		if err := readChange(&r, &in); err != nil {
+		w.changes = append(w.changes, incoming{})
+		in := &w.changes[len(w.changes)-1]
+		in.key = w.readKey(&r)
+		if err := readChange(&r, in, w.rooms.New()); err != nil {
 			w.changes = w.changes[:from]
 			return err
 		}
 		in.begin(w.rep.requestIDs)
-		w.changes = append(w.changes, in)
 	}
 	if len(w.changes) == from {
 		return ErrMalformed
@@ -196,8 +208,13 @@ func (w *replicaWork) replicate(request *transport.Request) error {
 	return nil
 }
 
-// readChange decodes the part of a change that follows its key.
-func readChange(r *wire.Reader, in *incoming) (err error) {
+// readKey decodes a key whose name outlives the request.
+func (w *replicaWork) readKey(r *wire.Reader) object.Key {
+	return object.Key{DB: r.Byte(), Name: w.names.Of(r.Bytes())}
+}
+
+// readChange decodes the part of a change that follows its key. An object goes into room, which may be nil.
+func readChange(r *wire.Reader, in *incoming, room *object.Room) (err error) {
 	form := r.Byte()
 	if form == formPiggyback {
 		in.by.piggyback = readPiggyback(r)
@@ -213,8 +230,11 @@ func readChange(r *wire.Reader, in *incoming) (err error) {
 	case r.Failed():
 		return ErrMalformed
 	case form == formObject:
-		in.object, err = object.Decode(body)
+		in.object, err = object.DecodeIn(room, body)
 	case form == formDelta:
+		if len(body) < transport.MaxPooled {
+			body = bytes.Clone(body) // the store's backlog retains it
+		}
 		in.encoded = body
 		in.delta, err = object.DecodeDelta(body)
 	default:

@@ -57,6 +57,9 @@ func (d *delivery) mustFollow(slots map[object.Slot]struct{}) bool {
 	return false
 }
 
+// usualPeers is how many requests of a phase are listed without allocating.
+const usualPeers = 8
+
 // replicate is the replicate phase. It sends the commands' changes to the other replicas, and completes the commands
 // that need no acknowledgement.
 //
@@ -64,7 +67,7 @@ func (d *delivery) mustFollow(slots map[object.Slot]struct{}) bool {
 // ring.
 func (b *batch) replicate() {
 	b.mu.Lock()
-	var deliveries []*delivery
+	deliveries := make([]*delivery, 0, usualPeers)
 	var hintRequests []*hintRequest
 	hedged := false
 	b.begun = time.Now()
@@ -372,7 +375,7 @@ func (o *op) effect(peer ring.NodeID, piggyback *dedup.Piggyback) effect {
 	if !o.reqID.IsSet() || !o.b.c.Peers.SpeaksV20(string(peer)) {
 		return effect{piggyback: piggyback}
 	}
-	return effect{o.reqID, o.shortReply(), piggyback}
+	return effect{o.reqID, o.dedup.reply, piggyback}
 }
 
 func (o *op) piggyback(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Piggyback {

@@ -221,7 +221,8 @@ func (o *op) mayBegin() bool {
 // recordEffect records that this store holds the command's effect, unless the run was aborted.
 func (o *op) recordEffect(access *engine.Access) {
 	if o.reqID.IsSet() && access.Refused() == nil {
-		o.b.c.replica.requestIDs.Record(o.reqID, o.shortReply(), access.Now())
+		o.dedup.reply = o.shortReply()
+		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, access.Now())
 		o.recordUnshared(access)
 	}
 }
@@ -240,7 +241,7 @@ func (o *op) recordUnshared(access *engine.Access) {
 	}
 	effect := dedup.Effect{ID: o.reqID}
 	if o.command.FirstKey == o.command.LastKey {
-		effect.Reply = o.shortReply() // one key of several is not the whole effect, and must not be mistaken for it
+		effect.Reply = o.dedup.reply // one key of several is not the whole effect, and must not be mistaken for it
 	}
 	o.dedup.unshared = o.dedup.oneKey[:0]
 	for key := range o.Keys {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
@@ -52,47 +51,6 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 	work.submit()
 }
 
-// serveRun coordinates commands that another node has forwarded. They are never forwarded again: if two nodes disagree
-// about the coordinator, the receiver runs the command, provided that it is a primary or was asked as a fallback.
-func (c *Coordinator) serveRun(request *transport.Request, payload []byte, before time.Time, late bool) error {
-	r := wire.NewReader(payload)
-	var commands, mine []*Command
-	table := c.Ring()
-	for r.Len() > 0 {
-		var reqID dedup.RequestID
-		if request.Kind == KindRunWithIDs {
-			reqID = readOptionalRequestID(&r)
-		}
-		command := readCommand(&r)
-		command.RequestID, command.Before = reqID, before
-		if r.Failed() {
-			return ErrMalformed
-		}
-		commands = append(commands, command)
-		if !c.Incomplete() && (command.Mode&Fallback != 0 || slices.Contains(table.Primaries(command.Slot), c.Self)) {
-			mine = append(mine, command)
-		} else {
-			command.Err = ErrNotReplica
-		}
-	}
-	if len(commands) == 0 {
-		return ErrMalformed
-	}
-	if late && !slices.ContainsFunc(commands, (*Command).isRetry) {
-		request.Respond(StatusLate)
-		return nil
-	}
-	respond := func() {
-		var out []byte
-		for _, command := range commands {
-			out = appendOutcome(out, command, c.remainders.add)
-		}
-		request.Respond(StatusOK, out)
-	}
-	callIfFinished(c.Execute(mine, respond), respond)
-	return nil
-}
-
 // serveRunWithin is serveRun for commands with a start deadline.
 func (c *Coordinator) serveRunWithin(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
@@ -107,14 +65,25 @@ func (c *Coordinator) serveRunWithin(request *transport.Request) error {
 	return c.serveRun(request, r.Rest(), time.Now().Add(left), left < 0)
 }
 
-// RunParts encodes commands as a run request and returns its kind and payload. within is the time in which they must
-// start, or 0 for no limit. supportsIDs says whether the receiver understands request ids.
-func RunParts(commands []*Command, within time.Duration, supportsIDs bool) (kind uint8, payload [][]byte) {
-	var m message
-	kind = KindRun
+// RunRequest is the reusable memory of a run request. The zero value is ready to use.
+type RunRequest struct {
+	message message
+	parts   [][]byte
+}
+
+// Clear invalidates the payload, and prepares for the next Encode.
+func (q *RunRequest) Clear() {
+	q.message.clear()
+	clear(q.parts)
+}
+
+// Encode returns the kind and the payload of a request to run commands. within is the time in which they must start,
+// or 0 for no limit. supportsIDs says whether the receiver understands request ids.
+func (q *RunRequest) Encode(commands []*Command, within time.Duration, supportsIDs bool) (uint8, [][]byte) {
+	m, kind := &q.message, KindRun
 	supportsIDs = supportsIDs && slices.ContainsFunc(commands, func(c *Command) bool { return c.RequestID.IsSet() })
 	if within > 0 || supportsIDs {
-		kind, m.b = KindRunWithin, binary.AppendUvarint(nil, uint64(within.Microseconds()))
+		kind, m.b = KindRunWithin, binary.AppendUvarint(m.b, uint64(within.Microseconds()))
 	}
 	if supportsIDs {
 		kind = KindRunWithIDs
@@ -128,7 +97,8 @@ func RunParts(commands []*Command, within time.Duration, supportsIDs bool) (kind
 		}
 		m.command(command)
 	}
-	return kind, m.parts(nil)
+	q.parts = m.parts(q.parts[:0])
+	return kind, q.parts
 }
 
 // DecodeOutcomes decodes the response to a run request into its commands. Remainders of long replies are fetched from

@@ -195,9 +195,9 @@ func (m *message) command(c *Command) {
 	}
 }
 
-// readCommand reads one command. Its arguments share memory with the message.
-func readCommand(r *wire.Reader) *Command {
-	c := &Command{Slot: object.Slot(r.Uint16()), DB: r.Byte(), Proto: r.Byte(), Mode: Mode(r.Byte())}
+// readCommand reads one command into an empty c. Its arguments share memory with the message.
+func readCommand(r *wire.Reader, c *Command) {
+	c.Slot, c.DB, c.Proto, c.Mode = object.Slot(r.Uint16()), r.Byte(), r.Byte(), Mode(r.Byte())
 	c.Quorum = quorum.Choice{R: r.Byte(), W: r.Byte(), Strict: quorum.Strictness(r.Byte())}
 	c.FirstKey = int(r.UvarintMax(maxPosition))
 	last := r.Varint()
@@ -206,13 +206,12 @@ func readCommand(r *wire.Reader) *Command {
 	count := r.Uvarint()
 	if count > uint64(r.Len()) || count == 0 || c.Slot >= object.Slots || last > int64(count) {
 		r.Fail()
-		return c
+		return
 	}
-	c.Args = make([][]byte, count)
+	c.Args = slices.Grow(c.Args, int(count))[:count]
 	for i := range c.Args {
 		c.Args[i] = r.Bytes()
 	}
-	return c
 }
 
 // maxPosition bounds the position of the first key, and the distance between keys.

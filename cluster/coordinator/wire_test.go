@@ -106,7 +106,7 @@ func joined(catchUp func(m *message)) []byte {
 }
 
 func appendRun(commands []*Command) []byte {
-	_, payload := RunParts(commands, 0, false)
+	_, payload := new(RunRequest).Encode(commands, 0, false)
 	return bytes.Join(payload, nil)
 }
 
@@ -115,7 +115,8 @@ func decodeRun(b []byte) ([]*Command, error) {
 	r := wire.NewReader(b)
 	var out []*Command
 	for r.Len() > 0 {
-		c := readCommand(&r)
+		c := &Command{}
+		readCommand(&r, c)
 		if r.Failed() {
 			return nil, ErrMalformed
 		}

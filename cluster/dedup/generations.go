@@ -14,6 +14,7 @@ type generations[V any] struct {
 	lifetime int64 // milliseconds
 	begun    int64
 	maps     [2]map[commandID]*page[V] // the current and the previous generation, by commandID.page
+	latest   *page[V]                  // the page created last, whose size predicts that of the next
 }
 
 // pageNumbers is the number of consecutive command numbers that a page covers.
@@ -69,7 +70,10 @@ func (g *generations[V]) put(n commandID, v V) {
 	p := g.maps[0][n.page()]
 	if p == nil {
 		p = &page[V]{}
-		g.maps[0][n.page()] = p
+		if g.latest != nil {
+			p.entries = slices.Grow(p.entries, len(g.latest.entries))
+		}
+		g.maps[0][n.page()], g.latest = p, p
 	}
 	if at, found := p.position(n); found {
 		p.entries[at] = v

@@ -6,39 +6,42 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
 func (g *dispatch) send(attempts []*attempt) {
+	g.refs.Add(int32(len(attempts)))
 	// Send remote attempts first, so that they overlap with the local work.
 	for _, a := range attempts {
 		if a.peer != g.router.peers.Self {
 			g.router.Forwarded.Add(uint64(len(a.commands)))
-			a.reqIDs = make([]dedup.RequestID, len(a.commands)) // the commands may be gone when the response arrives
-			for i, c := range a.commands {
-				a.reqIDs[i] = c.RequestID
+			for _, c := range a.commands {
+				a.reqIDs = append(a.reqIDs, c.RequestID) // the commands may be gone when the response arrives
 			}
 			// The coordinator needs time to write large values and to replicate them.
 			timeout := g.router.peers.Settings().Timeout + 2*arrival(a.commands)
 			supportsIDs := g.router.peers.SpeaksV20(string(a.peer))
-			kind, payload := coordinator.RunParts(a.commands, a.within, supportsIDs)
-			g.router.peers.CallParts(string(a.peer), kind, 0, payload, timeout, a.answered)
+			kind, payload := a.request.Encode(a.commands, a.within, supportsIDs)
+			g.router.peers.CallParts(string(a.peer), kind, 0, payload, timeout, a.onReply)
 		}
 	}
 	for _, a := range attempts {
-		if a.peer == g.router.peers.Self && g.router.coordinator.Execute(a.commands, a.ran) {
+		if a.peer == g.router.peers.Self && g.router.coordinator.Execute(a.commands, a.onRun) {
 			a.ran()
 		}
 	}
 }
 
 // ran handles the outcomes of commands that ran on this node.
-func (a *attempt) ran() { a.settle(nil) }
+func (a *attempt) ran() {
+	a.settle(a.commands, nil)
+	a.g.unref()
+}
 
 // answered handles the response of another node.
 func (a *attempt) answered(reply transport.Reply) {
+	defer a.g.unref()
 	err := reply.Err
 	switch {
 	case err != nil || reply.Status == coordinator.StatusOK:
@@ -48,23 +51,22 @@ func (a *attempt) answered(reply transport.Reply) {
 		err = transport.ErrNotSent // refused without being decoded
 	}
 	if err != nil {
-		a.commands = nil
-		a.settle(err)
+		a.settle(nil, err)
 		return
 	}
 	buffer := outcomesPool.Get().(*outcomes)
-	a.commands = buffer.take(a.reqIDs)
-	err = coordinator.DecodeOutcomes(reply.Payload, a.commands, a.g.router.peers.Transport, string(a.peer))
-	for i := 0; err != nil && i < len(a.commands); i++ {
-		a.commands[i].Drop()
+	results := buffer.take(a.reqIDs)
+	err = coordinator.DecodeOutcomes(reply.Payload, results, a.g.router.peers.Transport, string(a.peer))
+	for i := 0; err != nil && i < len(results); i++ {
+		results[i].Drop()
 	}
-	a.settle(err)
+	a.settle(results, err)
 	buffer.clear(len(a.reqIDs))
 	outcomesPool.Put(buffer)
 }
 
-// settle ends the attempt. A non-nil err means that it produced no outcome for any command.
-func (a *attempt) settle(err error) {
+// settle ends the attempt with the outcomes of its commands. A non-nil err means that it produced none.
+func (a *attempt) settle(results []*coordinator.Command, err error) {
 	g := a.g
 	g.mu.Lock()
 	for _, e := range a.items {
@@ -76,27 +78,27 @@ func (a *attempt) settle(err error) {
 		e.answered(a.peer)
 		if e.settled || e.replied {
 			if err == nil {
-				a.commands[i].Drop()
+				results[i].Drop()
 			}
 			g.release(e)
 			continue
 		}
 		result := err
 		if err == nil {
-			result = a.commands[i].Err
+			result = results[i].Err
 		}
 		e.inDoubt = e.inDoubt || (result != nil && !neverRan(result))
 		e.late = e.late || errors.Is(result, errLate)
 		e.full = e.full || errors.Is(result, coordinator.ErrNoRoom)
 		switch {
 		case result == nil:
-			if a.commands[i] != e.command {
-				e.command.Reply = append(e.command.Reply, a.commands[i].Reply...)
-				e.command.Remainder = a.commands[i].Remainder
+			if results[i] != e.command {
+				e.command.Reply = append(e.command.Reply, results[i].Reply...)
+				e.command.Remainder = results[i].Remainder
 				e.command.Err = nil // this node may have refused it
 			}
 			e.replied = true
-			e.hasLaterAttempt = a.commands[i].RequestID.Attempt < e.reqID.Attempt && g.shared(e.command)
+			e.hasLaterAttempt = results[i].RequestID.Attempt < e.reqID.Attempt && g.shared(e.command)
 			g.release(e)
 		case errors.Is(result, errLate):
 			if e.pending == 0 { // no other attempt is pending, so the same node may be tried again
@@ -108,6 +110,9 @@ func (a *attempt) settle(err error) {
 		case e.pending == 0:
 			g.settle(e, indeterminate(result))
 		}
+	}
+	if len(again) > 0 {
+		g.irregular.Store(true)
 	}
 	attempts := g.route(g.router.peers.Ring(), again)
 	for _, retry := range attempts {
@@ -185,8 +190,10 @@ func (e *routed) copyCommand() *coordinator.Command {
 
 func (g *dispatch) finish() {
 	g.router.coordinator.InFlight.End(g.phase)
-	if g.timer != nil {
-		g.timer.Stop()
+	if !g.begun.IsZero() {
+		if stopped := g.timer.Stop(); !stopped {
+			g.irregular.Store(true)
+		}
 	}
 	if g.state.CompareAndSwap(dispatchStarting, dispatchFinished) {
 		return // Execute has not returned yet, and will return true

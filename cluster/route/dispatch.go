@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 )
 
 // dispatch is a batch whose commands go to several coordinators.
@@ -28,17 +29,21 @@ type dispatch struct {
 	router     *Router
 	done       func()
 	state      atomic.Uint32
+	refs       atomic.Int32 // start, and the attempts in progress
+	irregular  atomic.Bool  // the timer has fired, or a command was routed again
 	timer      *time.Timer
 	maxSilence time.Duration // from Router.MaxSilence
 	phase      uint32        // from coordinator.InFlight
 
 	mu         sync.Mutex // guards the fields below, and the commands of unsettled items
 	items      []routed
+	all        []*routed     // pointers to items
+	attempts   []*attempt    // in the order of their creation
 	open       int           // items without an outcome
 	extended   bool          // the delay was extended once for large commands
 	sendingFor time.Duration // how long sending them took
 	delay      time.Duration
-	begun      time.Time
+	begun      time.Time // zero if the timer is not used
 }
 
 const (
@@ -79,25 +84,15 @@ type attempt struct {
 	mode     coordinator.Mode       // added to the commands' modes: Fallback if the peer may not be a primary
 	within   time.Duration          // the peer must start within this time; 0 for no limit
 	reqIDs   []dedup.RequestID      // of the commands that were sent
-}
-
-// initialItems is the initial capacity of an attempt.
-const initialItems = 12
-
-// newAttempt returns an attempt for up to n commands.
-func newAttempt(g *dispatch, peer ring.NodeID, n int) *attempt {
-	n = min(n, initialItems)
-	return &attempt{g: g, peer: peer, items: make([]*routed, 0, n), commands: make([]*coordinator.Command, 0, n)}
+	request  coordinator.RunRequest
+	onReply  func(transport.Reply) // a.answered, bound once
+	onRun    func()                // a.ran, bound once
 }
 
 func (g *dispatch) start(table *ring.Table) bool {
 	g.mu.Lock()
-	all := make([]*routed, len(g.items))
-	for i := range g.items {
-		all[i] = &g.items[i]
-	}
-	g.open = len(all)
-	attempts := g.route(table, all)
+	g.open = len(g.all)
+	attempts := g.route(table, g.all)
 	hedged := false
 	for _, a := range attempts {
 		hedged = hedged || a.peer != g.router.peers.Self
@@ -115,7 +110,11 @@ func (g *dispatch) start(table *ring.Table) bool {
 			g.assignIDs(table, a)
 			a.within = g.beginWithin(a.commands)
 		}
-		g.timer = time.AfterFunc(g.delay, g.hedge)
+		if g.timer == nil {
+			g.timer = time.AfterFunc(g.delay, g.hedge)
+		} else {
+			g.timer.Reset(g.delay)
+		}
 	}
 	finished := g.open == 0
 	g.mu.Unlock()
@@ -196,6 +195,7 @@ func (g *dispatch) suspect(waited time.Duration) {
 // route groups commands by the next coordinator to try. Commands with none left and no pending attempt fail.
 func (g *dispatch) route(table *ring.Table, items []*routed) []*attempt {
 	var attempts []*attempt
+	earlier := len(g.attempts)
 	for _, e := range items {
 		peer, fallback := g.router.CoordinatorOf(table, e.command, e.tried, g.maxSilence)
 		if peer == "" || (fallback && (g.readsLate(table, e) || (e.begun() && e.reqID.IsSet()))) {
@@ -224,7 +224,8 @@ func (g *dispatch) route(table *ring.Table, items []*routed) []*attempt {
 		i := slices.IndexFunc(attempts, func(a *attempt) bool { return a.peer == peer })
 		if i < 0 {
 			i = len(attempts)
-			attempts = append(attempts, newAttempt(g, peer, len(items)))
+			g.addAttempt(peer)
+			attempts = g.attempts[earlier:]
 		}
 		if fallback {
 			attempts[i].mode = coordinator.Fallback

@@ -13,6 +13,7 @@ import (
 // hedge sends the pending commands that may run twice to the next node of their preference lists. A command that runs
 // locally is never hedged: it uses the client's buffers, which are reused as soon as it is settled.
 func (g *dispatch) hedge() {
+	g.irregular.Store(true)
 	g.mu.Lock()
 	waited := time.Since(g.begun)
 	g.suspect(waited / 2) // the last attempt was sent a little later
@@ -73,7 +74,7 @@ func (g *dispatch) awaited(e *routed) bool {
 func (g *dispatch) release(e *routed) {
 	switch {
 	case e.settled || !e.replied:
-	case g.timer != nil && mayRunTwice(e.command) && g.awaited(e):
+	case !g.begun.IsZero() && mayRunTwice(e.command) && g.awaited(e):
 		g.timer.Reset(g.delay)
 	case e.hasLaterAttempt && !mutant.LeavesAttempts:
 		g.close(e)

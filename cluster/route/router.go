@@ -8,6 +8,7 @@ package route
 import (
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +38,7 @@ type Router struct {
 	lastID      atomic.Uint64 // the latest request number
 	backoff     atomic.Int32  // remaining batches without follower reads
 	reroutes    reroutes
+	dispatches  sync.Pool
 }
 
 // New returns a Router.
@@ -49,7 +51,13 @@ func New(o Options) *Router {
 func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 	table, maxSilence := r.peers.Ring(), r.MaxSilence(batch)
 	others := r.store.DiskNearlyFull() || r.coordinator.MayBlock() // another node may have to take over
+	// leads is set once this node is found to coordinate the slots of which it is the first primary.
+	leads := false
 	for _, c := range batch {
+		first := slices.Index(table.Primaries(c.Slot), r.peers.Self) == 0
+		if first && leads {
+			continue
+		}
 		if id, _ := r.CoordinatorOf(table, c, nil, maxSilence); id != r.peers.Self || others {
 			if !others && !slices.ContainsFunc(batch, writes) {
 				if chosen := r.chooseFollowerReads(table, batch); chosen {
@@ -58,6 +66,7 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 			}
 			return r.dispatch(table, batch, maxSilence, done)
 		}
+		leads = leads || (first && r.peers.IsCoordinating(r.peers.Self))
 		if len(table.Nodes()) == 1 {
 			break // all slots have the same coordinator
 		}
@@ -67,13 +76,9 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 
 // dispatch is Execute for commands that other nodes may have to run.
 func (r *Router) dispatch(table *ring.Table, batch []*coordinator.Command, maxSilence time.Duration, done func()) bool {
-	g := &dispatch{
-		router: r, done: done, maxSilence: maxSilence, items: make([]routed, len(batch)),
-		phase: r.coordinator.InFlight.Begin(),
-	}
-	for i := range g.items {
-		g.items[i].command = batch[i]
-	}
+	g := r.newDispatch(batch)
+	defer g.unref()
+	g.done, g.maxSilence, g.phase = done, maxSilence, r.coordinator.InFlight.Begin()
 	return g.start(table)
 }
 

@@ -10,9 +10,9 @@
 // Frames are length-prefixed; frame.go lists them. Each end appends frames to a buffer, and a writer goroutine writes
 // all that have accumulated with one system call, so frames share system calls under load. The reader passes all
 // requests from one read to the Handler as one batch, and matches the replies from one read to their calls under one
-// lock. There is no goroutine per request and no allocation per call, except for payloads and Requests, which come from
-// slabs of a few KB. The reader is normally the event loop that also serves clients (reader.go), and it writes the
-// messages of a whole round itself (relay.go).
+// lock. There is no goroutine per request and no allocation per call: requests are pooled, and replies come from slabs
+// of a few KB. The reader is normally the event loop that also serves clients (reader.go), and it writes the messages
+// of a whole round itself (relay.go).
 //
 // A message over MaxShort is a long message. It is sent in parts, round-robin with other long messages and after all
 // queued short ones (stream.go), so a 100 MB message delays the next by at most one write. The receiver reassembles it.

@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// requestChunk is how many requests are allocated together.
-const requestChunk = 16
-
 // incoming is the accepting end of a connection: requests in, replies out.
 type incoming struct {
 	endpoint
@@ -15,10 +12,7 @@ type incoming struct {
 	process uint64 // of the peer
 	address string // where it accepts peers
 
-	// Owned by the reader.
-	batch []*Request
-	chunk []Request // free requests
-	slab  slab
+	batch []*Request // owned by the reader
 }
 
 // serve reads requests until the connection breaks, and closes it.
@@ -58,7 +52,7 @@ func (in *incoming) handleFrame(body []byte, now int64) error {
 	case frameRequest:
 		h, payload, err := parseRequest(body)
 		if err == nil {
-			in.addToBatch(in.newRequest(), h, in.slab.copy(payload), now)
+			in.addToBatch(newRequest(payload), h, now)
 		}
 		return err
 	case frameHeartbeat:
@@ -78,7 +72,7 @@ func (in *incoming) handleFrame(body []byte, now int64) error {
 		h, payload, err := parseRequest(whole)
 		h.stamp = stamp
 		if err == nil {
-			in.addToBatch(new(Request), h, payload, now) // not from a chunk, which would retain the large payload
+			in.addToBatch(&Request{Payload: payload}, h, now)
 		}
 		return err
 	default:
@@ -86,24 +80,13 @@ func (in *incoming) handleFrame(body []byte, now int64) error {
 	}
 }
 
-// addToBatch initializes r and adds it to the batch.
-func (in *incoming) addToBatch(r *Request, h requestHeader, payload []byte, now int64) {
-	*r = Request{
-		Kind: h.kind, Payload: payload, RingVersion: h.ring, From: in.from,
-		Timeout: time.Duration(h.timeout) * time.Microsecond,
-		Delay:   time.Duration(max(0, now-h.stamp)) * time.Microsecond,
-		conn:    in, id: h.id, stamp: h.stamp,
-	}
+// addToBatch completes r and adds it to the batch.
+func (in *incoming) addToBatch(r *Request, h requestHeader, now int64) {
+	r.Kind, r.RingVersion, r.From = h.kind, h.ring, in.from
+	r.Timeout = time.Duration(h.timeout) * time.Microsecond
+	r.Delay = time.Duration(max(0, now-h.stamp)) * time.Microsecond
+	r.conn, r.id, r.stamp = in, h.id, h.stamp
 	in.batch = append(in.batch, r)
-}
-
-func (in *incoming) newRequest() *Request {
-	if len(in.chunk) == 0 {
-		in.chunk = make([]Request, requestChunk)
-	}
-	r := &in.chunk[0]
-	in.chunk = in.chunk[1:]
-	return r
 }
 
 // notePart is called before a part of a long reply is sent. mu must be held.

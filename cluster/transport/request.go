@@ -15,10 +15,9 @@ type Batcher interface {
 	Release()
 }
 
-// Request is one request from a peer. Small requests and payloads share allocations of a few KB, so copy anything that
-// is retained for long.
+// Request is one request from a peer.
 type Request struct {
-	// Kind and Payload are what the peer passed to Call. The payload belongs to the handler and is never reused.
+	// Kind and Payload are what the peer passed to Call. The payload belongs to the handler until it calls Free.
 	Kind    uint8
 	Payload []byte
 	// RingVersion is the ring version that the sender assumed, or 0.
@@ -32,6 +31,7 @@ type Request struct {
 	// documentation. For a long request that took more than half its timeout to send, it is the age of the last part.
 	Delay time.Duration
 
+	buffer    []byte // holds Payload; nil for a long or empty one
 	conn      *incoming
 	id        uint64
 	stamp     int64

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unsafe"
 
 	"github.com/zeebo/xxh3"
 
@@ -23,14 +24,25 @@ type observer struct {
 	mu      sync.Mutex // guards the fields below
 	changes map[string][]*change
 	byOp    map[int][]*change
-	latest  map[*cluster.Command]*change
+	latest  map[delivery]*change
 	tokens  map[string][]version
+}
+
+// delivery identifies one arrival of a command at a coordinator. A coordinator reuses the Command, but makes a new
+// string for the name of its key each time.
+type delivery struct {
+	command *cluster.Command
+	name    *byte
+}
+
+func deliveryOf(c *cluster.Command) delivery {
+	return delivery{c, unsafe.StringData(c.Key(c.FirstKey).Name)}
 }
 
 func newObserver() *observer {
 	return &observer{
 		start: time.Now(), changes: map[string][]*change{}, byOp: map[int][]*change{},
-		latest: map[*cluster.Command]*change{},
+		latest: map[delivery]*change{},
 		tokens: map[string][]version{},
 	}
 }
@@ -114,11 +126,11 @@ func removeMembers(access *engine.Access, key object.Key, members [][]byte) {
 func (w *observer) drop(sent *cluster.Command) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	ch := w.latest[sent]
+	ch := w.latest[deliveryOf(sent)]
 	if ch == nil {
 		return
 	}
-	delete(w.latest, sent)
+	delete(w.latest, deliveryOf(sent))
 	without := func(changes []*change) []*change {
 		return slices.DeleteFunc(changes, func(c *change) bool { return c == ch })
 	}
@@ -147,7 +159,7 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 	} else if token := tokenIn(c.Reply); token != "" && c.Mode&cluster.Write == 0 {
 		w.tokens[token] = versionsOf(before)
 	}
-	w.latest[sent] = ch
+	w.latest[deliveryOf(sent)] = ch
 	if ch.dot.Time != 0 {
 		w.changes[key.Name] = append(w.changes[key.Name], ch)
 	}
