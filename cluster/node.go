@@ -243,7 +243,7 @@ func (n *Node) build(o *Options) (err error) {
 
 // connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
-	o.Transport.Handler, o.Transport.Batcher, o.Transport.Now = n, n, o.Now
+	o.Transport.Handler, o.Transport.Now = n, o.Now
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Down: n.peerDown, DuplicateRefused: n.guard.ReportDuplicate,

@@ -237,13 +237,17 @@ func (p *envelope) answered(reply transport.Reply) {
 	p.dispatch(reply)
 }
 
-// dispatch gives each receiver its part of the reply. The transport's reader batches their follow-up work.
+// dispatch gives each receiver its part of the reply, under one Hold, so that their follow-up work is batched.
 func (p *envelope) dispatch(reply transport.Reply) {
 	err := reply.Err
 	if err == nil && (reply.Status != StatusOK || !wellFormed(p.kind, reply.Payload, p.items)) {
 		err = ErrMalformed
 	}
 	p.reply = wire.NewReader(reply.Payload)
+	if c := p.box.c; !reply.InRound {
+		c.Hold()
+		defer c.Release()
+	}
 	p.box.arrived(p)
 	for _, to := range p.parts {
 		to.received(&p.reply, err)

@@ -12,12 +12,15 @@ import (
 )
 
 // ServeBatch serves requests of another coordinator, in the order they arrived: a digest sees every change that came
-// before it. It does not wait; requests are answered when their work is done. The caller should Hold the
-// Coordinator, so that the requests share commits and messages.
+// before it. It does not wait; requests are answered when their work is done.
 func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 	work := c.replica.newWork(from)
 	settings := c.Settings()
 	timeout, hedge := settings.Timeout, settings.HedgeDelay
+	if len(batch) > 0 && !batch[0].InRound {
+		c.Hold()
+		defer c.Release()
+	}
 	for _, request := range batch {
 		if request.Delay > timeout {
 			request.Respond(StatusRefused)

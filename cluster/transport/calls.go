@@ -14,6 +14,8 @@ type Reply struct {
 	Payload []byte
 	// Err is nil, ErrNotSent, ErrLost, ErrTimeout or ErrReplyTooLarge, possibly wrapped.
 	Err error
+	// InRound is set if done runs in the round of an event loop, which batches the work that it starts.
+	InRound bool
 }
 
 // call is a slot of a callTable. Times are microseconds of the connection's stopwatch.

@@ -82,7 +82,7 @@ func (in *incoming) handleFrame(body []byte, now int64) error {
 
 // addToBatch completes r and adds it to the batch.
 func (in *incoming) addToBatch(r *Request, h requestHeader, now int64) {
-	r.Kind, r.RingVersion, r.From = h.kind, h.ring, in.from
+	r.Kind, r.RingVersion, r.From, r.InRound = h.kind, h.ring, in.from, in.lent
 	r.Timeout = time.Duration(h.timeout) * time.Microsecond
 	r.Delay = time.Duration(max(0, now-h.stamp)) * time.Microsecond
 	r.conn, r.id, r.stamp = in, h.id, h.stamp

@@ -48,10 +48,7 @@ type Options struct {
 	// Handler serves the requests of peers.
 	Handler Handler
 	Events  Events
-	// Batcher is held while the Handler and the done functions of replies run. It must hold the Transport in turn.
-	// Default: the Transport.
-	Batcher Batcher
-	// Watch lends a descriptor to an event loop, which calls ready, with the Batcher held, whenever it is readable.
+	// Watch lends a descriptor to an event loop, which calls ready, with the Transport held, whenever it is readable.
 	// Watch returns true once the loop has let go of it, which it must when ready returns false. It returns false at
 	// once if no loop is available. Default: goroutines read all connections.
 	Watch func(fd int, ready func() bool) bool

@@ -283,6 +283,7 @@ func (o *outgoing) finish() {
 	o.beginCallbacks()
 	for i := range o.completions {
 		if e := &o.completions[i]; e.done != nil {
+			e.reply.InRound = o.lent
 			e.done(e.reply)
 		}
 	}

@@ -72,25 +72,18 @@ func (w *endpoint) exceeds(n int) bool {
 	return w.backlog() > n
 }
 
-// beginCallbacks and endCallbacks enclose the handler or the done functions of one read, so that the work and the
-// messages that they cause are batched. An event loop does that for its whole round.
+// beginCallbacks and endCallbacks enclose the handler or the done functions of one read, so that the messages that
+// they cause are written together. An event loop does that for its whole round.
 func (w *endpoint) beginCallbacks() {
 	w.serving.Store(true)
 	if !w.lent {
-		w.transport.batcher().Hold()
+		w.transport.Hold()
 	}
 }
 
 func (w *endpoint) endCallbacks() {
 	if !w.lent {
-		w.transport.batcher().Release()
+		w.transport.Release()
 	}
 	w.serving.Store(false)
-}
-
-func (t *Transport) batcher() Batcher {
-	if t.options.Batcher == nil {
-		return t
-	}
-	return t.options.Batcher
 }

@@ -9,12 +9,6 @@ type Handler interface {
 	ServeBatch(from string, batch []*Request)
 }
 
-// Batcher defers work from Hold until Release, to do it in one batch.
-type Batcher interface {
-	Hold()
-	Release()
-}
-
 // Request is one request from a peer.
 type Request struct {
 	// Kind and Payload are what the peer passed to Call. The payload belongs to the handler until it calls Free.
@@ -30,6 +24,8 @@ type Request struct {
 	// buffers. It is never an underestimate, and overestimates by at most the fastest recent delivery; see the package
 	// documentation. For a long request that took more than half its timeout to send, it is the age of the last part.
 	Delay time.Duration
+	// InRound is set if the handler runs in the round of an event loop, which batches the work that it starts.
+	InRound bool
 
 	buffer    []byte // holds Payload; nil for a long or empty one
 	conn      *incoming
