@@ -119,12 +119,12 @@ func (p *Parser) Need() int {
 }
 
 // Room returns Need plus some space for the remaining arguments, so that options after a large value do not grow the
-// buffer again.
+// buffer again. The space grows with the arguments so far, so that a command of many is copied only a few times.
 func (p *Parser) Room() int {
 	if !p.inBulk {
 		return p.pos
 	}
-	return p.Need() + optionRoom*min(p.missing-1, maxOptions)
+	return p.Need() + optionRoom*min(p.missing-1, maxOptions) + p.pos/2*min(p.missing-1, 1)
 }
 
 const (
