@@ -143,7 +143,8 @@ func (p *plan) forgetsOften() {
 	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.departures, p.loose = 2, 2, true, engine.SyncNever, 0, 5, nil, false
 	p.keys, p.hot, p.inline, p.classes, p.reapPause = 60, false, 0, plain, 50*time.Millisecond
 	p.bankClients, p.delay = 0, 0
-	p.timeout, p.hedge, p.think, p.safety = 200*time.Millisecond, 5*time.Millisecond, 60*time.Millisecond, 8*time.Second
+	// Reaping waits for about six timeouts, and must end before the next sync of the clock's ceiling.
+	p.timeout, p.hedge, p.think, p.safety = 30*time.Millisecond, 2*time.Millisecond, 30*time.Millisecond, 8*time.Second
 	forgets := int(p.seed) % p.nodes
 	p.destructible, p.events = []int{forgets}, nil
 	for _, at := range []time.Duration{2 * time.Second, 5 * time.Second} {
