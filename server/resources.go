@@ -22,7 +22,9 @@ const (
 const slotBytes = 6 << 20
 
 // dataBytes returns the part of maxmemory that is for data. A sixteenth is headroom for the garbage collector.
-func dataBytes(c *config.Config) int64 { return c.MaxMemory - c.MaxMemory/16 - min(c.MaxMemory/16, slotBytes) }
+func dataBytes(c *config.Config) int64 {
+	return c.MaxMemory - c.MaxMemory/16 - min(c.MaxMemory/16, slotBytes)
+}
 
 // blockCacheBytes returns the size of Pebble's block cache, or 0 for the default.
 func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
