@@ -193,7 +193,7 @@ func (rep *replica) mayHaveOrphan(key object.Key) bool {
 			defer rep.inDoubt.end(d)
 			err = rep.rollBack(&r)
 		}
-		rep.orphans.end(key, err == nil)
+		rep.orphans.end(key, err == nil || errors.Is(err, errUnreplicated))
 	})
 	return true
 }

@@ -191,7 +191,8 @@ type rollbackTask struct {
 // Run implements engine.Func.
 func (r *rollbackTask) Run(access *engine.Access) {
 	own := access.Raw(r.key)
-	r.unreplicated = r.until == 0 && r.rep.unreplicated.missing(r.rep.Store.Node(), r.Slot, r.reqID, own, r.theirs)
+	r.unreplicated = r.rep.unreplicated.missingEarlier(r.rep.Store, own, r.theirs) ||
+		(r.until == 0 && r.rep.unreplicated.missing(r.rep.Store.Node(), r.Slot, r.reqID, own, r.theirs))
 	if r.unreplicated {
 		return
 	}

@@ -199,3 +199,34 @@ func TestRollbackNeedsNothingOfTheCommand(t *testing.T) {
 		wantTwo(t, c.Store, key)
 	})
 }
+
+// TestRollbackKeepsWritesOfEarlierRuns checks that neither kind of rollback discards a write that the store
+// acknowledged alone before it restarted.
+func TestRollbackKeepsWritesOfEarlierRuns(t *testing.T) {
+	dir, key := t.TempDir(), object.Key{Name: "k"}
+	synctest.Test(t, func(t *testing.T) {
+		c := standaloneOn(t, dir)
+		run(t, c.Store, key, func(access *engine.Access) {
+			edit := access.Edit(key)
+			edit.Put("\x01", []byte("two"))
+			change := unreplicatedChange{at: edit.Dot().Time}
+			if err := c.replica.unreplicated.note(c.Store, key.Slot(), change); err != nil {
+				access.Refuse(err)
+			}
+		})
+	})
+	synctest.Test(t, func(t *testing.T) {
+		c := standaloneOn(t, dir)
+		c.Peers = latePeers{object: &object.Object{}}
+		replicas := []ring.NodeID{c.Self, otherNode}
+		for name, r := range map[string]rollback{
+			"superseded": {key: key, replicas: replicas, reqID: sampleID},
+			"orphaned":   {key: key, replicas: replicas, until: c.Store.StartTime()},
+		} {
+			if err := c.replica.rollBack(&r); !errors.Is(err, errUnreplicated) {
+				t.Fatalf("the rollback of a %s write ended with %v", name, err)
+			}
+			wantTwo(t, c.Store, key)
+		}
+	})
+}

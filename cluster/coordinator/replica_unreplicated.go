@@ -3,6 +3,7 @@ package coordinator
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -89,32 +90,39 @@ func (l *unreplicatedChanges) since(store *engine.Store, at causal.Time) bool {
 	return err != nil || last >= at
 }
 
-// missing reports whether own may contain an unreplicated change of another command that theirs does not have.
+// missing reports whether own may contain an unreplicated change that theirs does not have, made by another command of
+// this process.
 func (l *unreplicatedChanges) missing(
 	self causal.Node, slot object.Slot, reqID dedup.RequestID, own, theirs *object.Object,
 ) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	latest := l.slots[slot]
-	if latest == nil || own == nil {
+	if latest == nil {
 		return false
 	}
 	newest := latest[0]
 	if reqID.IsSet() && newest.reqID == reqID {
 		newest = latest[1]
 	}
-	for _, e := range own.Context {
-		if e.Node != self || newest.at < e.Birth {
-			continue
-		}
-		// If newest is covered, so is every older change. newest may belong to another key of the slot, in which case
-		// this errs on the side of keeping acknowledged writes.
-		if theirs == nil || (!theirs.Context.Covers(causal.Dot(e)) &&
-			!theirs.Context.Covers(causal.Dot{Actor: e.Actor, Time: newest.at})) {
-			return true
-		}
-	}
-	return false
+	return missesUpTo(newest.at, self, own, theirs)
+}
+
+// missingEarlier is missing for the changes of the store's earlier processes.
+func (l *unreplicatedChanges) missingEarlier(store *engine.Store, own, theirs *object.Object) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last, err := l.earlier(store)
+	return err != nil || missesUpTo(min(last, store.StartTime()), store.Node(), own, theirs)
+}
+
+// missesUpTo reports whether theirs may miss a change of own that the store self made at or before a time. That time
+// may belong to another key, in which case this errs on the side of keeping acknowledged writes.
+func missesUpTo(last causal.Time, self causal.Node, own, theirs *object.Object) bool {
+	return slices.ContainsFunc(contextOf(own), func(e causal.Entry) bool {
+		newest := causal.Dot{Actor: e.Actor, Time: min(e.Time, last)}
+		return e.Node == self && e.Birth <= last && !contextOf(theirs).Covers(newest)
+	})
 }
 
 // errUnreplicated means that a rollback was skipped to protect a change that only this store has acknowledged.
