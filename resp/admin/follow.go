@@ -33,7 +33,7 @@ func followSpec() command.Spec {
 				Summary: "Makes the cluster copy a running Redis and apply all its changes.", MayWait: followStart,
 			}),
 			sub(command.Spec{
-				Name: "stop", Arity: -2, Usage: "[FORCE]", Complexity: "O(1)", MayWait: stopFollowing,
+				Name: "stop", Arity: -2, Usage: "[FORCE]", Complexity: "O(1)", MayWait: stopFollowing, WaitsLong: true,
 				Summary: "Stops following and keeps the keys. An incomplete copy needs FORCE.",
 			}),
 			sub(command.Spec{
@@ -121,7 +121,7 @@ func unfollow(r *command.Request, force bool) {
 		r.Fail(errNoFollower)
 		return
 	}
-	if err := r.Handler.Follower.End(force); err != nil {
+	if err := r.Handler.Follower.End(r.Ctx, force); err != nil {
 		r.FailErr(err)
 		return
 	}

@@ -17,7 +17,7 @@ func replicationSpecs() []command.Spec {
 	}
 	follows := func(name, since string) command.Spec {
 		return row(command.Spec{
-			Name: name, Arity: 3, Flags: command.NoAsyncLoading | command.Stale, Since: since,
+			Name: name, Arity: 3, Flags: command.NoAsyncLoading | command.Stale, Since: since, WaitsLong: true,
 			Summary: "Makes the cluster follow a running Redis. NO ONE stops following.", MayWait: replicaOf,
 		})
 	}

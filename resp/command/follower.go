@@ -11,8 +11,8 @@ import (
 type Follower interface {
 	// Begin starts following t, replacing any current target. A nil error means that t was reachable.
 	Begin(ctx context.Context, t following.Target) error
-	// End stops following. Without force it refuses if any command was skipped or failed.
-	End(force bool) error
+	// End stops following. Without force it waits for pending changes, and refuses if the copy stays incomplete.
+	End(ctx context.Context, force bool) error
 	// CaughtUp waits until everything that the masters have written so far is applied. It reports false if the context
 	// ends first or a master is unreachable.
 	CaughtUp(ctx context.Context) bool

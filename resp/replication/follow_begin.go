@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
@@ -69,25 +68,4 @@ func follows(t *Target, all []Progress, address string) bool {
 		}
 	}
 	return t.Address() == address
-}
-
-// End stops following. Changes that were received but not applied are dropped.
-func (s *Follower) End(force bool) error {
-	_, all := s.State()
-	if missing := incomplete(all); missing != "" && !force {
-		return fmt.Errorf("the copy is incomplete, so only FOLLOW STOP FORCE ends it: %s", missing)
-	}
-	return s.o.Register.DeleteAll(prefix)
-}
-
-// incomplete names what was skipped or has failed; empty for nothing.
-func incomplete(all []Progress) string {
-	var reasons []string
-	for _, p := range all {
-		if p.Phase == following.Failed {
-			reasons = append(reasons, p.Error)
-		}
-		reasons = append(reasons, p.Reasons...)
-	}
-	return strings.Join(reasons, "; ")
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kindredkv/kindred/resp/following"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -105,6 +106,36 @@ func TestResumeAt(t *testing.T) {
 		if got := resumeAt(p, c.source, c.exact, 2, c.changed); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
+	}
+}
+
+func TestDrained(t *testing.T) {
+	const since = 10_000
+	idle := Progress{Phase: following.Stream, ReplID: "a", Marks: "a@0", Offset: 7, Received: 7, Beat: since + 2000}
+	for _, c := range []struct {
+		name   string
+		change func(*Progress)
+		want   bool
+	}{
+		{"idle", func(*Progress) {}, true},
+		{"not begun", func(p *Progress) { *p = Progress{Phase: following.Checking} }, true},
+		{"disconnected", func(p *Progress) { p.Phase, p.Error = following.Connecting, "cut" }, true},
+		{"taken over", func(p *Progress) { p.Phase = following.Connecting }, false},
+		{"behind", func(p *Progress) { p.Received++ }, false},
+		{"receiving", func(p *Progress) { p.LastIO = p.Beat }, false},
+		{"an old report", func(p *Progress) { p.Beat = since }, false},
+		{"resharding", func(p *Progress) { p.Moving = true }, false},
+		{"in a snapshot", func(p *Progress) { *p = Progress{Phase: following.Snapshot, Overwrites: true} }, false},
+		{"a cut snapshot", func(p *Progress) { p.Phase, p.Error, p.ReplID = following.Connecting, "cut", "" }, false},
+	} {
+		p := idle
+		c.change(&p)
+		if got := drained([]Progress{p}, since); got != c.want {
+			t.Errorf("%s: %v", c.name, got)
+		}
+	}
+	if drained([]Progress{idle, {Phase: following.Connecting, Error: "refused"}}, since) {
+		t.Error("drained with one of two masters copied")
 	}
 }
 

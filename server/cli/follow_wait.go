@@ -92,16 +92,18 @@ func (c *FollowCommand) end(out io.Writer, node *client) error {
 			return err
 		}
 	}
-	args := []any{"STOP"}
 	switch failure := result.failure(); {
 	case c.Force:
-		args = append(args, "FORCE")
 	case failure != nil:
 		return fmt.Errorf("%w. To stop anyway, use --force", failure)
 	case !done:
 		return fmt.Errorf("not caught up: %s. To stop anyway, use --now", result.line())
 	}
-	if _, err := node.do("FOLLOW", args...); err != nil {
+	_, err = node.do("FOLLOW", "STOP", "FORCE")                                   // the checks above replace the node's
+	if err != nil && strings.Contains(err.Error(), "wrong number of arguments") { // an older node has none
+		_, err = node.do("FOLLOW", "STOP")
+	}
+	if err != nil {
 		return err
 	}
 	return c.show(out, result, func(out io.Writer) error {

@@ -81,6 +81,23 @@ func TestReplicaOfKeepsWhatClientsWrote(t *testing.T) {
 	to.want("[new new]", "MGET", "a", "b")
 }
 
+// A full node cannot apply what it receives. It is promoted only when it has, even if the master is gone by then.
+func TestReplicaOfNoOneDropsNothing(t *testing.T) {
+	t.Parallel()
+	from, n := source(t, testkit.Redis7, t.TempDir()), serve(t, "")
+	c, to := from.client(), n.client()
+	c.all("SET a 1")
+	n.cli(0, "follow", from.url(), "--wait")
+	to.all("CONFIG SET maxmemory 1")
+	c.all("INCR a")
+	await(t, "the follower waits", func() bool { return strings.Contains(to.do("FOLLOW", "STATUS"), "OOM") })
+	from.kill()
+	wantText(t, to.do("REPLICAOF", "NO", "ONE"), "has not caught up")
+	to.all("CONFIG SET maxmemory 0")
+	await(t, "the node is promoted", func() bool { return to.do("REPLICAOF", "NO", "ONE") == "OK" })
+	to.want("2", "GET", "a")
+}
+
 func TestReplicaOfWithTLS(t *testing.T) {
 	t.Parallel()
 	files := func(host string) (cert, key string) {
