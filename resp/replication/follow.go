@@ -19,6 +19,7 @@ const (
 	prefix       = following.Prefix
 	targetName   = prefix + "target"
 	writtenName  = prefix + "written"
+	evictedName  = prefix + "evicted"
 	progressName = prefix + "at/"
 )
 
@@ -38,6 +39,8 @@ type FollowerOptions struct {
 	Cluster  Cluster
 	// TLS is the node's own configuration for connecting to a host, for Target.NodeTLS.
 	TLS func(host string) (*tls.Config, error)
+	// Evicted returns how many keys this node has evicted since it started.
+	Evicted func() uint64
 	// Dir holds spool files; empty means the temporary directory. Room reports whether the disk has space.
 	Dir    string
 	Room   func() bool
@@ -48,8 +51,9 @@ type FollowerOptions struct {
 type Follower struct {
 	o    FollowerOptions
 	wake chan struct{}
-	// noting is held from clearing the handler's write flag until it is stored in the register.
-	noting sync.Mutex
+	// noting is held from clearing the handler's write flag until it is stored in the register, and guards evicted.
+	noting  sync.Mutex
+	evicted uint64 // the node's evictions that are accounted for
 
 	mu      sync.Mutex // guards the fields below
 	id      string     // of the Target that this node follows, or empty
@@ -81,8 +85,19 @@ func Active(r *metadata.Register) bool {
 	return ok
 }
 
-// State returns the target, or nil, and the progress of each of its masters.
+// State returns the target, or nil, and the progress of each of its masters. Eviction counts as one skipped change
+// of the first.
 func (s *Follower) State() (*following.Target, []following.Progress) {
+	t, all := s.saved()
+	if _, evicted := s.o.Register.Get(evictedName); evicted && len(all) > 0 {
+		all[0].Refused++
+		all[0].Reasons = append(all[0].Reasons, "keys were evicted (raise maxmemory, and start again with --replace)")
+	}
+	return t, all
+}
+
+// saved returns the target, or nil, and the progress from which a node resumes.
+func (s *Follower) saved() (*following.Target, []following.Progress) {
 	t := s.target()
 	if t == nil {
 		return nil, nil
@@ -149,7 +164,8 @@ func (s *Follower) Run(ctx context.Context) {
 
 // reconcile starts or stops this node's work to match the cluster-wide settings.
 func (s *Follower) reconcile(ctx context.Context) {
-	t, all := s.State()
+	s.noteEvictions()
+	t, all := s.saved()
 	if t != nil {
 		s.noteWrites()
 	}
@@ -232,6 +248,20 @@ func (s *Follower) noteWrites() {
 			s.o.Logger.Warn("failed to record client writes", "error", err)
 		}
 	}
+}
+
+// noteEvictions records cluster-wide that this node has evicted keys while following, which a Redis replica never does.
+func (s *Follower) noteEvictions() {
+	s.noting.Lock()
+	defer s.noting.Unlock()
+	evicted := s.o.Evicted()
+	if _, known := s.o.Register.Get(evictedName); evicted > s.evicted && !known && Active(s.o.Register) {
+		if err := s.o.Register.Set(evictedName, []byte{1}); err != nil {
+			s.o.Logger.Warn("failed to record evictions", "error", err)
+			return
+		}
+	}
+	s.evicted = evicted
 }
 
 var errWritten = errors.New("clients have written to this cluster, and a new snapshot would undo that: " +

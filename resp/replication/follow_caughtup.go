@@ -24,6 +24,7 @@ func (s *Follower) CaughtUp(ctx context.Context) bool {
 	}
 	for {
 		if _, now := s.State(); slices.EqualFunc(now, goals, hasReached) {
+			s.noteEvictions()
 			return true
 		}
 		select {

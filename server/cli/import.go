@@ -31,6 +31,7 @@ type importResult struct {
 	Commands int64          `json:"commands"`
 	Kept     int64          `json:"kept"`
 	Refused  int64          `json:"refused"`
+	Evicted  int            `json:"evicted"`
 	Reasons  []string       `json:"reasons"`
 	Modules  map[string]int `json:"modules"`
 	Cut      int64          `json:"cut_bytes"`
@@ -56,7 +57,7 @@ func (c *ImportCommand) Run(out io.Writer, replayer Replayer) error {
 		if err := i.write(); err != nil {
 			return err
 		}
-		missing = missing || i.result.Refused > 0 || len(i.result.Modules) > 0
+		missing = missing || i.result.Refused > 0 || i.result.Evicted > 0 || len(i.result.Modules) > 0
 		if err := c.show(out, &i.result, i.result.write); err != nil {
 			return err
 		}
@@ -105,7 +106,7 @@ func (i *importing) write() error {
 	}
 	i.to = replication.NewApplier(options)
 	defer i.to.Close()
-	began := time.Now()
+	evicted, began := i.evictions(), time.Now()
 	watched := watchProgress(i.result.File, i.set.Bytes, i.reader, &i.result)
 	err := i.all(watched)
 	watched.end()
@@ -119,7 +120,38 @@ func (i *importing) write() error {
 		return fmt.Errorf("%w. What came before it is imported: the import may be repeated", err)
 	}
 	i.result.Seconds += time.Since(began).Seconds()
+	for id, now := range i.evictions() {
+		if before, ok := evicted[id]; ok {
+			i.result.Evicted += max(0, now-before)
+		}
+	}
 	return nil
+}
+
+// evictions returns evicted_keys by node ID. An import needs neither access to every node nor the right to run RING and
+// INFO, so nodes that do not answer are left out.
+func (c *ImportCommand) evictions() map[string]int {
+	node, err := c.connect()
+	if err != nil {
+		return nil
+	}
+	defer node.close()
+	members, err := node.members()
+	if err != nil {
+		members = []member{{Self: true, Alive: true}}
+	}
+	infos := make([]map[string]string, len(members))
+	errs := c.queryEach(members, func(i int, node *client) (err error) {
+		infos[i], err = node.info("stats")
+		return err
+	})
+	counts := map[string]int{}
+	for i, err := range errs {
+		if err == nil {
+			counts[members[i].ID] = number(infos[i], "evicted_keys")
+		}
+	}
+	return counts
 }
 
 // all passes every unit of the files to the applier.
@@ -201,6 +233,9 @@ func (a *importResult) write(out io.Writer) error {
 	fmt.Fprintf(&b, " imported in %.1fs\n", a.Seconds)
 	if a.Kept > 0 {
 		fmt.Fprintf(&b, "%d keys already existed and were kept\n", a.Kept)
+	}
+	if a.Evicted > 0 {
+		fmt.Fprintf(&b, "%d keys were evicted meanwhile: raise maxmemory\n", a.Evicted)
 	}
 	if a.Cut > 0 {
 		fmt.Fprintf(&b, "%d bytes of a truncated command at the end were left out\n", a.Cut)

@@ -149,6 +149,23 @@ func TestFollowNamesWhatItSkips(t *testing.T) {
 	n.cli(0, "follow", "--stop", "--force")
 }
 
+func TestEvictionMakesACopyIncomplete(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	from := source(t, testkit.Redis7, dir, "--enable-debug-command", "local")
+	from.client().all("DEBUG POPULATE 8000 key 400\nSAVE")
+	n := serve(t, "", "--maxmemory", "1mb", "--maxmemory-policy", "allkeys-lru")
+	wantText(t, n.cli(2, "import", dir, "-t", "1m").out, "evicted")
+	wantText(t, n.cli(2, "follow", from.url(), "--replace", "--wait").err, "evicted")
+	wantText(t, n.cli(2, "follow", "--stop").err, "--force")
+	c := n.client()
+	wantText(t, c.do("REPLICAOF", "NO", "ONE"), "evicted")
+	c.all("CONFIG SET maxmemory 0")
+	n.cli(0, "import", dir, "-t", "1m")
+	n.cli(0, "follow", from.url(), "--replace", "--wait")
+	c.want("8000", "DBSIZE")
+}
+
 // A failover by Sentinel is followed without a new snapshot, which clients' writes would forbid.
 func TestFollowThroughSentinelFailover(t *testing.T) {
 	t.Parallel()
