@@ -68,6 +68,9 @@ func (n *Node) replay(stop context.Context, from *replication.FileReader, events
 			return to.Wait()
 		}
 		if err == nil {
+			if from.Commands() {
+				u.Canonicalize(n.handler.Handler)
+			}
 			events.Read(u)
 			err = to.Do(u)
 		}

@@ -76,6 +76,7 @@ func (s sourceStream) end(cause error, db int) error {
 
 // apply takes one unit.
 func (s sourceStream) apply(ctx context.Context, u *Unit) (err error) {
+	u.Canonicalize(s.s.o.Handler.Handler)
 	parts := classify(s.s.o.Handler.Table(), s.slots, u.Commands)
 	u.Commands = parts.data
 	switch {

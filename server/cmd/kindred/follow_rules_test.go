@@ -133,6 +133,19 @@ func TestFollowAReplica(t *testing.T) {
 	wantSame(t, "following a replica", n.conn(), master.conn())
 }
 
+func TestRenamedCommandsAreReplayed(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	conf := strings.Fields("--appendonly yes --appendfsync always --rename-command FLUSHALL wipe")
+	from, n := source(t, testkit.Redis7, dir, conf...), serve(t, t.TempDir(), conf...)
+	n.cli(0, "follow", from.url(), "--wait")
+	from.client().all("SET a 1\nWIPE\nSET b 1")
+	n.cli(0, "follow", "--wait")
+	n.client().want("[b]", "KEYS", "*")
+	from.kill()
+	serve(t, dir, conf...).client().want("[b]", "KEYS", "*")
+}
+
 func TestFollowNamesWhatItSkips(t *testing.T) {
 	t.Parallel()
 	from, n := source(t, testkit.Redis8, t.TempDir()), serve(t, t.TempDir(), "--databases", "4")
