@@ -68,11 +68,12 @@ func (n *Node) replay(stop context.Context, from *replication.FileReader, events
 			return to.Wait()
 		}
 		if err == nil {
-			if from.Commands() {
-				u.Canonicalize(n.handler.Handler)
-			}
 			events.Read(u)
-			err = to.Do(u)
+			if from.Commands() {
+				err = to.Replay(stop, n.handler, u)
+			} else {
+				err = to.Do(u)
+			}
 		}
 		if stop.Err() != nil {
 			return errStopped

@@ -157,6 +157,9 @@ func Decode(payload []byte, budget int64) (*Value, error) {
 	return v, nil
 }
 
+// versionOptionalSum is the first version of Redis 8, which writes 0 for the checksums of a slot that it migrates.
+const versionOptionalSum = 12
+
 // stripFooter verifies a payload's version and checksum, and returns the payload without them.
 func stripFooter(payload []byte) ([]byte, error) {
 	if len(payload) < footer {
@@ -164,8 +167,12 @@ func stripFooter(payload []byte) ([]byte, error) {
 	}
 	body := payload[:len(payload)-8]
 	version := binary.LittleEndian.Uint16(payload[len(payload)-footer:])
-	if (version > newestVersion && (version < versionValkey || version > newestValkey)) ||
-		binary.LittleEndian.Uint64(payload[len(body):]) != checksum(body) {
+	if version > newestVersion && (version < versionValkey || version > newestValkey) {
+		return nil, ErrChecksum
+	}
+	sum := binary.LittleEndian.Uint64(payload[len(body):])
+	omitted := sum == 0 && version >= versionOptionalSum && version <= newestVersion
+	if !omitted && sum != checksum(body) {
 		return nil, ErrChecksum
 	}
 	return body[:len(body)-2], nil

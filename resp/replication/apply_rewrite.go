@@ -44,9 +44,9 @@ func withoutLimit(args [][]byte) [][]byte {
 	return args
 }
 
-// Canonicalize undoes the node's rename-command directives in a unit. Redis logs and replicates a command under the
+// canonicalize undoes the node's rename-command directives in a unit. Redis logs and replicates a command under the
 // name that its client used.
-func (u *Unit) Canonicalize(h *command.Handler) {
+func (u *Unit) canonicalize(h *command.Handler) {
 	for _, args := range u.Commands {
 		if spec := h.PublicTable().Find(args); spec != nil {
 			h.Canonicalize(spec, args)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -58,14 +59,18 @@ func inSlots(table *command.Table, slots slotRanges, args [][]byte) bool {
 	return len(positions) == 0 || slots.hasKey(args[positions[0]])
 }
 
-// flushedSlots are those of a master's slots that a command empties. ok is false for other commands, and for a Redis
-// that is no cluster.
+var allSlots = slotRanges{{0, object.Slots - 1}}
+
+// flushedSlots are those of a master's slots that a command empties. ok is false for other commands, and for FLUSHALL
+// and FLUSHDB if own is nil, since these can then run as they are.
 func flushedSlots(own slotRanges, args [][]byte) (slots slotRanges, ok bool) {
+	partial := own != nil
+	if !partial {
+		own = allSlots
+	}
 	switch name := args[0]; {
-	case own == nil:
-		return nil, false
 	case command.EqualFold(name, "flushall"), command.EqualFold(name, "flushdb"):
-		return own, true
+		return own, partial
 	case isCluster(args, "flushslot") && len(args) > 2:
 		return own.common(pairs([][]byte{args[2], args[2]})), true
 	case command.EqualFold(name, "sflush"):

@@ -76,7 +76,7 @@ func (s sourceStream) end(cause error, db int) error {
 
 // apply takes one unit.
 func (s sourceStream) apply(ctx context.Context, u *Unit) (err error) {
-	u.Canonicalize(s.s.o.Handler.Handler)
+	u.canonicalize(s.s.o.Handler.Handler)
 	parts := classify(s.s.o.Handler.Table(), s.slots, u.Commands)
 	u.Commands = parts.data
 	switch {
@@ -119,27 +119,12 @@ func (s sourceStream) publish(messages [][][]byte) error {
 	return nil
 }
 
-// flushSlots applies a unit in which a Redis Cluster master empties slots, command by command and without checkpoints.
+// flushSlots applies a unit in which a Redis Cluster master empties slots. It has no checkpoints.
 func (s sourceStream) flushSlots(ctx context.Context, u *Unit) error {
 	if err := errors.Join(s.applier.Wait(), s.markInDoubt()); err != nil {
 		return err
 	}
-	for _, args := range u.Commands {
-		if slots, ok := flushedSlots(s.slots, args); ok {
-			if err := (&sweep{s: s.s, slots: slots}).sweep(ctx); err != nil {
-				return err
-			}
-			continue
-		}
-		errs, err := s.conn.Run([]Command{{Database: u.Database, Args: args}})
-		if err != nil {
-			return err
-		}
-		if errs[0] != "" {
-			s.refused(&Unit{Commands: [][][]byte{args}}, errs[0])
-		}
-	}
-	if err := s.applier.Pass(u); err != nil {
+	if err := s.applier.flushSlots(ctx, s.s.o.Handler, s.slots, u); err != nil {
 		return err
 	}
 	return s.resolve(ctx)

@@ -12,14 +12,16 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // Keys that a snapshot does not have are removed after it is loaded, so that clients can read the others meanwhile.
 
 // sweep knows the keys of a snapshot by their hashes.
 type sweep struct {
-	s     *Follower
+	h     *pipeline.Handler
 	slots slotRanges
+	db    *int // nil: all databases
 	seen  []uint64
 	// allowed is asked before keys are removed; nil allows it.
 	allowed func() error
@@ -35,9 +37,12 @@ const sweepBatch = 1000
 // sweep removes the other keys of the master's slots, including expired keys, which the stream's commands would see.
 func (w *sweep) sweep(ctx context.Context) error {
 	slices.Sort(w.seen)
-	h := w.s.o.Handler
+	h := w.h
 	conn := NewLocalConn(h, "follow")
 	for db := range h.Settings().Databases {
+		if w.db != nil && *w.db != db {
+			continue
+		}
 		request := keyspace.ScanRequest{DB: h.Cluster.Databases().Stored(uint8(db)), Count: sweepBatch, Expired: true}
 		for more := true; more; more = request.Cursor != 0 {
 			found, err := h.Cluster.Scan(ctx, request)
