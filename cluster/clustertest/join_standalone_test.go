@@ -13,7 +13,12 @@ import (
 
 // Two nodes join a standalone one whose clients pipeline commands, transactions and scripts. Each command must see
 // exactly the earlier ones of its connection, and the new nodes must end up with every acknowledged write.
-func TestPipelinesKeepTheirOrderWhileNodesJoin(t *testing.T) {
+func TestPipelinesKeepTheirOrderWhileNodesJoin(t *testing.T) { testPipelinesWhileNodesJoin(t, 0) }
+
+// Gossip announces the second node before it is connected, and the write quorum already needs it.
+func TestWritesWaitForASlowJoiner(t *testing.T) { testPipelinesWhileNodesJoin(t, 10*time.Millisecond) }
+
+func testPipelinesWhileNodesJoin(t *testing.T, delay time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 1
@@ -41,8 +46,11 @@ func TestPipelinesKeepTheirOrderWhileNodesJoin(t *testing.T) {
 			})
 		}
 		time.Sleep(200 * time.Millisecond)
-		c.Add()
-		c.Add()
+		for range 2 {
+			i := c.Reserve()
+			c.Net.SetDelay(c.Nodes[0].Host, c.Nodes[i].Host, delay)
+			c.Start(i)
+		}
 		for _, n := range c.Nodes[1:] {
 			c.Await("a member", func() bool { return !n.Joining() })
 		}

@@ -116,6 +116,7 @@ type Coordinator struct {
 	locks      locks.Table
 	drains     drains
 	takeover   takeover
+	contacts   firstContacts
 	running    background
 	runs       sync.Pool // of *servedRun
 	batches    sync.Pool
@@ -161,6 +162,7 @@ func New(o Options) *Coordinator {
 		c.CopyTo = c.CopyFrom
 	}
 	c.outbox.c = c
+	c.contacts.pending = map[ring.NodeID]chan struct{}{}
 	c.gaps.at = map[peerKey]*gap{}
 	c.batches.New = func() any {
 		b := &batch{c: c}
@@ -237,13 +239,19 @@ func callIfFinished(finished bool, done func()) {
 // begin plans a batch and starts its first phase. If txn is not nil, the commands are its parts. planned means that
 // their writes are counted in drains.
 func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, done func()) bool {
+	table := c.Ring()
+	for i := 0; table.Changing() && i < len(commands); i++ {
+		resume := func() { callIfFinished(c.begin(commands, txn, planned, done), done) }
+		if waits := c.waitForJoiner(table, commands[i], resume); waits {
+			return false
+		}
+	}
 	b := c.newBatch(len(commands), done)
 	b.planned = planned
 	if txn != nil {
 		b.beginTxn(commands, txn)
 	}
 	b.maybeStale = c.mayBeStale()
-	table := c.Ring()
 	reads := false
 	for i, command := range commands {
 		o := &b.ops[i]

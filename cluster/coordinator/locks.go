@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/locks"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
@@ -143,7 +144,10 @@ func (c *Coordinator) LockKeys(id locks.ID, keys []object.Key, granted func()) b
 func (c *Coordinator) UnlockKeys(id locks.ID) { c.locks.Release(id) }
 
 // PeerFound is called when a peer connects.
-func (c *Coordinator) PeerFound(id string) { c.lost.Store(id, time.Time{}) }
+func (c *Coordinator) PeerFound(id string) {
+	c.lost.Store(id, time.Time{})
+	c.contacts.end(ring.NodeID(id))
+}
 
 // PeerLost releases the locks of a lost node's transactions, records the time, and replays its batch log entries.
 func (c *Coordinator) PeerLost(id string) {

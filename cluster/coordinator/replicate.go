@@ -67,11 +67,15 @@ const usualPeers = 8
 // ring.
 func (b *batch) replicate() {
 	b.mu.Lock()
+	table := b.c.Ring()
+	if waits := b.waitForJoiner(table); waits {
+		b.mu.Unlock()
+		return
+	}
 	deliveries := make([]*delivery, 0, usualPeers)
 	var hintRequests []*hintRequest
 	hedged := false
 	b.begun = time.Now()
-	table := b.c.Ring()
 	for i := range b.ops {
 		o := &b.ops[i]
 		if o.finished() {
