@@ -59,9 +59,10 @@ func (b *batch) beginTxn(parts []*Command, body engine.Func) {
 
 // index records the parts for part.
 func (s *txn) index(parts []*Command) {
-	s.parts = s.parts[:0]
+	s.parts, s.Keys = s.parts[:0], 0
 	for _, part := range parts {
 		s.parts = append(s.parts, partKey{part.Slot, part.DB})
+		s.Keys += len(part.Known)
 	}
 	if len(parts) > fewParts {
 		s.of = make(map[partKey]int, len(parts))

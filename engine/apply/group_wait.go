@@ -65,6 +65,10 @@ func (g *commitGroup) start() bool {
 			return false
 		}
 	}
+	if g.all.base.Committing.Held() { // see txn_large.go
+		go g.acquireAndRun(nil)
+		return false
+	}
 	g.run()
 	g.recycle()
 	return true

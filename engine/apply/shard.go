@@ -105,7 +105,7 @@ func (sh *shard) drain(rounds int) {
 			returned = true
 			return
 		}
-		if rounds == 0 || (rounds > 0 && sh.heavy) {
+		if rounds == 0 || (rounds > 0 && (sh.heavy || sh.all.base.Committing.Held())) {
 			sh.mu.Unlock()
 			returned = true
 			go sh.drain(-1)

@@ -6,6 +6,7 @@
 //   - Reads run concurrently, on their caller's goroutine: view.go.
 //   - A task that would delay others runs on the slow path, outside its shard: slowpath.go.
 //   - A transaction over several slots acquires their shards: txn.go, group_commit.go and group_wait.go.
+//   - A large transaction locks its keys instead: txn_large.go.
 //   - An object too large for one message is streamed cell by cell: copy.go.
 package apply
 
@@ -31,6 +32,8 @@ type Shards struct {
 	txns      WaitQueue[*Txn]
 	groupPool sync.Pool // of *commitGroup
 	pending   pendingGroup
+	// largeToken is a semaphore for commitLarge.
+	largeToken chan struct{}
 
 	// slowTokens is a semaphore for slow runs, slowCount counts those running or about to, and returned is signalled
 	// when one ends.
@@ -43,6 +46,7 @@ type Shards struct {
 // New creates the given number of shards. base must be complete before the first task is submitted.
 func New(base *txn.Base, shards int) *Shards {
 	all := &Shards{base: base, slowTokens: make(chan struct{}, maxSlowRuns), returned: make(chan struct{}, 1)}
+	all.largeToken = make(chan struct{}, 1)
 	all.groupPool.New = func() any { return &commitGroup{all: all, runner: txn.NewRunner(base)} }
 	for i := range shards {
 		all.shards = append(all.shards, newShard(all, i))
@@ -137,6 +141,7 @@ func (all *Shards) AwaitBatches() bool {
 			return false
 		}
 	}
+	all.base.Committing.Wait()
 	return true
 }
 
@@ -148,6 +153,7 @@ func (all *Shards) Pause() (resume func()) {
 			<-free
 		}
 	}
+	all.base.Committing.Wait()
 	return func() {
 		for _, sh := range all.shards {
 			sh.relinquish()

@@ -23,6 +23,8 @@ type Txn struct {
 	// Part returns the index of the task that a key belongs to, or a negative number if there is none. A read of such a
 	// key may be inconsistent or incomplete, so the function must then abort: see txn.Access.Abort.
 	Part func(object.Key) int
+	// Keys is the number of its keys, or 0 if that is unknown.
+	Keys int
 
 	done       func()
 	err        error       // why it changed nothing
@@ -37,6 +39,10 @@ func (all *Shards) Transact(tx *Txn, done func()) bool {
 	if all.base.DB.Failed() {
 		tx.setErr(disk.ErrClosed)
 		return true
+	}
+	if tx.declaresManyKeys() {
+		all.restart(tx)
+		return false
 	}
 	if len(tx.Tasks) > 0 && all.held.Load() > 0 {
 		if queued := all.txns.Add(tx, all); queued {
@@ -95,10 +101,16 @@ func (all *Shards) runOptimistically(tx *Txn) {
 		r := txn.NewRunner(all.base)
 		opts.Optimistic = true
 		err := r.Run(tx.Func, opts)
-		if err == nil {
-			tx.optimistic = r
-		} else {
+		switch {
+		case err != nil:
 			r.End()
+		case r.Large():
+			if finished := all.commitLarge(tx, r); finished {
+				tx.done()
+				return
+			}
+		default:
+			tx.optimistic = r
 		}
 		if err != nil && err != txn.ErrNeedsShard {
 			tx.setErr(err)

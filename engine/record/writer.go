@@ -115,9 +115,17 @@ func (w *Writer) isLargeCollection(o *object.Object) bool {
 	return size > max(limit, 0) && (len(o.Cells) > fewCells || limit < 0 || size > w.layout.LongBytes)
 }
 
+// All writers wait while a batch is logged, whereas a new tree is written ahead in small commits. So once a batch has
+// fullBatch bytes, strings above longInFullBatch go to trees too.
+const fullBatch, longInFullBatch = 4 << 20, 32 << 10
+
 func (w *Writer) isLongString(o *object.Object) bool {
+	limit := w.layout.LongBytes
+	if w.batch.Len() > fullBatch {
+		limit = min(limit, longInFullBatch)
+	}
 	c := o.Cell(object.ValueCell)
-	return c != nil && len(c.Versions) == 1 && (c.Versions[0].Text != nil || c.Versions[0].Len() > w.layout.LongBytes)
+	return c != nil && len(c.Versions) == 1 && (c.Versions[0].Text != nil || c.Versions[0].Len() > limit)
 }
 
 // writeTree writes the part of an object that belongs in a tree, and returns the rest.
@@ -161,6 +169,9 @@ func (w *Writer) Err() error {
 	}
 	return nil
 }
+
+// Large reports whether the changes take long to commit.
+func (w *Writer) Large() bool { return w.batch.Large() }
 
 // Commit commits the changes: see storage.Batch.Commit.
 func (w *Writer) Commit() error {

@@ -22,31 +22,39 @@ func (b *Batch) Commit() error {
 	if len(b.ops) == 0 {
 		return nil
 	}
+	defer b.Reset()
+	if b.Large() {
+		return b.commitLarge()
+	}
 	db := b.db
 	d := db.lock(b.latches)
-	var err error
-	switch {
-	case b.bound != nil && b.bound != d:
-		err = ErrCleared
-	case db.Failed():
-		err = disk.ErrFailed
-	default:
-		if db.log != nil {
-			db.log.Append(b.ops)
-		}
-		if b.puts > 1 {
+	err := b.log(d)
+	if err == nil {
+		if len(b.hashes) > 1 {
 			db.multiKey.Add(1)
 		}
 		err = db.apply(b.ops, b.spans, db.sequence.Add(1))
 	}
 	d.unlock(b.latches)
-	b.Reset()
 	return err
 }
 
-// Clear durably removes all records and trees.
+// log appends the batch to the log, unless it cannot be committed to d.
+func (b *Batch) log(d *dataset) error {
+	switch {
+	case b.bound != nil && b.bound != d:
+		return ErrCleared
+	case b.db.Failed():
+		return disk.ErrFailed
+	case b.db.log != nil:
+		b.db.log.Append(b.ops)
+	}
+	return nil
+}
+
+// Clear durably removes all records and trees. No records may be committed meanwhile.
 func (db *DB) Clear() error {
-	b := Batch{db: db, ops: []byte{opClear}, latches: db.allLatches(), puts: 2}
+	b := Batch{db: db, ops: []byte{opClear}, latches: db.allLatches()}
 	if err := b.Commit(); err != nil {
 		return err
 	}
@@ -192,6 +200,7 @@ func (d *dataset) applyClear() {
 	next := d.db.newDataset(d.generation + 1)
 	next.pool.Dirtied.Store(d.pool.Dirtied.Load())
 	d.cleared = true
+	d.db.multiKey.Add(1)
 	if d.db.disk != nil {
 		d.db.checkpoints.retire(d)
 	}

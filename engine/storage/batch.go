@@ -30,7 +30,8 @@ type Batch struct {
 	db      *DB
 	ops     []byte
 	latches latchSet
-	puts    int
+	hashes  []uint64 // of the key of each opPut
+	chunks  []offset // their ends: see apply_large.go
 	spans   []span   // one for each opEntries
 	bound   *dataset // see Bind
 }
@@ -67,19 +68,20 @@ func (b *Batch) Reset() {
 		}
 	}
 	if cap(b.ops) > maxKept {
-		b.ops, b.spans = nil, nil
+		b.ops, b.spans, b.hashes = nil, nil, nil
 	}
-	b.ops, b.spans, b.latches, b.puts = b.ops[:0], b.spans[:0], 0, 0
+	b.ops, b.spans, b.hashes, b.chunks, b.latches = b.ops[:0], b.spans[:0], b.hashes[:0], b.chunks[:0], 0
 }
 
 // Put replaces a record, or deletes it if value is empty. before are its old flags, and leaf is the XOR of its old and
 // its new Merkle leaf.
 func (b *Batch) Put(key *Key, value []byte, before Flags, leaf uint64) {
 	b.latches |= b.db.latchOf(SlotOf(key.Group))
-	b.puts++
+	b.hashes = append(b.hashes, key.Hash)
 	ops := append(b.ops, opPut, byte(key.Group>>8), byte(key.Group), byte(before))
 	ops = append(binary.BigEndian.AppendUint64(ops, leaf), key.DB)
 	b.ops = appendPair(ops, key.Name, value)
+	b.endChunkIfFull()
 }
 
 func appendPair(b []byte, key string, value []byte) []byte {
@@ -132,13 +134,19 @@ func (b *Batch) RepairSummary(slot object.Slot, difference *Summary) {
 	b.ops = wire.AppendBytes(append(b.ops, opRepair, byte(slot>>8), byte(slot)), difference.append(nil))
 }
 
-// prepareBytes is the size from which changes are worth a fork of their tree.
-const prepareBytes = 16 << 10
+// prepareBytes returns the size from which changes are worth a fork of their tree. A fork copies every page that it
+// touches, which fragments the heap, so it pays off early only if pages may have to be read from disk.
+func (db *DB) prepareBytes() int {
+	if db.InMemory() || db.Resident() < db.cacheBytes.Load()/2 {
+		return 128 << 10
+	}
+	return 16 << 10
+}
 
 // Prepare applies many changes of the selected tree ahead of the commit, to a fork of base, a pinned version of it. If
 // that version is still current, the commit only has to switch to the fork, and so holds the latch briefly.
 func (b *Batch) Prepare(base *btree.Tree) {
-	if s := &b.spans[len(b.spans)-1]; s.end-s.start >= prepareBytes {
+	if s := &b.spans[len(b.spans)-1]; s.end-s.start >= b.db.prepareBytes() {
 		base.Pin()
 		s.base, s.fork = base, base.Fork()
 		applyEntries(s.fork, b.ops[s.start:s.end])

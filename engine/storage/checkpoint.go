@@ -94,7 +94,7 @@ func (db *DB) Checkpoint() error {
 }
 
 func (db *DB) beginCheckpoint() *checkpoint {
-	d := db.lock(db.allLatches())
+	d := db.lockBetweenCommits(db.allLatches())
 	defer d.unlock(db.allLatches())
 	c := &checkpoint{dataset: d, dirtied: d.pool.Dirtied.Load(), snapshots: slices.Clone(d.snapshots)}
 	c.manifest = manifest{generation: d.generation, position: db.log.End()}

@@ -41,6 +41,8 @@ type DB struct {
 
 	// sequence counts commits, and multiKey those that change several records. Both change under the latches.
 	sequence, multiKey atomic.Uint64
+	// applying has the keys of a batch that is partly applied. It is locked under all latches.
+	applying KeyLock
 
 	meta        metadata
 	identity    identity

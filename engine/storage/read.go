@@ -32,9 +32,15 @@ func (db *DB) Get(key *Key, arena *mem.Arena[byte]) (Record, error) {
 	}
 }
 
-// get returns a value that is valid while the latch is held. It releases the latch to read from disk.
+// get returns a value that is valid while the latch is held. It releases the latch to wait or to read from disk.
 func (d *dataset) get(p *partition, key *Key) ([]byte, error) {
 	for {
+		if d.db.applying.Covers(key) {
+			p.Unlock()
+			d.db.applying.Wait()
+			p.Lock()
+			continue
+		}
 		value, known := d.resident(p, key)
 		if known {
 			return value, nil
@@ -126,6 +132,10 @@ func (db *DB) Prefetch(keys []Key) {
 // if it takes Get to find out.
 func (db *DB) GetResident(keys []Key, values [][]byte, arena *mem.Arena[byte]) {
 	db.byPartition(keys, false, func(d *dataset, p *partition, i int) {
+		if db.applying.Covers(&keys[i]) {
+			values[i] = nil
+			return
+		}
 		value, known := d.resident(p, &keys[i])
 		values[i] = detach(value, arena)
 		if known && len(value) == 0 {

@@ -21,8 +21,8 @@ type Visitor func(key *Key, r Record) bool
 func (db *DB) Scan(space Space, slots *object.SlotSet, from merkle.Cursor, visit Visitor) error {
 	d := db.data.Load()
 	s := scanner{db: db, read: d.readChunk, pin: func(r *row) (Record, error) { return db.Get(&r.key, nil) }}
-	for _, p := range d.partitions {
-		p.Lock()
+	for i, p := range d.partitions {
+		d.lockBetweenCommits(1 << i)
 		used := p.usedIn(space, slots)
 		p.Unlock()
 		if more, err := s.scan(space, used, from, visit); !more {
@@ -81,7 +81,7 @@ func (s scanner) visit(row *row, visit Visitor) (more bool, err error) {
 // readChunk reads the table first and the disk second, so that it cannot miss a record that is evicted meanwhile.
 func (d *dataset) readChunk(c *chunk, from *Key) error {
 	p := d.partition(SlotOf(from.Group))
-	p.Lock()
+	d.lockBetweenCommits(d.db.latchOf(SlotOf(from.Group)))
 	p.table.Ascend(from, func(key Key, value []byte) bool {
 		key.Name = c.names.Of([]byte(key.Name))
 		return c.add(key, detach(value, &c.values))

@@ -32,7 +32,7 @@ type Snapshot struct {
 
 // Snapshot opens a snapshot of some slots, or of all if slots is nil.
 func (db *DB) Snapshot(slots *object.SlotSet) *Snapshot {
-	d := db.lock(db.allLatches())
+	d := db.lockBetweenCommits(db.allLatches())
 	defer d.unlock(db.allLatches())
 	s := &Snapshot{
 		data: d, summaries: map[table.Group]*Summary{},

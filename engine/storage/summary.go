@@ -134,7 +134,7 @@ func decodeSummary(b []byte) (*Summary, error) {
 
 // Summary calls read with a slot's summary under the latch, unless nothing was ever written to the slot.
 func (db *DB) Summary(space Space, slot object.Slot, read func(*Summary)) {
-	d := db.lock(db.latchOf(slot))
+	d := db.lockBetweenCommits(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
 	if g := d.groups[space.group(slot)]; g != nil {
 		read(&g.Summary)
@@ -144,8 +144,8 @@ func (db *DB) Summary(space Space, slot object.Slot, read func(*Summary)) {
 // Summaries is Summary for a set of slots in ascending order; nil means all.
 func (db *DB) Summaries(space Space, slots *object.SlotSet, read func(object.Slot, *Summary)) {
 	d := db.data.Load()
-	for _, p := range d.partitions {
-		p.Lock()
+	for i, p := range d.partitions {
+		d.lockBetweenCommits(1 << i)
 		for slot := range p.usedIn(space, slots).All() {
 			read(slot, &d.groups[space.group(slot)].Summary)
 		}

@@ -52,6 +52,7 @@ type state struct {
 	longScan     bool // see AllowLongScan
 	replays      bool // see Replay
 	edited       bool // a key has an edit
+	locked       bool // see Runner.LockKeys
 	adopts       bool // its replacements take over data that is already stored
 }
 

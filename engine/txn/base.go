@@ -22,6 +22,9 @@ type Base struct {
 	// Flushed is called after each group commit that wrote something.
 	Flushed func()
 
+	// Committing has the keys of a transaction that commits outside its shards: see Runner.LockKeys.
+	Committing storage.KeyLock
+
 	Hints     Ledger
 	Watched   Watched
 	Observer  Observer

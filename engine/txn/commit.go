@@ -29,7 +29,7 @@ func (r *Runner) Commit(g *GroupCommit) error {
 	mutant.Reach(mutant.BeforeCommit, uint64(base.DB.Node()))
 	for _, e := range access.entries {
 		e.Release() // or the commit would copy pages instead of changing them
-		if e.origin == removed && !e.Object.Expired(access.opts.Now) {
+		if (e.origin == removed || e.origin == renamed) && !e.Object.Expired(access.opts.Now) {
 			base.removed.of(e.Key.Key).Add(1)
 		}
 	}
@@ -72,7 +72,7 @@ func (g *GroupCommit) note(base *Base, e *entry) {
 	if content && e.edit != nil {
 		g.changes += e.edit.Changes()
 	}
-	if content && e.origin != notReplaced {
+	if content && e.origin != notReplaced && e.origin != renamed {
 		g.changes++
 	}
 	if watched && base.Observer.On() {

@@ -31,6 +31,7 @@ type replacement uint8
 const (
 	notReplaced replacement = iota
 	merged                  // by data from another store or another key, or forgotten
+	renamed                 // forgotten, because another key took it over
 	removed                 // deleted by a client, without a tombstone
 	reindexed               // unchanged, but for its place in the expiry index
 )
@@ -98,7 +99,7 @@ func (access *Access) load(s *record.Stored, space storage.Space, key object.Key
 	db := access.base.DB
 	s.Value = access.ahead.take(db, &s.Key, space, key)
 	if s.Value == nil {
-		s.Record, err = db.Get(&s.Key, &access.values)
+		s.Record, err = access.get(&s.Key)
 		if err == nil && access.opts.ReadOnly {
 			err = db.Flush() // a long read sends results before it ends
 		}

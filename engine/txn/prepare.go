@@ -122,7 +122,9 @@ func (access *Access) encode(e *entry) {
 const wholeOverhead = 32
 
 // reported reports whether the entry's task gets a Change.
-func (e *entry) reported() bool { return e.edit != nil || (e.origin == merged && !e.isHint()) }
+func (e *entry) reported() bool {
+	return e.edit != nil || e.origin == renamed || (e.origin == merged && !e.isHint())
+}
 
 // ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.
 var ErrDiskFull = errors.New("the disk is nearly full")

@@ -63,7 +63,7 @@ type Options struct {
 //
 //	Run     runs the function on a snapshot of each key, and encodes its changes. It changes nothing.
 //	Valid   checks that the keys are unchanged, if Run was outside their shards.
-//	Commit  logs and applies the changes. Like Valid, it needs the shards.
+//	Commit  logs and applies the changes. Like Valid, it needs the shards, or LockKeys.
 //	End     frees everything.
 type Runner struct {
 	access Access
@@ -114,7 +114,7 @@ func (r *Runner) Valid() bool {
 		if access.opts.Scope.PartOf(e.Key.Key).Changes == nil {
 			continue
 		}
-		now, err := access.base.DB.Get(&e.Key, &access.values)
+		now, err := access.get(&e.Key)
 		now.Release()
 		if err != nil || !bytes.Equal(now.Value, e.Value) { // every change of a tree changes the context in its record
 			return false

@@ -28,7 +28,7 @@ func (access *Access) Rename(from, to object.Key) bool {
 	}
 	access.assign(to, o)
 	source := access.entry(from)
-	access.replace(source, nil, merged)
+	access.replace(source, nil, renamed)
 	source.Header.Tree = 0 // so that it is not dropped
 	access.noteCopy(from, to, o)
 	return true

@@ -135,7 +135,7 @@ func (e *effects) compareWatching(watched []byte, args [][]byte) {
 		e.t.Errorf("seed %d: EVENTS %s %.100q: %q, want %q", testkit.Seed, name, args, ourEvents, theirEvents)
 	}
 	got := e.node.cluster.store.Stats().Changes - before
-	if got != theirChanges && (got != 2*theirChanges || !e.countsBothKeys(name)) {
+	if got != theirChanges {
 		e.t.Errorf("seed %d: CHANGES %s %.100q: %d, want %d", testkit.Seed, name, args, got, theirChanges)
 	}
 	// Redis invalidates a key exactly when it aborts those who watch it.
@@ -147,11 +147,6 @@ func (e *effects) compareWatching(watched []byte, args [][]byte) {
 		e.t.Errorf("seed %d: WATCH %s %.100q of %q: EXEC is %v, want %v",
 			testkit.Seed, name, args, watched, ours[3], theirs[3])
 	}
-}
-
-// countsBothKeys reports whether a command may move a key without editing it. The store then counts both names.
-func (e *effects) countsBothKeys(name string) bool {
-	return e.node.cluster.Standalone() && (name == "rename" || name == "renamenx" || name == "move")
 }
 
 // reset empties both servers after a command that may have left them with different data. Replies are compared by

@@ -153,3 +153,18 @@ func TestTransactionIsNotSplit(t *testing.T) {
 		}
 	}
 }
+
+// WATCH of an absent key notices that it was created and removed meanwhile.
+func TestWatchNoticesKeyThatCameAndWent(t *testing.T) {
+	for _, away := range []string{"del k", "getdel k", "rename k {k}2", "rename k other", "move k 1"} {
+		n := newKeyspace(t)
+		n.cluster.store.SetStandalone(true)
+		s := n.session()
+		for _, line := range []string{"watch k", "set k 1", away, "multi", "get k"} {
+			n.run(s, line)
+		}
+		if reply := n.run(s, "exec"); reply != "*-1\r\n" {
+			t.Errorf("after %s: EXEC replies %q", away, reply)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package txn
+
+import "github.com/kindredkv/kindred/engine/storage"
+
+// LargeKeys is the number of keys above which a transaction takes too long to run in its shards.
+const LargeKeys = 1024
+
+// Large reports whether a successful run takes too long to validate and commit in its shards.
+func (r *Runner) Large() bool { return len(r.access.entries) > LargeKeys || r.access.writer.Large() }
+
+// LockKeys locks the keys that an optimistic run has read, so that Valid, Commit and GroupCommit.Flush need no shards.
+// Other writers wait when they read such a key. pause must stop all other writers, including a previous holder.
+func (r *Runner) LockKeys(pause func() (resume func())) {
+	access := &r.access
+	keys := make(storage.KeySet, len(access.entries))
+	for _, e := range access.entries {
+		keys[e.Key.Hash] = struct{}{}
+	}
+	resume := pause()
+	defer resume()
+	access.base.Committing.Lock(keys)
+	access.locked = true
+}
+
+// UnlockKeys undoes LockKeys.
+func (r *Runner) UnlockKeys() {
+	r.access.locked = false
+	r.access.base.Committing.Unlock()
+}
+
+// get reads a record. A writer first waits for a transaction that has locked it.
+func (access *Access) get(key *storage.Key) (storage.Record, error) {
+	if lock := &access.base.Committing; lock.Covers(key) && !access.opts.ReadOnly && !access.locked {
+		lock.Wait()
+	}
+	return access.base.DB.Get(key, &access.values)
+}
