@@ -2,6 +2,7 @@ package eval
 
 import (
 	"log/slog"
+	"runtime"
 
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
@@ -26,14 +27,23 @@ type scriptHost struct {
 	dropped  bool // the script was aborted and will be retried
 	slots    command.SlotRule
 	debugged bool
+	calls    int
 	// lacksReplicas is decided when the script starts, so that none is refused between two writes.
 	lacksReplicas bool
 }
+
+// yieldCalls is the number of commands after which a script yields the CPU. While the garbage collector occupies the
+// other processors, clients would otherwise wait for the end of its time slice.
+const yieldCalls = 256
 
 // Call runs a command.
 func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	h.out.Buf, h.out.Proto = h.out.Buf[:0], proto
 	s := transaction.Of(h.r)
+	h.calls++
+	if h.calls%yieldCalls == 0 && !s.Interruptible() {
+		runtime.Gosched()
+	}
 	spec := h.r.Handler.PublicTable().Find(args)
 	if refusal := h.checkCall(spec, args); refusal != "" {
 		if spec != nil {

@@ -127,9 +127,9 @@ func (s *runningScripts) remove(r *runningScript) {
 
 const (
 	// tickInterval is the polling interval of watch.
-	tickInterval = 5 * time.Millisecond
+	tickInterval = 2 * time.Millisecond
 	// idleTicks is the number of consecutive ticks without a script after which watch exits.
-	idleTicks = 200
+	idleTicks = 500
 )
 
 // watch moves long-running scripts that block other commands to the slow path, and stops those that hold locks for too
