@@ -48,7 +48,7 @@ func TestNoKeyIsCountedAfterFlush(t *testing.T) {
 	})
 }
 
-// A flush of too many keys for one transaction still takes effect in its place.
+// A flush of many keys takes effect in its place.
 func TestLargeFlushInTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

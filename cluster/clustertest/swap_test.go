@@ -106,7 +106,7 @@ func TestImpossibleSwapRefusesTransaction(t *testing.T) {
 		config.Nodes = 5
 		c := newClients(t, config)
 		defer c.Close()
-		multi := spread("multi;set {t}a 1;swapdb 0 1;select 1;flushdb;set {t}b 1;select 0;exec", "", 0)
+		multi := spread("multi;set {t}a 1;flushdb;swapdb 0 1;select 1;set {t}b 1;select 0;exec", "", 0)
 		script := [][]string{{"eval", "redis.call('swapdb', 0, 1) redis.call('set', '{t}b', 1)", "0"}}
 		look := spread("select 1;exists {t}a {t}b;select 0;exists {t}a {t}b", "", 0)
 		nodes := c.preferred("t")
@@ -130,9 +130,9 @@ func TestImpossibleSwapRefusesTransaction(t *testing.T) {
 		}
 		c.AwaitConnected()
 		time.Sleep(time.Minute) // the restarted nodes take their slots back
-		c.pipeline(nodes[0], multi)
+		replies := c.pipeline(nodes[0], multi)
 		if got := fmt.Sprint(c.pipeline(nodes[1], look)); got != "[OK (integer) 1 OK (integer) 0]" {
-			t.Errorf("with all nodes up: %s", got)
+			t.Errorf("with all nodes up: %s after %s", got, replies)
 		}
 	})
 }

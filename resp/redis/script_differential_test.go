@@ -106,6 +106,7 @@ func shortestDoubles(reply any) any {
 // Commands on whole databases take effect in order, and see the earlier changes.
 func TestKeyspaceCommandsKeepTheirOrder(t *testing.T) {
 	look := []string{"dbsize", "keys *", "scan 0 count 100", "mget a b new"}
+	flushesSwapped := []string{"swapdb 0 1", "flushdb", "set new 1", "swapdb 0 1", "select 1"}
 	redis, n := startRedis(t), newKeyspace(t)
 	for _, lines := range [][]string{
 		{"flushdb", "set new 1", "exists a"},
@@ -114,7 +115,7 @@ func TestKeyspaceCommandsKeepTheirOrder(t *testing.T) {
 		{"select 1", "flushdb", "set new 1", "dbsize", "select 0"},
 		{"flushdb now", "flushall sync async", "swapdb 0 99", "swapdb x 1", "set new 1"},
 		{"set new 1", "swapdb 0 1", "get new", "set a 7", "dbsize", "move b 1", "copy a c db 1"},
-		{"swapdb 0 1", "flushdb", "set new 1", "swapdb 0 1", "select 1"},
+		flushesSwapped,
 		{"del a", "del b", "randomkey", "rpush new x", "randomkey", "scan 0 type list", "scan 0 match a*"},
 		{"del a", "randomkey", "rpush a x", "scan 0 type list", "scan 0 type string", "rename b new"},
 	} {
@@ -129,6 +130,12 @@ func TestKeyspaceCommandsKeepTheirOrder(t *testing.T) {
 			fill := batchOf("flushall", "select 1", "set b one", "select 0", "mset a 1 b 2")
 			redis.doAll(fill)
 			n.serve(s, fill)
+			if way == "transaction" && slices.Equal(lines, flushesSwapped) {
+				if _, refused := n.replies(t, s, batch)[len(batch)-1].(replyError); !refused {
+					t.Errorf("%s %q is not refused", way, lines)
+				}
+				batch = nil // Redis shows the unchanged data
+			}
 			batch = slices.Concat(batch, batchOf("select 0"), batchOf(look...), batchOf("select 1"), batchOf(look...))
 			theirs, ours := inOrder(redis.doAll(batch)), inOrder(n.replies(t, s, batch))
 			if !reflect.DeepEqual(theirs, ours) {

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Flushes and swaps in a transaction have the replies and the effects of Redis, in a database of any size.
+// Flushes and swaps in a transaction have the replies and the effects of Redis.
 func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 	redis := connectRedis(t, testkit.Redis8.Start(t))
 	for _, c := range []struct {
@@ -21,19 +21,20 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 		{3, "flushdb; set a 2"},
 		{3, "set b 1; get a; flushall; get a; dbsize; set c 1; keys *"},
 		{3, "set b 1; flushdb"},
+		{3, "flushdb; swapdb 0 1; incr a"},
 		{3, "set b 1; flushdb nonsense; get a"},
 		{3, "select 1; set b 1; flushdb; set c 1; select 0; get a"},
-		{3, "set b 1; swapdb 0 1; get b; set c 1; flushdb; set d 1"},
+		{3, "set b 1; swapdb 0 2; get b; set c 1; flushdb; set d 1"},
 		{3, "flushdb; set b 1; swapdb 0 1; get a; incr a"},
 		{3, "set b 1; flushdb; client setname x; set c 1"},
 		{3, `flushdb; eval 'return redis.call("incr", "a")' 0; flushdb; incr a`},
 		{3, "swapdb 0 1; flushall; incr a; select 1; incr b"},
 		{3, "set b 1; swapdb 0 1; select 1; flushdb"},
-		{3, "swapdb 0 1; flushdb; incr a; swapdb 0 1; dbsize; flushdb; incr b; keys *"},
-		{3, `eval 'redis.call("swapdb", 0, 1)' 0; get a; flushdb; incr a; dbsize`},
+		{3, "swapdb 0 2; flushdb; incr a; swapdb 0 2; dbsize; flushdb; incr b; keys *"},
+		{3, `eval 'redis.call("swapdb", 0, 2)' 0; get a; flushdb; incr a; dbsize`},
 		{10_001, "flushdb; set a 2"},
 		{10_001, "incr a; set b 1; flushdb; dbsize"},
-		{10_001, "swapdb 0 1; incr a; select 1; dbsize; flushdb; dbsize; incr a; keys *"},
+		{10_001, "swapdb 0 1; incr a; select 1; dbsize; flushdb; dbsize; keys *"},
 		{10_001, `flushdb; eval 'for i = 1, 2e6 do end return redis.call("incr", "a") + #redis.call("keys", "*")' 0; ` +
 			"flushdb; incr d"}, // a slow script
 		{10_001, "incr a; select 1; incr a; flushall; incr a; select 0; incr b; flushdb; incr c"},
@@ -52,19 +53,27 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 	}
 }
 
-// A transaction that has to be split is refused before its first part if a later part would fail.
-func TestSplitTransactionIsRefusedWhole(t *testing.T) {
-	for _, flush := range []string{"flushdb", "swapdb 0 1; select 1; flushdb"} {
+// A transaction that cannot flush in place, or fails after its flush, changes nothing.
+func TestTransactionWithFlushIsRefusedWhole(t *testing.T) {
+	for _, c := range []struct {
+		keys           int
+		lines, refusal string
+	}{
+		{10_001, "flushdb; set c " + strings.Repeat("x", 600) + "; get c; get c", "too long"},
+		{100_000, "flushall; set c 1", "100000 keys"},
+		{3, "swapdb 0 1; select 1; flushdb; set c 1", "swapped"},
+		{3, `eval 'redis.call("swapdb", 0, 1)' 0; select 1; flushdb; get a`, "swapped"},
+	} {
 		n := newKeyspace(t, func(o *command.Options) { o.LongestReply = 1000 })
 		s := n.session()
-		n.run(s, msetOf(10_001))
-		long := "set c " + strings.Repeat("x", 600) + "; get c; get c"
-		n.run(s, strings.Split("multi; set b 1; "+flush+"; "+long, "; ")...)
-		if reply := n.run(s, "exec"); !strings.Contains(reply, "nothing was changed") {
-			t.Errorf("%s: EXEC replies %.100q", flush, reply)
+		n.run(s, msetOf(c.keys))
+		n.run(s, strings.Split("multi; set b 1; "+c.lines, "; ")...)
+		if reply := n.run(s, "exec"); !strings.Contains(reply, c.refusal+", so nothing was changed") {
+			t.Errorf("%.40s: EXEC replies %.200q", c.lines, reply)
 		}
-		if got := fmt.Sprint(n.replies(t, s, batchOf("dbsize", "exists b c"))); got != "[10002 0]" {
-			t.Errorf("%s: DBSIZE and EXISTS reply %s", flush, got)
+		want := fmt.Sprint([]int{c.keys + 1, 0})
+		if got := fmt.Sprint(n.replies(t, s, batchOf("dbsize", "exists b c"))); got != want {
+			t.Errorf("%.40s: DBSIZE and EXISTS reply %s", c.lines, got)
 		}
 	}
 }

@@ -26,8 +26,8 @@ const allDatabases = -1
 // maxFlushed limits the keys that a transaction deletes for a flush, since it locks each of them.
 const maxFlushed = 100_000
 
-var errFlushTooLarge = errors.New("a script can use keys after FLUSHDB or FLUSHALL only if that removes at most " +
-	"100000 keys, so nothing was changed: flush last, or outside the script")
+var errFlushTooLarge = errors.New("a script or transaction can use keys after FLUSHDB or FLUSHALL only if that " +
+	"removes at most 100000 keys, so nothing was changed: flush last, or separately")
 
 // flushes lists stored database numbers, or allDatabases.
 type flushes []int
@@ -149,6 +149,21 @@ func (s *Txn) applyFlushes() bool {
 // flushWithin deletes the keys of the pending flushes within the transaction. If there are more than limit, it returns
 // errFlushTooLarge and does nothing. On any other failure it stops the run.
 func (s *Txn) flushWithin(limit int64) error {
+	if err := s.flushListed(min(limit, maxQuick)); err == nil || limit <= maxQuick {
+		return err
+	}
+	if inScript := s.maxReply > 0; inScript && s.interruptible {
+		s.Abort(ErrSlowScript)
+		return nil
+	}
+	if !s.Access.RunOptimistically() {
+		return nil
+	}
+	return s.flushListed(limit)
+}
+
+// flushListed is flushWithin for a run that may take as long as limit requires.
+func (s *Txn) flushListed(limit int64) error {
 	// A database that this run has flushed before holds only the transaction's own keys.
 	pending, done := s.deferredOps.flushes, s.flushed
 	if len(pending) == 0 {

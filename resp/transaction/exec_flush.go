@@ -8,27 +8,19 @@ import (
 )
 
 // A flush inside MULTI is part of the transaction, which deletes the keys itself as it does for a script: see
-// databases.go. Two kinds of flush are left to the cluster, after the commit:
+// databases.go. That is impossible for two kinds of flush:
 //
-//   - One of more keys than can be locked in time. The transaction deletes only its own keys.
+//   - One of more keys than can be locked in time.
 //   - One of a database that the transaction has swapped. Until the swap takes effect, after the commit, other clients
 //     still use those keys under the old number.
 //
-// If a keyed command follows such a flush, the run continues to its end and is discarded. That dry run raises the
-// errors that would fail a later command, before anything is written. Then the commands run in several transactions,
-// each of which ends with a flush.
+// If a keyed command follows such a flush, the transaction is refused. Otherwise the cluster flushes after the commit.
 
-// maxFlushedInMulti limits the keys that an EXEC deletes for a flush within its transaction.
-const maxFlushedInMulti = 10_000
+// maxFlushedLast limits the keys that an EXEC deletes itself for a flush that it could leave to the cluster.
+const maxFlushedLast = 10_000
 
-// errSplit ends a successful dry run.
-var errSplit = errors.New("the transaction must be split after its flushes")
-
-// queuedFlushes is the state of one run with respect to the flushes that MULTI has queued.
-type queuedFlushes struct {
-	pending bool // one has run since the last keyed command
-	dryRun  bool // the run will end with errSplit
-}
+var errFlushAfterSwap = errors.New("a transaction cannot use keys after FLUSHDB of a database that it has swapped, " +
+	"so nothing was changed: flush last")
 
 func (q queued) flushes() bool { return q.reply == nil && q.spec.Flushes() }
 
@@ -39,14 +31,17 @@ func (e *execution) includes(spec *command.Spec) bool {
 
 // flushBefore applies the pending queued flushes if q needs that. It reports false if the run must end.
 func (s *Txn) flushBefore(q queued) bool {
-	if !s.queued.pending || q.reply != nil || !q.spec.OnKeys() {
-		s.queued.pending = s.queued.pending || q.flushes()
+	if !s.flushQueued || q.reply != nil || !q.spec.OnKeys() {
+		s.flushQueued = s.flushQueued || q.flushes()
 		return true
 	}
-	s.queued.pending = false
-	if s.flushesSwapped() || errors.Is(s.flushWithin(maxFlushedInMulti), errFlushTooLarge) {
-		s.queued.dryRun = true
-		s.completeFlushes(nil)
+	s.flushQueued = false
+	limit, refusal := int64(maxFlushed), errFlushTooLarge
+	if s.deferredOps.swapsFirst && s.flushesSwapped() {
+		limit, refusal = 0, errFlushAfterSwap
+	}
+	if err := s.flushWithin(limit); err != nil {
+		s.Abort(refusal)
 	}
 	return !s.stopped()
 }
@@ -55,10 +50,8 @@ func (s *Txn) flushBefore(q queued) bool {
 func (s *Txn) flushLast() {
 	switch {
 	case s.stopped():
-	case s.queued.dryRun:
-		s.Access.Refuse(errSplit)
 	case s.flushesSwapped():
-	case errors.Is(s.flushWithin(maxFlushedInMulti), errFlushTooLarge):
+	case errors.Is(s.flushWithin(maxFlushedLast), errFlushTooLarge):
 		s.removeAll(s.deferredOps.flushes, nil)
 	}
 }
@@ -69,17 +62,4 @@ func (s *Txn) flushesSwapped() bool {
 	before, after := s.h.Cluster.Databases(), s.databases()
 	return !slices.Contains(pending, allDatabases) &&
 		slices.ContainsFunc(pending, func(db int) bool { return before.Shown(uint8(db)) != after.Shown(uint8(db)) })
-}
-
-// splitAfterFlushes discards the replies of a dry run, and runs the commands as transactions that end with a flush.
-func (t *execTxn) splitAfterFlushes() {
-	e := t.e
-	e.watched, e.out.Buf, e.replies = t.watched, e.out.Buf[:t.replyStart], t.replies
-	for _, q := range t.pending {
-		e.pending = append(e.pending, q)
-		if q.flushes() {
-			e.commitPending()
-		}
-	}
-	e.commitPending()
 }

@@ -38,7 +38,7 @@ type SlotExec struct {
 func PackExec(
 	h *command.Handler, s *frontend.Session, scratch *command.Scratch, rec *command.Recorder,
 ) (SlotExec, bool) {
-	if !mayExec(h, s) {
+	if len(s.Transaction.Commands) > maxQuick || !mayExec(h, s) {
 		return SlotExec{}, false
 	}
 	t, watched := s.Transaction, s.Watched

@@ -26,6 +26,9 @@ func NewExec(done func()) *Exec {
 
 // MayStartExec reports whether an Exec can run the session's transaction. Otherwise EXEC's MayWait must.
 func MayStartExec(h *command.Handler, s *frontend.Session) bool {
+	if len(s.Transaction.Commands) > maxQuick {
+		return false
+	}
 	for _, args := range s.Transaction.Commands {
 		if !joinsTxn(h.Table().Find(args)) {
 			return false

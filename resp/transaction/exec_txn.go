@@ -64,6 +64,9 @@ func (t *execTxn) nameKeys() {
 
 // run is the transaction function. A slow script interrupts it with ErrSlowScript.
 func (t *execTxn) run(s *Txn) {
+	if len(t.pending) > maxQuick && !s.Access.RunOptimistically() {
+		return
+	}
 	s.interruptible = true
 	if t.precondition(s) {
 		t.commands(s)
@@ -110,10 +113,6 @@ func (t *execTxn) finish(err error) {
 	}
 	if err == nil {
 		err = finishDeferred(e.r, t.deferredOps)
-	}
-	if errors.Is(err, errSplit) {
-		t.splitAfterFlushes()
-		return
 	}
 	e.admission = command.Admission{Granted: t.granted, Committed: true}
 	switch {

@@ -24,8 +24,8 @@ import (
 //   3. Otherwise a concurrent write has intervened, and the script starts over. After optimisticTries conflicts it runs
 //      under locks, however long that takes.
 //
-// The replay does not hold the store's shards either (see recording.leave); only its commit does. The same applies
-// to the second run of a script with too many commands to record.
+// The replay does not hold the store's shards either, nor does the second run of a script with too many commands to
+// record.
 
 var (
 	// ErrSlowScript interrupts a script that has held its locks too long.
@@ -50,8 +50,7 @@ type recording struct {
 	deferredOps deferred
 	calls       scriptCalls
 
-	maxReply   int  // the reply limit for the next command
-	hasEffects bool // some entry is an effect
+	maxReply int // the reply limit for the next command
 }
 
 // recorded is a command with its database and the digest of its reply.
@@ -89,7 +88,6 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 
 // addEffect records a change that is not a keyed command.
 func (c *recording) addEffect(effect func(*Txn)) {
-	c.hasEffects = true
 	if len(c.commands) <= maxRecorded {
 		c.commands = append(c.commands, recorded{effect: effect})
 	}
@@ -140,10 +138,6 @@ func (c *recording) replay(s *Txn) bool {
 	}
 	return true
 }
-
-// leave makes the final transaction run without holding shards, and reports false if the run must restart for that. A
-// recording with a flush stays on the shards, because only there can it delete keys without leaving tombstones.
-func (c *recording) leave(s *Txn) bool { return c.hasEffects || s.Access.RunOptimistically() }
 
 // trialFunc is a transaction function whose effects are always discarded.
 type trialFunc struct {
@@ -202,7 +196,7 @@ func runFuncOptimistic(
 	}
 	contended := !errors.Is(err, errUnrecorded)
 	err = Atomically(r, keys, readOnly, func(s *Txn) {
-		if !contended && !record.leave(s) {
+		if !contended && !s.Access.RunOptimistically() {
 			return
 		}
 		if precondition(s) {
@@ -237,7 +231,7 @@ func tryOptimistic(
 	}
 	err = Atomically(r, record.keys, readOnly, func(s *Txn) {
 		last = deferred{} // of an optimistic run that was not valid
-		counts = record.leave(s) && precondition(s)
+		counts = s.Access.RunOptimistically() && precondition(s)
 		if !counts {
 			return
 		}

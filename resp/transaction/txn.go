@@ -53,7 +53,8 @@ type Txn struct {
 	leases   leases
 	swapped  *metadata.Databases // the mapping after the deferred swaps
 	flushed  flushes             // databases whose keys this run has deleted
-	queued   queuedFlushes
+	// flushQueued means that a flush of MULTI has run since the last keyed command.
+	flushQueued bool
 }
 
 // Do runs a command and appends its reply.
@@ -171,6 +172,9 @@ func (s *Txn) UseKey(key object.Key) {
 		s.missed = append(s.missed, key)
 	}
 }
+
+// maxQuick is the number of queued commands, or of flushed keys, above which a transaction runs in the background.
+const maxQuick = 2048
 
 // manyKeys is the size from which a key list is indexed by a map.
 const manyKeys = 32
