@@ -1,6 +1,7 @@
 package object
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 
@@ -237,6 +238,25 @@ func (e *Edit) Expect(cells int) {
 	e.positions = positions
 }
 
+// copyCells is the number of cells that grow copies at a time.
+const copyCells = 16 << 10
+
+// grow makes room for more changed cells where append would do so badly: a few fit into the arena, and Go cannot
+// preempt a copy of millions (see mem.Copy).
+func (e *Edit) grow() {
+	switch n := len(e.changed); {
+	case n < manyChanges:
+		e.changed = append(e.arena.Cells(manyChanges), e.changed...)
+	case n > copyCells:
+		grown := make([]Cell, 0, n+n/2)
+		for part := range slices.Chunk(e.changed, copyCells) {
+			grown = append(grown, part...)
+			runtime.Gosched()
+		}
+		e.changed = grown
+	}
+}
+
 // Clear removes every cell.
 func (e *Edit) Clear() {
 	e.touches++
@@ -298,8 +318,8 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 		e.changed[i].Versions = versions
 		return
 	}
-	if i == cap(e.changed) && i < manyChanges {
-		e.changed = append(e.arena.Cells(manyChanges), e.changed...)
+	if i == cap(e.changed) {
+		e.grow()
 	}
 	e.changed = append(e.changed, Cell{Name: name, Versions: versions})
 	if name.Kind() == None {
