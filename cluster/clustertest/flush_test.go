@@ -70,3 +70,25 @@ func TestLargeFlushInTransaction(t *testing.T) {
 		}
 	})
 }
+
+// A transaction or script that flushes replies when the slowest replica has its deletes, since DBSIZE counts there too.
+func TestNoKeyIsCountedAfterFlushInTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		c.Net.SetDelay(c.Nodes[0].Host, c.Nodes[2].Host, 20*time.Millisecond)
+		for _, commands := range [][][]string{
+			spread("multi;flushdb;get a;exec", "", 0), {{"eval", "redis.call('flushall') redis.call('get', 'a')", "0"}},
+		} {
+			for i := range 20 {
+				c.do(1, []string{"set", itoa(i), "v"})
+			}
+			c.pipeline(0, commands)
+			if size := c.do(2, []string{"dbsize"})[0]; size != "(integer) 0" {
+				t.Errorf("after %q, DBSIZE is %s", commands, size)
+			}
+		}
+	})
+}

@@ -3,6 +3,7 @@ package transaction
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -49,9 +50,12 @@ type deferred struct {
 	swaps   [][2]uint8
 	// swapsFirst means that a flush followed a swap. The order does not affect the result, but other clients see it.
 	swapsFirst bool
+	// awaitsReplicas means that the transaction has deleted keys for a flush. Its quorum need not include the replicas
+	// that DBSIZE counts.
+	awaitsReplicas bool
 }
 
-func (d deferred) empty() bool { return len(d.flushes)+len(d.swaps) == 0 }
+func (d deferred) empty() bool { return len(d.flushes)+len(d.swaps) == 0 && !d.awaitsReplicas }
 
 // finishDeferred runs deferred work up to the first error. It blocks on other nodes.
 func finishDeferred(r *command.Request, d deferred) error {
@@ -62,7 +66,11 @@ func finishDeferred(r *command.Request, d deferred) error {
 	if err := first(r); err != nil {
 		return inDoubt(err)
 	}
-	return inDoubt(second(r))
+	err := second(r)
+	if err == nil && d.awaitsReplicas {
+		_, _ = r.Handler.Cluster.WaitReplicas(r.Ctx, math.MaxInt) // the transaction has succeeded either way
+	}
+	return inDoubt(err)
 }
 
 func (d deferred) runFlushes(r *command.Request) error {
@@ -190,7 +198,7 @@ func (s *Txn) completeFlushes(listed []object.Key) {
 	for _, db := range s.deferredOps.flushes {
 		s.flushed = s.flushed.with(db)
 	}
-	s.deferredOps.flushes = nil
+	s.deferredOps.flushes, s.deferredOps.awaitsReplicas = nil, !s.h.Cluster.Standalone()
 }
 
 // removeAll deletes the listed keys and the transaction's other keys in the flushed databases. It emits no events.
