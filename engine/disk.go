@@ -78,6 +78,9 @@ func (s *Store) SaveMeta(name string, value []byte) error {
 	return s.db.ChangeMeta(map[string][]byte{name: value}, nil)
 }
 
+// WriteMeta is SaveMeta without waiting for the disk: the entry is durable after Sync.
+func (s *Store) WriteMeta(name string, value []byte) error { return s.db.WriteMeta(name, value) }
+
 // ChangeMeta stores and removes several metadata entries, atomically and durably.
 func (s *Store) ChangeMeta(keep map[string][]byte, remove []string) error {
 	return s.db.ChangeMeta(keep, remove)

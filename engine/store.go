@@ -17,11 +17,12 @@ import (
 
 // Store is the local store of one node. It is safe for concurrent use.
 type Store struct {
-	options Options
-	db      *storage.DB
-	base    txn.Base // state shared by all txn functions
-	shards  *apply.Shards
-	views   *apply.Views
+	options   Options
+	db        *storage.DB
+	base      txn.Base  // state shared by all txn functions
+	proposers sync.Pool // of *txn.Runner
+	shards    *apply.Shards
+	views     *apply.Views
 
 	verifying   sync.Mutex   // serializes Verify
 	memoryBound atomic.Int64 // of a store in memory

@@ -47,7 +47,9 @@ func (m *metadata) encode() (b []byte) {
 }
 
 // commitMeta applies opSet and opDelete to the metadata, and syncs the log.
-func (db *DB) commitMeta(entries []byte) error {
+func (db *DB) commitMeta(entries []byte) error { return cmp.Or(db.logMeta(entries), db.Sync()) }
+
+func (db *DB) logMeta(entries []byte) error {
 	ops := wire.AppendBytes([]byte{opMeta}, entries)
 	db.meta.mu.Lock()
 	if db.log != nil {
@@ -55,7 +57,13 @@ func (db *DB) commitMeta(entries []byte) error {
 	}
 	err := db.apply(ops, nil, 0)
 	db.meta.mu.Unlock()
-	return cmp.Or(err, db.Sync())
+	return err
+}
+
+// WriteMeta stores a metadata entry. It is on disk after the next sync.
+func (db *DB) WriteMeta(name string, value []byte) error {
+	defer signal(db.written)
+	return db.logMeta(appendSet(nil, userPrefix+name, value))
 }
 
 // LoadMeta returns a metadata entry, or nil if there is none.

@@ -178,6 +178,9 @@ func (access *Access) newDot(of *object.Object) causal.Dot {
 	if err != nil {
 		access.fail(err)
 	}
+	if access.opts.Propose {
+		return access.serialDot(of, dot.Time)
+	}
 	return dot
 }
 

@@ -16,6 +16,9 @@ import (
 func (r *Runner) prepare() {
 	access := &r.access
 	access.writes = slices.DeleteFunc(access.writes, func(e *entry) bool { return !access.finish(e) })
+	if access.opts.Propose {
+		return
+	}
 	if access.failed == nil {
 		r.logged = access.describeWrites()
 	}
@@ -50,7 +53,7 @@ func (access *Access) finish(e *entry) bool {
 		}
 	case e.isHint(): // what a fallback only merged in order to read is discarded
 		return e.hint != nil
-	case e.origin == notReplaced:
+	case e.origin == notReplaced || access.opts.Propose:
 		return false
 	default:
 		e.result = cmp.Or(e.current, forgotten)

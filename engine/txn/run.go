@@ -57,6 +57,8 @@ type Options struct {
 	MayRestart bool
 	// Optimistic means that it runs outside its shards, and must be validated.
 	Optimistic bool
+	// Propose means that its changes are returned by Proposals instead of being committed.
+	Propose bool
 }
 
 // Runner runs txn functions, one at a time. A write has up to four phases:
@@ -97,6 +99,7 @@ func (r *Runner) Run(fn Func, opts Options) (err error) {
 	}()
 	access.state = state{}
 	access.opts, access.standalone, access.multiCommand = opts, access.base.Standalone(), opts.Transaction
+	access.standalone = access.standalone && !opts.Propose
 	fn.Run(access)
 	if len(access.writes) > 0 && access.failed == nil {
 		r.prepare()

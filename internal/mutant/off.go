@@ -82,3 +82,6 @@ const (
 
 // Reach reports that a store has reached a crash point.
 func Reach(Point, uint64) {}
+
+// Breaks reports whether the mutant of that name is enabled. cluster/serial/DESIGN.md lists the rules that they break.
+func Breaks(string) bool { return false }

@@ -60,3 +60,6 @@ func Reach(p Point, store uint64) {
 		(*f)(p, store)
 	}
 }
+
+// Breaks reports whether the mutant of that name is enabled.
+func Breaks(name string) bool { return broken == name }
