@@ -19,6 +19,15 @@ import (
 // Execute runs each command at the coordinator of its slot. It returns true when all are done; otherwise done is called
 // once, later, from another goroutine.
 func (n *Node) Execute(batch []*Command, done func()) bool {
+	for _, c := range batch {
+		if n.isSerial(c) {
+			return n.executeMixed(batch, done)
+		}
+	}
+	return n.executeOrdinary(batch, done)
+}
+
+func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	if table := n.coordinator.StandaloneRing(); table != nil {
 		return n.coordinator.ExecuteStandalone(table, batch, nil, done)
 	}
@@ -73,6 +82,9 @@ func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }
 
 // SwapDatabases exchanges two databases, by the numbers that clients know.
 func (n *Node) SwapDatabases(ctx context.Context, a, b uint8) error {
+	if n.serial.Possible(quorum.Choice{}) && !n.Standalone() {
+		return ErrSwapSerial
+	}
 	return n.databases.Swap(ctx, a, b)
 }
 
@@ -123,7 +135,7 @@ func (n *Node) Transfers() (list []rebalance.Transfer, keys, bytes int64) {
 }
 
 // Quiet reports whether this node is coordinating no write and no transaction.
-func (n *Node) Quiet() bool { return n.coordinator.Quiet() }
+func (n *Node) Quiet() bool { return n.coordinator.Quiet() && n.serial.Quiet() }
 
 // Joining reports whether this node has yet to become a member.
 func (n *Node) Joining() bool { return n.peers.Joining() }

@@ -22,6 +22,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/route"
+	"github.com/kindredkv/kindred/cluster/serial"
 	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -101,6 +102,7 @@ type Node struct {
 	coordinator *coordinator.Coordinator // runs commands under their quorums
 	router      *route.Router            // sends commands to their coordinators
 	txns        *transaction.Runner      // multi-key transactions
+	serial      *serial.Service          // serial keys
 	keyspace    *keyspace.Keyspace       // SCAN, DBSIZE, FLUSHALL and similar commands
 	sweeper     *keyspace.Sweeper        // expiry and eviction
 	waiting     *blocking.Service        // clients that wait for keys
@@ -144,6 +146,7 @@ func Start(o Options) (*Node, error) {
 	for _, run := range []func(context.Context){n.repair.Run, n.hints.Run, n.waiting.Run, n.register.Run} {
 		n.peers.Go(func() { run(n.peers.Context()) })
 	}
+	n.peers.Go(func() { n.serial.Run(n.peers.Context()) })
 	n.rebalancer.Run()
 	return n, nil
 }
@@ -165,6 +168,7 @@ func (n *Node) initPeers(o *Options) error {
 		OnUpdate: func(records []membership.Record) {
 			oddities.Check(records)
 			if n.waiting != nil {
+				n.serial.Update(n.peers.Ring(), records)
 				n.waiting.Kick()
 			}
 		},
@@ -199,8 +203,12 @@ func (n *Node) build(o *Options) (err error) {
 	})
 	n.router = route.New(route.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator})
 	n.txns = n.newTxnRunner()
+	if n.serial, err = n.newSerial(o); err != nil {
+		return err
+	}
+	n.serial.Update(n.peers.Ring(), n.peers.Records())
 	n.keyspace = keyspace.New(keyspace.Options{
-		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
+		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Serial: n.serial, Now: o.Now,
 		Flushing: func() { n.feed.InvalidateAll() }, // at once, rather than key by key
 	})
 	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
@@ -231,7 +239,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
-		Founder: o.Founder, Removed: o.Removed,
+		CopyRegisters: n.serial.CopyFrom, Founder: o.Founder, Removed: o.Removed,
 		Logger: o.Logger,
 	})
 	n.guard = peers.NewGuard(peers.GuardOptions{
@@ -243,7 +251,7 @@ func (n *Node) build(o *Options) (err error) {
 
 // connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
-	o.Transport.Handler, o.Transport.Now = n, o.Now
+	o.Transport.Handler, o.Transport.Now, o.Transport.Waits = n, o.Now, mayWait
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Down: n.peerDown, DuplicateRefused: n.guard.ReportDuplicate,
@@ -295,6 +303,7 @@ func (n *Node) Close() error {
 	n.peers.Stop()
 	err := n.peers.Members.Close()
 	n.peers.Close()
+	n.serial.Close()
 	n.peers.Wait()
 	n.coordinator.Close()
 	if err != nil {

@@ -23,11 +23,12 @@ func (n *Node) newRepairer(
 		Copies: transfer.Large{
 			Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push,
 		},
-		// Reaping also waits for batch log entries, large objects and long messages, which may be in flight for longer
-		// than oldestMessage.
-		Hints: func(slot object.Slot) bool {
+		// Reaping also waits for batch log entries, registers, large objects and long messages, which may be in flight
+		// for longer than oldestMessage.
+		Hints: func(key object.Key) bool {
+			slot := key.Slot()
 			return n.store.HintsOf(slot) > 0 || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
-				n.peers.HasSlowTransfer(2*n.oldestMessage())
+				n.serial.Holds(key) || n.peers.HasSlowTransfer(2*n.oldestMessage())
 		},
 		Settings: func() antientropy.Settings {
 			return antientropy.Settings{Rate: rate(), Timeout: n.peers.Settings().Timeout, Oldest: n.oldestMessage()}

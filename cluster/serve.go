@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/serial"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
@@ -61,6 +62,11 @@ func (n *Node) serve(request *transport.Request) {
 	request.Respond(coordinator.StatusOK, out)
 }
 
+// mayWait reports whether a kind of request may wait for a lock, a sync or a change.
+func mayWait(kind uint8) bool {
+	return serial.Handles(kind) || feed.KeysHandles(kind) || feed.MonitorHandles(kind) || kind == peers.KindChangeLog
+}
+
 // isTransient reports whether an error is temporary and expected, and so not worth logging.
 func isTransient(err error) bool {
 	return errors.Is(err, peers.ErrNotYet) || errors.Is(err, peers.ErrBootstrapping) ||
@@ -81,6 +87,10 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 		start = i + 1
 		if blocking.Handles(r.Kind) {
 			n.waiting.Serve(ring.NodeID(from), r)
+			continue
+		}
+		if serial.Handles(r.Kind) {
+			n.serial.Serve(r)
 			continue
 		}
 		if pubsub.Handles(r.Kind) {

@@ -17,6 +17,10 @@ type Txn = transaction.Txn
 // RunTxn runs a transaction on keys of any slots. It returns true if it has finished; otherwise done is called once,
 // later, from another goroutine.
 func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
+	if n.isSerialTxn(s) {
+		n.runSerialTxn(ctx, s, done)
+		return false
+	}
 	return n.txns.Start(ctx, s, done)
 }
 

@@ -21,11 +21,14 @@ func announced(c *config.Config) cluster.Announced {
 	}
 }
 
-// keepAnnouncing gossips addresses changed by CONFIG SET, and notifies Sentinel clients of a new master.
+// keepAnnouncing gossips addresses and patterns changed by CONFIG SET, and notifies Sentinel clients of a new master.
 func (n *Node) keepAnnouncing() {
 	n.live.Subscribe(func(change config.Change) {
 		if err := n.cluster.Announce(announced(change.Config)); err != nil {
 			n.log.Error("the announced addresses could not be changed", "error", err)
+		}
+		if err := n.cluster.SetSerialKeys(change.Config.SerialKeys); err != nil {
+			n.log.Error("serial-keys could not be changed", "error", err)
 		}
 	})
 	n.running.Go(func() { admin.PublishSwitches(n.life, n.handler.Handler, n.cluster.Updates) })

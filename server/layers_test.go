@@ -35,7 +35,7 @@ var layers = []string{
 	"cluster/clustertest",
 	"cluster",
 	"cluster/keyspace",
-	"cluster/metadata cluster/rebalance cluster/route",
+	"cluster/metadata cluster/rebalance cluster/route cluster/serial",
 	"cluster/antientropy cluster/hints cluster/peers cluster/transaction",
 	"cluster/blocking cluster/coordinator cluster/feed cluster/membership cluster/pubsub cluster/transfer",
 	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/events " +

@@ -64,7 +64,7 @@ func newMetric(name, help string, kind prometheus.ValueType, value func(*Node) f
 // exported returns the unlabeled metrics in the order of the documentation.
 func exported() []metric {
 	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
-	return []metric{
+	return append([]metric{
 		newMetric("connected_clients", "Client connections.", gauge,
 			func(n *Node) float64 { return float64(n.clients.Stats().ConnectedClients) }),
 		newMetric("blocked_clients", "Clients in a blocking command, such as BLPOP.", gauge,
@@ -207,7 +207,7 @@ func exported() []metric {
 			}),
 		newMetric("slots_without_quorum", "Degraded slots: too few primaries are reachable for R or W.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.Status().WithoutQuorum) }),
-	}
+	}, serialMetrics()...)
 }
 
 // heldKeys counts the live keys in the store. It clamps at 0 because writes may occur between the two counts.

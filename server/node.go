@@ -288,6 +288,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Weight: uint16(c.Weight), Zone: c.Zone, State: ring.Member,
 		Replicas: uint16(c.Replicas), Vnodes: uint16(c.Vnodes), Software: n.version,
 		Databases: uint16(c.Databases), Started: n.started.UnixMilli(), Announced: announced(c),
+		SerialKeys: membership.PatternsOf(c.SerialKeys),
 	}
 	if len(n.seeds) > 0 {
 		self.State = ring.Joining

@@ -99,7 +99,7 @@ func (n *harnessNode) start() {
 	n.Repairer, err = New(Options{
 		Self: n.id, Store: n.store, Peers: harnessPeers{n}, Ring: func() *ring.Table { return n.w.table },
 		Settings: func() Settings { return n.w.config }, Now: time.Now, Logger: o.Logger,
-		Hints: func(object.Slot) bool { return n.hints }, Without: n.w.without,
+		Hints: func(object.Key) bool { return n.hints }, Without: n.w.without,
 	})
 	if err != nil {
 		n.w.t.Fatal(err)

@@ -63,8 +63,8 @@ type Options struct {
 	CatchUp func(peer ring.NodeID, key object.Key, done func(error))
 	// Copies transfers objects that are too large for a message. If it is nil, they are not repaired.
 	Copies Copies
-	// Hints reports whether this node holds hints or other unapplied writes for a slot. It may be nil.
-	Hints func(object.Slot) bool
+	// Hints reports whether this node may hold hints or other unapplied writes for a key. It may be nil.
+	Hints func(object.Key) bool
 	// InDoubt reports whether this node's version of a key must not be sent to other nodes yet. It may be nil.
 	InDoubt func(object.Key) bool
 	// ReapPause is the mean pause between two passes over the tombstones. 0 means 5 s.
@@ -80,7 +80,7 @@ type Options struct {
 
 func (o *Options) complete() error {
 	if o.Hints == nil {
-		o.Hints = func(object.Slot) bool { return false }
+		o.Hints = func(object.Key) bool { return false }
 	}
 	if o.InDoubt == nil {
 		o.InDoubt = func(object.Key) bool { return false }

@@ -298,7 +298,7 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case r.o.Hints(slot):
+		case r.o.Hints(i.key):
 			s.state = agreeHints
 		case i.isTombstone(own):
 			s.state = agreeHolds

@@ -53,6 +53,8 @@ type Config struct {
 	HandoffRate int64
 	// MaxDrift is the maximum difference between the nodes' clocks.
 	MaxDrift time.Duration
+	// SerialKeys are the patterns of serial keys.
+	SerialKeys []string
 	// Seed seeds the random choices.
 	Seed uint64
 	// Runner creates a node's runner each time the node starts.
@@ -149,7 +151,9 @@ func New(t testing.TB, config Config) *Cluster {
 	}
 	c.AwaitConnected()
 	for _, n := range c.Nodes {
-		n.state = ring.Joining // a node that restarts without its records must not form its own cluster
+		if config.Nodes > 1 {
+			n.state = ring.Joining // a node that restarts without its records must not form its own cluster
+		}
 	}
 	return c
 }
@@ -305,8 +309,8 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		Membership: membership.Options{
 			Self: membership.Record{
 				ID: n.ID, Store: n.Store.Node(), Host: n.Host, Port: clientPort, PeerPort: peerPort,
-				GossipPort: gossipPort,
-				Weight:     1, State: n.state, Replicas: uint16(c.config.Replicas), Vnodes: 16,
+				GossipPort: gossipPort, SerialKeys: membership.PatternsOf(c.config.SerialKeys),
+				Weight: 1, State: n.state, Replicas: uint16(c.config.Replicas), Vnodes: 16,
 			},
 			Cluster: "test", Secret: []byte("secret"), Join: seeds, Transport: g,
 			Storage: metaStore{n.Store, n.state == ring.Joining}, Logger: log,

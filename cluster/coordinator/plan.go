@@ -56,7 +56,7 @@ func (o *op) assignReplicas(table *ring.Table) {
 		o.future = table.Next(o.Slot)
 	}
 	o.choice = o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.primaries))
-	if o.choice.Strict != quorum.Strict {
+	if o.choice.Strict < quorum.Strict {
 		o.fallbacks = table.Fallbacks(o.Slot)
 	}
 }
@@ -130,7 +130,7 @@ func ruleFor(mode Mode, choice quorum.Choice, fallbacks int, stale bool) readRul
 	switch {
 	case mode&Read != 0:
 		return readRequired
-	case mode&Write == 0, choice.R <= 1, !stale && choice.Strict != quorum.Strict:
+	case mode&Write == 0, choice.R <= 1, !stale && choice.Strict < quorum.Strict:
 		return readSkipped
 	case fallbacks == 0 && choice.W >= choice.R:
 		return readAwaited

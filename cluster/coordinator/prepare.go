@@ -175,7 +175,7 @@ func (l *prepare) voters(table *ring.Table, command *Command) iter.Seq2[ring.Nod
 
 // fallbacks returns the nodes that may have acted as fallbacks for a command.
 func (l *prepare) fallbacks(table *ring.Table, command *Command) []ring.NodeID {
-	if command.Quorum.Or(l.settings.Quorum).Strict == quorum.Strict {
+	if command.Quorum.Or(l.settings.Quorum).Strict >= quorum.Strict {
 		return nil
 	}
 	return table.Fallbacks(command.Slot)

@@ -179,13 +179,7 @@ func readOptionalRequestID(r *wire.Reader) dedup.RequestID {
 
 // command appends an item of a run request. Arguments of StableArg bytes or more are not copied.
 func (m *message) command(c *Command) {
-	b := m.b
-	b = binary.BigEndian.AppendUint16(b, uint16(c.Slot))
-	b = append(b, c.DB, c.Proto, byte(c.Mode), c.Quorum.R, c.Quorum.W, byte(c.Quorum.Strict))
-	b = binary.AppendUvarint(b, uint64(c.FirstKey))
-	b = binary.AppendVarint(b, int64(c.LastKey))
-	b = binary.AppendUvarint(b, uint64(c.KeyStep))
-	m.b = binary.AppendUvarint(b, uint64(len(c.Args)))
+	m.b = appendCommandHeader(m.b, c)
 	for _, arg := range c.Args {
 		if len(arg) < StableArg {
 			m.b = wire.AppendBytes(m.b, arg)
@@ -193,6 +187,16 @@ func (m *message) command(c *Command) {
 			m.bytes(arg)
 		}
 	}
+}
+
+// appendCommandHeader appends what precedes a command's arguments.
+func appendCommandHeader(b []byte, c *Command) []byte {
+	b = binary.BigEndian.AppendUint16(b, uint16(c.Slot))
+	b = append(b, c.DB, c.Proto, byte(c.Mode), c.Quorum.R, c.Quorum.W, byte(c.Quorum.Strict))
+	b = binary.AppendUvarint(b, uint64(c.FirstKey))
+	b = binary.AppendVarint(b, int64(c.LastKey))
+	b = binary.AppendUvarint(b, uint64(c.KeyStep))
+	return binary.AppendUvarint(b, uint64(len(c.Args)))
 }
 
 // readCommand reads one command into an empty c. Its arguments share memory with the message.

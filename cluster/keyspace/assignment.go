@@ -101,7 +101,7 @@ func (a *Assignment) WithoutQuorum(choice quorum.Choice) (slots int) {
 // fails, because a scan must not omit keys silently.
 func (k *Keyspace) scope(scope Scope, slot object.Slot, choice quorum.Choice) (targets, error) {
 	a, out := k.Assignment(), targets{}
-	sloppy := k.readStores(choice) <= 1 && choice.Strict != quorum.Strict
+	sloppy := k.readStores(choice) <= 1 && choice.Strict < quorum.Strict
 	switch scope {
 	case Own:
 		out[target{id: k.peers.Self}] = &engine.SlotSet{}

@@ -121,12 +121,34 @@ func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator
 	}
 }
 
-// ExecuteHere runs commands with this node as their coordinator, and waits for them.
+// ExecuteHere runs commands on one key each with this node as their coordinator, and waits for them. Those on serial
+// keys go to their leaders instead.
 func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
-	done := make(chan struct{})
-	if !k.coordinator.Execute(batch, func() { close(done) }) {
-		<-done
+	var ordinary, serial []*coordinator.Command
+	for _, c := range batch {
+		o, _ := k.store.Peek(c.Key(1)) // if the store has failed, so will the command
+		if !k.store.Standalone() && k.isSerial(c.Key(1), o) {
+			serial = append(serial, c)
+		} else {
+			ordinary = append(ordinary, c)
+		}
 	}
+	ended := make(chan struct{}, 1)
+	done := func() { ended <- struct{}{} }
+	if len(ordinary) > 0 {
+		if finished := k.coordinator.Execute(ordinary, done); !finished {
+			<-ended
+		}
+	}
+	if len(serial) > 0 {
+		k.serial.Execute(serial, done)
+		<-ended
+	}
+}
+
+// isSerial reports whether a key is under a pattern, or has been written serially.
+func (k *Keyspace) isSerial(key object.Key, o *object.Object) bool {
+	return k.serial.Matches(key) || engine.WrittenSerially(o)
 }
 
 // deleteAll deletes keys that this node holds, as DEL does. Any primary may coordinate a delete, and only a node that

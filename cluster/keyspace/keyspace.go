@@ -15,6 +15,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/route"
+	"github.com/kindredkv/kindred/cluster/serial"
 	"github.com/kindredkv/kindred/engine"
 )
 
@@ -25,6 +26,8 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	// Router runs the quorum reads that resolve keys on which replicas disagree.
 	Router *route.Router
+	// Serial runs the commands on serial keys.
+	Serial *serial.Service
 	// Flushing is called before a flush deletes keys. It is not called when the store is cleared, which the store
 	// reports itself.
 	Flushing func()
@@ -37,6 +40,7 @@ type Keyspace struct {
 	store       *engine.Store
 	coordinator *coordinator.Coordinator
 	router      *route.Router
+	serial      *serial.Service
 	flushing    func()
 	now         func() time.Time
 	assigned    atomic.Pointer[Assignment]
@@ -45,6 +49,7 @@ type Keyspace struct {
 // New returns a node's Keyspace.
 func New(o Options) *Keyspace {
 	return &Keyspace{
-		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, router: o.Router, flushing: o.Flushing, now: o.Now,
+		serial: o.Serial,
+		peers:  o.Peers, store: o.Store, coordinator: o.Coordinator, router: o.Router, flushing: o.Flushing, now: o.Now,
 	}
 }

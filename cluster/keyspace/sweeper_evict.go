@@ -166,7 +166,7 @@ func (w *Sweeper) sample(s *sample, policy Eviction, slots *engine.SlotSet, stan
 		switch {
 		case o.Tombstone():
 			s.tombstones = append(s.tombstones, key)
-		case everything:
+		case everything && !w.keyspace.isSerial(key, o):
 			s.live = append(s.live, candidate{key, score(policy, o)})
 		}
 	})
@@ -188,7 +188,8 @@ func (w *Sweeper) sampleVolatile(policy Eviction, slots *engine.SlotSet) (found 
 	for pages := 0; pages < 4 && len(found) < evictSample; pages++ {
 		from, err = w.store.ScanExpired(nil, math.MaxInt64-1, from, evictSample,
 			func(key object.Key, o *object.Object) {
-				if slots.Has(key.Slot()) && o.Deadline() != object.NoDeadline && !o.Tombstone() {
+				if slots.Has(key.Slot()) && o.Deadline() != object.NoDeadline && !o.Tombstone() &&
+					!w.keyspace.isSerial(key, o) {
 					found = append(found, candidate{key, score(policy, o)})
 				}
 			})

@@ -41,9 +41,10 @@ func (w *Sweeper) Expire() {
 // HoldWhile suspends the removal of expired keys while holds returns true.
 func (w *Sweeper) HoldWhile(holds func() bool) { w.held.Store(&holds) }
 
-func (w *Sweeper) isHeld() bool {
+// KeepsExpired reports whether expired keys must stay in the store for now.
+func (w *Sweeper) KeepsExpired() bool {
 	holds := w.held.Load()
-	return holds != nil && (*holds)()
+	return w.paused() || (holds != nil && (*holds)())
 }
 
 // expirePause returns the delay before the next pass, and expireGrace how long ago a key must have expired.
@@ -61,7 +62,7 @@ func (w *Sweeper) expireWithin(limit time.Duration) time.Duration {
 // expirePass makes one pass over the expired keys, pausing after each batch.
 func (w *Sweeper) expirePass() (err error) {
 	worker := expireDutyCycle.Start()
-	for pos := engine.ExpiryCursor(nil); w.peers.Context().Err() == nil && !w.paused() && !w.isHeld(); {
+	for pos := engine.ExpiryCursor(nil); w.peers.Context().Err() == nil && !w.KeepsExpired(); {
 		pos, err = w.expireSome(pos)
 		if err != nil || pos == nil {
 			return err
@@ -95,7 +96,7 @@ func (w *Sweeper) removeExpired(keys []object.Key) {
 	}
 	batch := make([]*coordinator.Command, len(keys))
 	for i, key := range keys {
-		batch[i] = KeyCommand("kindred.expire", key, coordinator.Read|coordinator.Write|coordinator.Idempotent)
+		batch[i] = ExpireCommand(key)
 	}
 	w.keyspace.ExecuteHere(batch)
 	for _, c := range batch {
@@ -104,4 +105,9 @@ func (w *Sweeper) removeExpired(keys []object.Key) {
 			w.Expired.Add(1)
 		}
 	}
+}
+
+// ExpireCommand returns the command that removes a key if it has expired, and otherwise some of its expired fields.
+func ExpireCommand(key object.Key) *coordinator.Command {
+	return KeyCommand("kindred.expire", key, coordinator.Read|coordinator.Write|coordinator.Idempotent)
 }

@@ -59,6 +59,8 @@ type Record struct {
 	// nodes below transport.VersionClusterAdmin, and in those that such nodes pass on.
 	Started   int64     `json:"started,omitempty"`
 	Announced Announced `json:"announced,omitzero"`
+	// SerialKeys are the node's patterns of serial keys. Nodes below transport.VersionSerial drop them.
+	SerialKeys Patterns `json:"serialKeys,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -139,6 +141,9 @@ func (r *Record) newer(o *Record) bool {
 	}
 	if complete := r.Started != 0; complete != (o.Started != 0) {
 		return complete
+	}
+	if r.SerialKeys != o.SerialKeys {
+		return r.SerialKeys > o.SerialKeys
 	}
 	a, _ := json.Marshal(r)
 	b, _ := json.Marshal(o)

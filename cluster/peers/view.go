@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Ring returns the current assignment of slots to nodes.
@@ -118,11 +119,12 @@ func (p *Peers) IsBootstrapping(id ring.NodeID) bool {
 func (p *Peers) HasMember() bool { return len(p.Ring().Primaries(0)) > 0 }
 
 // HasOthers reports whether, with down nodes down in addition to those that are gone, the remaining primaries have
-// every acknowledged write.
+// every write that W stores or a majority have acknowledged.
 func (p *Peers) HasOthers(table *ring.Table, down int) bool {
 	primaries := len(table.Primaries(0))
 	missing := down + len(GoneOf(table))
-	return missing < int(p.Settings().Quorum.Within(primaries).W) && missing < primaries
+	meetsMajorities := missing <= primaries/2 || mutant.Breaks("bootstrap-from-one")
+	return primaries > 0 && missing < int(p.Settings().Quorum.Within(primaries).W) && meetsMajorities
 }
 
 // TableAge returns how long table has been in effect, or 0 if it is not the current one.

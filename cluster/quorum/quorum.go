@@ -26,6 +26,8 @@ const (
 	Sloppy
 	// Strict counts primaries only.
 	Strict
+	// Serial orders commands by consensus among the primaries. For commands without keys it is like Strict.
+	Serial
 )
 
 // Or returns c with its unset fields taken from fallback.

@@ -169,11 +169,16 @@ func (f *bootstrapState) markStreamed(id ring.NodeID, pages *engine.SlotSet) {
 	}
 }
 
-// gainsOf returns the slots that each node gains in the current change.
+// gainsOf returns the slots that each node gains in the current change. If a slot is left with fewer primaries, all of
+// them gain it: a majority of those could otherwise miss a write.
 func gainsOf(table *ring.Table) map[ring.NodeID]*engine.SlotSet {
 	out := map[ring.NodeID]*engine.SlotSet{}
 	for slot := range object.Slot(object.Slots) {
-		for _, id := range table.Pending(slot) {
+		gaining := table.Pending(slot)
+		if !table.Settling() && len(table.Next(slot)) < len(table.Primaries(slot)) {
+			gaining = table.Next(slot)
+		}
+		for _, id := range gaining {
 			if out[id] == nil {
 				out[id] = &engine.SlotSet{}
 			}
@@ -256,7 +261,8 @@ func (b *Rebalancer) sources(
 			continue
 		}
 		for _, id := range table.Primaries(slot) {
-			if have := f.done[id]; (have != nil && have.Has(slot)) || slices.Contains(gone, id) {
+			have := f.done[id]
+			if id == b.peers.Self || (have != nil && have.Has(slot)) || slices.Contains(gone, id) {
 				continue
 			}
 			if out[id] == nil {
@@ -272,7 +278,10 @@ func (b *Rebalancer) sources(
 func (b *Rebalancer) bootstrapFrom(f *bootstrapState, table *ring.Table, id ring.NodeID, set *engine.SlotSet) bool {
 	pages := f.pages(b.store, id, set)
 	b.transfers.begin(id, set, pages)
-	err := b.fetchPages(f, id, pages)
+	err := b.copyRegisters(id, set)
+	if err == nil {
+		err = b.fetchPages(f, id, pages)
+	}
 	f.markStreamed(id, pages)
 	if err == nil {
 		rest := *set

@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 )
@@ -26,6 +27,8 @@ type Options struct {
 	Handoff *antientropy.Repairer
 	// Copies fetches objects that are too large for a message.
 	Copies *transfer.Copies
+	// CopyRegisters fetches a primary's votes on serial keys.
+	CopyRegisters func(ring.NodeID, *engine.SlotSet) error
 	// Founder allows this node to found the cluster.
 	Founder bool
 	// Removed is called if the cluster removed this node before it started. It may be nil.
@@ -38,14 +41,15 @@ type Rebalancer struct {
 	// Dropped counts keys that were handed over.
 	Dropped atomic.Uint64
 
-	peers       *peers.Peers
-	store       *engine.Store
-	coordinator *coordinator.Coordinator
-	handoff     *antientropy.Repairer
-	copies      *transfer.Copies
-	founder     bool
-	removed     func()
-	logger      *slog.Logger
+	peers         *peers.Peers
+	store         *engine.Store
+	coordinator   *coordinator.Coordinator
+	handoff       *antientropy.Repairer
+	copies        *transfer.Copies
+	copyRegisters func(ring.NodeID, *engine.SlotSet) error
+	founder       bool
+	removed       func()
+	logger        *slog.Logger
 
 	transfers transfers
 	earlier   earlierWrites
@@ -60,7 +64,7 @@ type Rebalancer struct {
 func New(o Options) *Rebalancer {
 	return &Rebalancer{
 		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, handoff: o.Handoff, copies: o.Copies,
-		founder: o.Founder, removed: o.Removed, logger: o.Logger,
+		copyRegisters: o.CopyRegisters, founder: o.Founder, removed: o.Removed, logger: o.Logger,
 	}
 }
 

@@ -107,7 +107,7 @@ func (r *Router) CoordinatorOf(
 		}
 		return id, false
 	}
-	if c.Quorum.Or(r.peers.Settings().Quorum).Strict == quorum.Strict || len(tried) >= 2*len(primaries) {
+	if c.Quorum.Or(r.peers.Settings().Quorum).Strict >= quorum.Strict || len(tried) >= 2*len(primaries) {
 		return "", false
 	}
 	id = r.peers.FirstOf(table.Fallbacks(c.Slot), tried, maxSilence)

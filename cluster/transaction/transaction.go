@@ -47,6 +47,9 @@ type Txn struct {
 	AtFirstPrimary bool
 	// OnCommit, if set, is called after Body has taken effect and before the locks are released.
 	OnCommit func()
+	// Extend, if set, may be called after Body has aborted. If Body only missed keys, it adds them to Keys and reports
+	// true. Body can then run again without giving up its locks.
+	Extend func() bool
 	// Err is the outcome. An error means that nothing was done, except for ErrNoQuorum and ErrIndeterminate, which
 	// leave the transaction in doubt.
 	Err error

@@ -26,6 +26,7 @@ type call struct {
 	timeout  int64
 	end      uint64 // stream offset just after the frame; math.MaxUint64 until the whole request is queued
 	long     bool   // the request or the reply is a long message
+	waits    bool   // see Options.Waits
 	uses     uint32 // the slot's generation, which identifies replies to an earlier call
 	next     int32  // the next free slot plus one, in a free slot
 }

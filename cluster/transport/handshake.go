@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionClusterAdmin
+	maxVersion       = VersionSerial
 )
 
 const (
@@ -39,6 +39,8 @@ const (
 	Version20 uint8 = 20
 	// VersionClusterAdmin adds cluster-wide client and script administration, and the commands of Redis 8.
 	VersionClusterAdmin uint8 = 21
+	// VersionSerial adds serial keys.
+	VersionSerial uint8 = 22
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

@@ -52,6 +52,9 @@ type Options struct {
 	// Watch returns true once the loop has let go of it, which it must when ready returns false. It returns false at
 	// once if no loop is available. Default: goroutines read all connections.
 	Watch func(fd int, ready func() bool) bool
+	// Waits reports whether the handler of a kind of request may wait, as for a lock or in a long poll. Such calls say
+	// nothing about a peer's latency. Default: none does.
+	Waits func(kind uint8) bool
 	// Logger gets refusals, losses and recoveries. Default: discarded.
 	Logger *slog.Logger
 	// Refuses reports whether to refuse an authenticated node. SetPeers closes such a node's incoming connection. It

@@ -53,6 +53,7 @@ func (o *outgoing) send(
 	now := o.clock.micros()
 	h.stamp = now + o.acceptor.ahead.Load()
 	c := call{done: done, start: now, timeout: timeout.Microseconds(), deadline: now + timeout.Microseconds()}
+	c.waits = options.Waits != nil && options.Waits(kind)
 	long := size-requestHead > MaxShort
 
 	o.mu.Lock()
@@ -270,7 +271,7 @@ func (o *outgoing) finish() {
 		e := &o.completions[i]
 		if c, ok := o.calls.take(e.id); ok {
 			e.done = c.done
-			if c.long {
+			if c.long || c.waits {
 				continue // its latency is not representative
 			}
 			latency, deviation = updateLatency(latency, deviation, time.Duration(max(1, now-c.start))*time.Microsecond)

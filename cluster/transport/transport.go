@@ -162,6 +162,16 @@ func (t *Transport) Speaks(id string, version uint8) bool {
 	return conn != nil && conn.version >= version
 }
 
+// SpeaksOnlyBelow reports whether the peer is connected with an earlier protocol version.
+func (t *Transport) SpeaksOnlyBelow(id string, version uint8) bool {
+	p := (*t.peers.Load())[id]
+	if p == nil {
+		return false
+	}
+	conn := p.conn.Load()
+	return conn != nil && conn.version < version
+}
+
 // SpeaksV20 reports whether the peer is connected and speaks protocol version 20 or later.
 func (t *Transport) SpeaksV20(id string) bool { return t.Speaks(id, Version20) }
 

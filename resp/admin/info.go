@@ -425,6 +425,7 @@ func infoKindred(w *infoWriter) {
 	w.field("clusterdown_errors", s.Stats.ClusterDown)
 	w.field("siblings_seen", w.h.Stats.Siblings.Load())
 	w.field("other_ring_refusals", s.Stats.OtherRing)
+	w.serialFields()
 	hints := w.h.Cluster.HintStatus()
 	w.field("hints", hints.Keys)
 	w.field("hints_bytes", hints.Bytes)

@@ -9,7 +9,9 @@ import (
 )
 
 // RING WHERE key → {key, slot, equal, replicas: [{node, role, error, kind, deadline, cells, versions, bytes, digest,
-// dots, context} …]}
+// dots, context} …], serial, leader}
+//
+// serial is true for a serial key. leader is the node that orders its slot, or empty without a majority.
 //
 // equal is true if all primaries replied and hold the same. role is primary, pending (during a ring change) or
 // fallback; primaries come first. error is empty if the node replied, and otherwise the fields after it are null. kind
@@ -23,7 +25,7 @@ func ringWhere(r *command.Request) {
 	key := r.Key(2)
 	replicas := r.Handler.Cluster.Where(r.Ctx, key)
 	w := r.Reply
-	w.Map(4)
+	w.Map(6)
 	w.BulkString("key")
 	w.Bulk(r.Args[2])
 	w.BulkString("slot")
@@ -35,6 +37,10 @@ func ringWhere(r *command.Request) {
 	for i := range replicas {
 		writeReplica(r, &replicas[i])
 	}
+	w.BulkString("serial")
+	w.Bool(r.Handler.Cluster.IsSerial(r.Quorum, r.Args[2:3]))
+	w.BulkString("leader")
+	w.BulkString(r.Handler.Cluster.SerialLeader(key.Slot()))
 }
 
 // EqualPrimaries reports whether all primaries answered, and hold the same.

@@ -37,6 +37,11 @@ type Cluster interface {
 	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool
 	// SupportsTxns reports whether the coordinator of a slot supports transactions. Older versions do not.
 	SupportsTxns(slot object.Slot) bool
+	// IsSerial reports whether a command on the named keys is ordered by consensus. SerialLeader returns the node that
+	// orders a slot, or "" without a majority.
+	IsSerial(choice quorum.Choice, names [][]byte) bool
+	SerialLeader(slot object.Slot) string
+	SerialStatus() cluster.SerialStatus
 	// Wait makes a client attempt its keys and then wait for them. Leave ends the wait without a reply, unless the
 	// client is already being served.
 	Wait(w *cluster.Waiter)

@@ -10,7 +10,7 @@ import (
 
 func QuorumSpec() command.Spec {
 	return command.Spec{
-		Name: "quorum", Usage: "[RESET] [R <r>] [W <w>] [SLOPPY|STRICT] [-- (<command> [<arg> ...])]",
+		Name: "quorum", Usage: "[RESET] [R <r>] [W <w>] [SLOPPY|STRICT|SERIAL] [-- (<command> [<arg> ...])]",
 		Arity: -1, Flags: command.NoScript | command.Loading | command.Stale | command.Fast,
 		Category: command.CatConnection, Group: "connection",
 		Since: command.Kindred, Complexity: "O(1)",
@@ -20,7 +20,7 @@ func QuorumSpec() command.Spec {
 	}
 }
 
-// QUORUM [R n] [W n] [SLOPPY | STRICT] [RESET] [-- command [arg ...]]
+// QUORUM [R n] [W n] [SLOPPY | STRICT | SERIAL] [RESET] [-- command [arg ...]]
 //
 // Without arguments it returns the effective settings: {r, w, n, mode, source}. With options it sets them for the
 // connection; omitted ones are unchanged, and a leading RESET restores the node's configuration. With -- they apply
@@ -66,6 +66,8 @@ func quorumOption(r *command.Request, choice *quorum.Choice, i int) (next int, o
 		choice.Strict = quorum.Sloppy
 	case r.Is(i, "strict"):
 		choice.Strict = quorum.Strict
+	case r.Is(i, "serial"):
+		choice.Strict = quorum.Serial
 	case (r.Is(i, "r") || r.Is(i, "w")) && i+1 < len(r.Args):
 		n, ok := redisint.Parse(r.Args[i+1])
 		if !ok || n < 1 || n > int64(r.Settings().Replicas) {
@@ -92,8 +94,11 @@ func showQuorum(r *command.Request) {
 		R: uint8(settings.ReadQuorum), W: uint8(settings.WriteQuorum), Strict: quorum.Sloppy,
 	})
 	mode, source := "sloppy", "configuration"
-	if choice.Strict == quorum.Strict {
+	switch choice.Strict {
+	case quorum.Strict:
 		mode = "strict"
+	case quorum.Serial:
+		mode = "serial"
 	}
 	if r.Quorum != (quorum.Choice{}) {
 		source = "connection"

@@ -155,6 +155,8 @@ func (p *pipeline) dispatchLocal() flow {
 	switch spec := p.request.Spec(); {
 	case spec.Block != nil:
 		return p.block()
+	case spec.ReadsEachKey() && p.h.Cluster.IsSerial(p.request.Quorum, p.request.Args[1:]):
+		return p.transact()
 	case spec.ReadsEachKey() && p.h.Cluster.Standalone():
 		return p.readSnapshot()
 	case spec.ReadsEachKey():

@@ -89,6 +89,10 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 
 func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }
 
+func (c *fakeCluster) IsSerial(quorum.Choice, [][]byte) bool { return false }
+func (c *fakeCluster) SerialLeader(object.Slot) string       { return "" }
+func (c *fakeCluster) SerialStatus() cluster.SerialStatus    { return cluster.SerialStatus{} }
+
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 
 func (c *fakeCluster) ViewLocal(bodies iter.Seq[engine.Func]) bool {

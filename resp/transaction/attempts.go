@@ -73,9 +73,10 @@ type runner struct {
 	many      map[object.Key]struct{}       // index of txn.Keys, from manyKeys on
 	keyBuf    [command.UsualKeys]object.Key // backs txn.Keys while it is short
 	scripting scripting
-	onCommit  func()    // committed, bound once
-	began     time.Time // when the first run ended
-	runs      int       // so far
+	onCommit  func()      // committed, bound once
+	onExtend  func() bool // extend, bound once
+	began     time.Time   // when the first run ended
+	runs      int         // so far
 	done      func(error)
 	onRan     func() // ran, bound once
 }
@@ -86,7 +87,7 @@ func newRunner() *runner {
 	a := &runner{}
 	a.onRan = a.ran
 	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.AtFirstPrimary }
-	a.onCommit = a.committed
+	a.onCommit, a.onExtend = a.committed, a.extend
 	return a
 }
 
@@ -122,7 +123,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
 	a.txn.Quorum, a.txn.Body, a.txn.By = r.Quorum, b, r.Handler.Author(from)
-	a.txn.Keys, a.txn.OnCommit, b.scripting = a.keyBuf[:0], a.onCommit, &a.scripting
+	a.txn.Keys, a.txn.OnCommit, a.txn.Extend, b.scripting = a.keyBuf[:0], a.onCommit, a.onExtend, &a.scripting
 	return a
 }
 
@@ -200,6 +201,15 @@ func (a *runner) chooseKeys() {
 		b.savedKeys, a.txn.Keys, a.many, b.names = a.txn.Keys, nil, nil, 0
 	}
 	b.known = a.txn.Keys
+}
+
+// extend is cluster.Txn.Extend.
+func (a *runner) extend() bool {
+	if len(a.fn.missed) == 0 || a.scripting.queries.open != nil {
+		return false
+	}
+	a.chooseKeys()
+	return true
 }
 
 // run repeats the function until it finds no new keys. It returns false if ran will continue asynchronously.

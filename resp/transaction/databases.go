@@ -127,7 +127,7 @@ func (s *Txn) probeSwap() {
 		return queryResult{err: s.h.Cluster.SwapDatabases(s.ctx, 0, 0)}
 	})
 	switch {
-	case errors.Is(probe.err, cluster.ErrClusterDown):
+	case errors.Is(probe.err, cluster.ErrClusterDown), errors.Is(probe.err, cluster.ErrSwapSerial):
 		s.Abort(probe.err)
 	case probe.err != nil:
 		s.Abort(cluster.ErrClusterDown) // whatever became of the probe, nothing was changed

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 )
 
 // StatusCommand is kindred status.
@@ -20,6 +21,8 @@ type statusResult struct {
 	RingVersion        string       `json:"ring_version"`
 	SlotsWithoutQuorum int          `json:"slots_without_quorum"`
 	Nodes              []statusNode `json:"nodes"`
+	SerialKeys         []string     `json:"serial_keys"`
+	WithoutMajority    int          `json:"slots_without_majority"`
 }
 
 // statusNode is one node. If it was not reached, Load and Hints are null and Error says why.
@@ -34,6 +37,7 @@ type statusNode struct {
 	Share       float64     `json:"share"`
 	Replicates  int         `json:"replicates"`
 	Coordinates int         `json:"coordinates"`
+	Leads       int         `json:"leads"`
 	Version     string      `json:"version"`
 	Load        *statusLoad `json:"load"`
 	Hints       *hintTotal  `json:"hints"`
@@ -73,6 +77,8 @@ func (c *StatusCommand) Run(out io.Writer) error {
 		ReadQuorum:  number(info, "read_quorum"),
 		WriteQuorum: number(info, "write_quorum"), RingVersion: info["ring_version"],
 		SlotsWithoutQuorum: number(info, "slots_without_quorum"), Nodes: make([]statusNode, len(members)),
+		SerialKeys:      strings.Fields(info["serial_keys"]),
+		WithoutMajority: number(info, "serial_slots_without_majority"),
 	}
 	for i, share := range shares(members) {
 		m := &members[i]
@@ -98,6 +104,7 @@ func (n *statusNode) query(c *client) error {
 	if err != nil {
 		return err
 	}
+	n.Leads = number(info, "serial_slots_led")
 	n.Load = &statusLoad{
 		OpsPerSecond: int64(number(info, "instantaneous_ops_per_sec")),
 		Clients:      int64(number(info, "connected_clients")),
@@ -127,9 +134,9 @@ func number(info map[string]string, name string) int {
 }
 
 func (a *statusResult) write(out io.Writer) error {
-	_, err := fmt.Fprintf(out, "%s, %d reachable from %s. N=%d R=%d W=%d. %s without a quorum.\n\n",
+	_, err := fmt.Fprintf(out, "%s, %d reachable from %s. N=%d R=%d W=%d. %s without a quorum.\n%s\n",
 		plural(a.Members, "node"), a.Alive,
-		a.Server, a.Replicas, a.ReadQuorum, a.WriteQuorum, plural(a.SlotsWithoutQuorum, "slot"))
+		a.Server, a.Replicas, a.ReadQuorum, a.WriteQuorum, plural(a.SlotsWithoutQuorum, "slot"), a.serialLine())
 	if err != nil {
 		return err
 	}
@@ -173,4 +180,23 @@ func (a *statusResult) write(out io.Writer) error {
 		}
 	}
 	return nil
+}
+
+// serialLine describes the serial keys, if any are in use.
+func (a *statusResult) serialLine() string {
+	var leaders []string
+	for i := range a.Nodes {
+		if n := &a.Nodes[i]; n.Leads > 0 {
+			leaders = append(leaders, fmt.Sprintf(" %s leads %s.", short(n.ID), plural(n.Leads, "slot")))
+		}
+	}
+	if len(a.SerialKeys)+len(leaders) == 0 {
+		return ""
+	}
+	keys := "by QUORUM SERIAL"
+	if len(a.SerialKeys) > 0 {
+		keys = strings.Join(a.SerialKeys, " ")
+	}
+	return fmt.Sprintf("Serial keys (%s): %s without a majority.%s\n",
+		keys, plural(a.WithoutMajority, "slot"), strings.Join(leaders, ""))
 }

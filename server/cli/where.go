@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // WhereCommand is kindred where.
@@ -21,6 +23,8 @@ type whereResult struct {
 	Slot     int                `redis:"slot" json:"slot"`
 	Equal    bool               `redis:"equal" json:"equal"`
 	Replicas list[whereReplica] `redis:"replicas" json:"replicas"`
+	Serial   bool               `redis:"serial" json:"serial"`
+	Leader   string             `redis:"leader" json:"leader"`
 }
 
 // whereReplica is a node's copy of the key, or Error if the node did not respond. Dots and context entries have the
@@ -60,7 +64,7 @@ func (c *WhereCommand) Run(out io.Writer) error {
 	if err := node.scan(&result, "RING", "WHERE", c.Key); err != nil {
 		return err
 	}
-	stores := map[string]string{}
+	stores := map[string]string{fmt.Sprintf("%016x", uint64(txn.SerialNode)): "serial"}
 	for i := range members {
 		stores[members[i].Store] = short(members[i].ID)
 		for j := range result.Replicas {
@@ -82,7 +86,13 @@ func (a *whereResult) write(out io.Writer, stores map[string]string) error {
 	if !a.Equal {
 		equal = "not known to be equal"
 	}
-	_, err := fmt.Fprintf(out, "%s is in slot %d. The primaries are %s.\n\n", plain(a.Key), a.Slot, equal)
+	serial := ""
+	if a.Serial && a.Leader == "" {
+		serial = " It is a serial key, and its slot has no majority."
+	} else if a.Serial {
+		serial = " It is a serial key, led by " + short(a.Leader) + "."
+	}
+	_, err := fmt.Fprintf(out, "%s is in slot %d. The primaries are %s.%s\n\n", plain(a.Key), a.Slot, equal, serial)
 	if err != nil {
 		return err
 	}

@@ -58,6 +58,8 @@ type Config struct {
 	ConflictReply ConflictReply
 	// MaxSiblings bounds the concurrent values of one cell.
 	MaxSiblings int
+	// SerialKeys are the glob patterns of the keys whose commands are strictly serializable.
+	SerialKeys []string
 	// HedgeDelay is how long to wait for a replica before sending a hedged request. Less than RequestTimeout.
 	HedgeDelay time.Duration
 	// RequestTimeout is how long a command may wait for its quorum.

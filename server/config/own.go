@@ -64,6 +64,7 @@ func ownRows() []Directive {
 		mutable(row("max-siblings", "100", integer[int](2, 10000), func(c *Config) *int { return &c.MaxSiblings },
 			"Maximum number of siblings of a string, field or element after a write. The oldest beyond it are "+
 				"dropped.")),
+		serialKeysRow(),
 		mutable(row("hedge-delay", "20ms", duration(time.Millisecond, time.Minute),
 			func(c *Config) *time.Duration { return &c.HedgeDelay },
 			"How long a read waits for a replica before it sends a hedged request to another. The delay adapts to "+

@@ -120,20 +120,9 @@ func (m *bankClient) transact(commands [][]string) (outcome, []any) {
 		return refused, nil
 	}
 	all := slices.Concat([][]string{m.quorum(), {"multi"}}, commands, [][]string{{"exec"}})
-	batch := make([][][]byte, len(all))
-	for i, command := range all {
-		for _, word := range command {
-			batch[i] = append(batch[i], []byte(word))
-		}
-	}
-	s := &frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
-	if !r.lives(func(done func()) bool { return r.handler.Serve(s, batch, done) }) {
+	last, survived := r.send(all)
+	if !survived {
 		return indeterminate, nil
-	}
-	var last any
-	from := bufio.NewReader(bytes.NewReader(s.Out.Buf))
-	for range batch {
-		last = decode(from)
 	}
 	switch reply := last.(type) {
 	case []any:
@@ -148,7 +137,7 @@ func (m *bankClient) transact(commands [][]string) (outcome, []any) {
 			return indeterminate, nil
 		}
 	}
-	m.w.wrong("a transaction at node %d was answered %q", m.node, s.Out.Buf)
+	m.w.wrong("a transaction at node %d was answered %q", m.node, last)
 	return indeterminate, nil
 }
 
@@ -166,4 +155,23 @@ func (m *bankClient) quorum() []string {
 		w = 1
 	}
 	return []string{"quorum", "r", strconv.Itoa(r), "w", strconv.Itoa(w), kind}
+}
+
+// send sends commands on a new connection. It returns the last reply, and whether the node survived until then.
+func (r *run) send(all [][]string) (last any, survived bool) {
+	batch := make([][][]byte, len(all))
+	for i, command := range all {
+		for _, word := range command {
+			batch[i] = append(batch[i], []byte(word))
+		}
+	}
+	s := &frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
+	if !r.lives(func(done func()) bool { return r.handler.Serve(s, batch, done) }) {
+		return nil, false
+	}
+	from := bufio.NewReader(bytes.NewReader(s.Out.Buf))
+	for range batch {
+		last = decode(from)
+	}
+	return last, true
 }

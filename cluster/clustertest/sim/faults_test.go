@@ -18,10 +18,12 @@ type fault struct {
 	stops bool
 	// destroys means that a store may lose acknowledged writes.
 	destroys bool
-	weight   int
-	victims  func(p *plan, rng *rand.Rand) []int
-	text     func(e event) string
-	run      func(w *harness, e event)
+	// silent means that the store may lose them without anybody noticing, which consensus does not survive.
+	silent  bool
+	weight  int
+	victims func(p *plan, rng *rand.Rand) []int
+	text    func(e event) string
+	run     func(w *harness, e event)
 }
 
 // faultsOf returns the faults that a plan may use, each repeated according to its weight.
@@ -29,7 +31,7 @@ func faultsOf(p *plan, rng *rand.Rand) []*fault {
 	var out []*fault
 	for _, f := range allFaults {
 		// omit a third of the kinds, so that the others pile up
-		if f.destroys && len(p.destructible) == 0 || rng.IntN(3) == 0 {
+		if f.silent && p.serialKeys != nil || f.destroys && len(p.destructible) == 0 || rng.IntN(3) == 0 {
 			continue
 		}
 		for range f.weight {
@@ -61,7 +63,7 @@ func victim(p *plan, rng *rand.Rand) []int {
 
 // crashable picks a node that loses no acknowledged write in a crash, or is allowed to.
 func crashable(p *plan, rng *rand.Rand) []int {
-	if p.sync == engine.SyncAlways {
+	if p.sync == engine.SyncAlways || p.serialKeys != nil {
 		return anyNode(p, rng)
 	}
 	return victim(p, rng)
@@ -89,7 +91,7 @@ var joinFault = &fault{
 
 // These faults are named because the plans for mutants use them too.
 var forgetsHalf = &fault{
-	weight: 3, destroys: true, victims: victim,
+	weight: 3, destroys: true, silent: true, victims: victim,
 	text: nodeFor("node %d forgets half of its keys, again and again for %s"),
 	run: func(w *harness, e event) {
 		rng := rand.New(rand.NewPCG(e.seed, 0))
@@ -146,19 +148,19 @@ var allFaults = []*fault{
 		weight: 3, stops: true, destroys: true, victims: victim,
 		text: describe("node %d's disk is copied, and %s later the copy is restored",
 			func(e event) []any { return []any{e.nodes[0], e.lasts} }),
-		run: rollBack,
+		silent: true, run: rollBack,
 	},
 	{
 		weight: 2, stops: true, destroys: true, victims: victim,
 		text: describe(
 			"node %d shuts down cleanly and its disk is copied; it restarts, and %s later the copy is restored",
 			func(e event) []any { return []any{e.nodes[0], e.lasts} }),
-		run: rollBackClean,
+		silent: true, run: rollBackClean,
 	},
 	forgetsHalf,
 	{
 		weight: 2, stops: true, destroys: true, victims: victim,
-		text: nodeFor("bits flip on node %d's disk, which crashes and is down for %s"),
+		silent: true, text: nodeFor("bits flip on node %d's disk, which crashes and is down for %s"),
 		run: func(w *harness, e event) {
 			rng := rand.New(rand.NewPCG(e.seed, 0))
 			w.down(e, 100, func(m *member) {

@@ -111,7 +111,7 @@ func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Replicas, config.Seed, config.Sync, config.MaxSiblings = p.nodes, replicas, p.seed, p.sync, 0
 	config.RepairRate, config.ReapPause, config.InlineBytes = p.repairRate, p.reapPause, p.inline
-	config.Backlog, config.LongBytes = p.backlog, p.long
+	config.Backlog, config.LongBytes, config.SerialKeys = p.backlog, p.long, p.serialKeys
 	config.Settings = coordinator.Settings{
 		Quorum: quorum.Choice{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,
 	}
@@ -160,6 +160,9 @@ func (w *harness) runner(n *clustertest.Node) cluster.Runner {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.handlers[n] = product
+	if w.plan.serialKeys != nil {
+		return clustertest.StallingRunner{Node: n, Runner: product}
+	}
 	return runner{w: w.observer, run: int(w.runs.Add(1)), product: product}
 }
 

@@ -19,12 +19,17 @@ type mutation struct {
 	shape     func(*plan)
 	// pauses marks an exactly-once rule, whose mutant TestPause must catch.
 	pauses bool
+	// serial marks a rule of serial keys.
+	serial bool
 }
 
 // run runs a seed in a separate process.
 func (m mutation) run(seed uint64, env ...string) ([]byte, error) {
 	if m.pauses {
 		return runPauses(seed, 1, env...)
+	}
+	if m.serial {
+		return runSerialSeed(seed, env...)
 	}
 	return runSeed(seed, true, env...)
 }
@@ -58,6 +63,7 @@ var mutations = map[string]mutation{
 	"shows-doubtful":              {promising: anyPlan, pauses: true},
 	"keeps-overtaken-hints":       {promising: anyPlan, pauses: true},
 	"claims-primaries-only":       {promising: anyPlan, pauses: true},
+	"unordered-write":             {promising: anyPlan, serial: true},
 	"skips-turns":                 {promising: anyPlan, shape: (*plan).onlyTransactions},
 	"steps-ask-nobody":            {promising: anyPlan, shape: (*plan).onlyTransactions},
 	"runs-in-part":                {promising: (*plan).losesNodes},

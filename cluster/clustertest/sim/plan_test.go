@@ -38,6 +38,7 @@ type plan struct {
 	safety       time.Duration // duration of the safety phase
 	destructible []int         // nodes whose stores may be destroyed, fewer than W
 	events       []event
+	serialKeys   []string // only in the plans of TestSerial
 }
 
 const replicas = 3

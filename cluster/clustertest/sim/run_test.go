@@ -111,8 +111,8 @@ func classOf(of ...string) func(string) bool {
 	}
 }
 
-// safety runs the clients while faults are injected.
-func (w *harness) safety() {
+// inject starts the plan's faults.
+func (w *harness) inject() {
 	for _, e := range w.plan.events {
 		w.injecting.Go(func() {
 			time.Sleep(time.Until(w.began.Add(e.at)))
@@ -120,6 +120,11 @@ func (w *harness) safety() {
 			e.fault.run(w, e)
 		})
 	}
+}
+
+// safety runs the clients while faults are injected.
+func (w *harness) safety() {
+	w.inject()
 	var clients sync.WaitGroup
 	for i := range w.plan.clients {
 		c := &client{

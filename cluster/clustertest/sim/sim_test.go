@@ -21,6 +21,7 @@ var (
 	workers = flag.Int("workers", 2, "how many processes TestSeeds runs at a time")
 	one     = flag.String("seed", "", "the seed that TestSeed runs")
 	short   = flag.Bool("brief", false, "use short runs, as make test does")
+	serial  = flag.Bool("serial", false, "simulate serial keys")
 	verbose = flag.Bool("tell", false, "print each fault as it is injected")
 	once    = flag.Bool("once", true, "check that each command takes effect once, even when processes are paused")
 )
@@ -129,12 +130,15 @@ func TestSeed(t *testing.T) {
 	if *short {
 		size = shortRun
 	}
-	p := drawPlan(seed, size)
+	p, simulate := drawPlan(seed, size), (*harness).simulate
+	if *serial {
+		p, simulate = drawSerialPlan(seed, size), (*harness).simulateSerial
+	}
 	shape(p)
 	fmt.Print(p)
 	synctest.Test(t, func(t *testing.T) {
 		w := newHarness(t, p, *verbose)
-		broken := w.simulate()
+		broken := simulate(w)
 		code := 0
 		if len(broken) > 0 {
 			code = 1

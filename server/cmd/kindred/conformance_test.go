@@ -24,13 +24,14 @@ func TestConformance(t *testing.T) {
 		{"one node", func(t *testing.T) string { return serve(t, t.TempDir()).address(0) }, false},
 		{"three nodes", func(t *testing.T) string { return threeZones(t)[1].address(0) }, false},
 		{"three nodes as a cluster", func(t *testing.T) string { return threeZones(t)[1].address(clusterPort) }, true},
+		{"serial keys", func(t *testing.T) string { return threeZones(t, "--serial-keys", "*")[1].address(0) }, false},
 	} {
 		t.Run(on.name, func(t *testing.T) {
 			t.Parallel()
 			address, ran := on.address(t), 0
 			for i := range cases {
 				c := &cases[i]
-				if !c.For(on.cluster) {
+				if !c.For(on.cluster) || (on.name == "serial keys" && c.Name == "swapdb command") { // it is refused
 					continue
 				}
 				t.Run(fmt.Sprintf("%d %s", i, c.Name), func(t *testing.T) {

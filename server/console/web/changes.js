@@ -78,6 +78,7 @@ export function changes(app) {
         ` is in slot ${held.slot}. `,
         held.equal ? state("ok", "its replicas are equal") : state("warn", "its replicas differ"),
       ),
+      held.leader(app.cluster),
       held.table(app.cluster),
     ];
   }

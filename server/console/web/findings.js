@@ -38,6 +38,16 @@ export function findings(c) {
       todo: gone.length > 0 ? `Start ${names}.` : "Check the nodes' logs and the network between them.",
     });
   }
+  const about = c.self?.info;
+  const withoutMajority = Number(about?.serial_slots_without_majority ?? 0);
+  if (withoutMajority > 0 && (about?.serial_keys || Number(about?.serial_commands) > 0)) {
+    out.push({
+      level: "bad",
+      what: `${percent(withoutMajority / slots)} of serial keys have no majority`,
+      means: `This node refuses serial commands on ${many(withoutMajority, "slot")} with -CLUSTERDOWN.`,
+      todo: gone.length > 0 ? `Start ${names}.` : "Check the nodes' logs and the network between them.",
+    });
+  }
   if (gone.length > 0) {
     out.push({
       level: c.without > 0 ? "bad" : "warn",

@@ -1,6 +1,7 @@
 // The state of a key on each replica.
 
 import { pairs, run } from "./api.js";
+import { h } from "./dom.js";
 import { count, size } from "./format.js";
 import { state, table } from "./parts.js";
 
@@ -9,6 +10,7 @@ import { state, table } from "./parts.js";
  * @property {string} key
  * @property {number} slot
  * @property {boolean} equal
+ * @property {(c: import("./cluster.js").Cluster) => HTMLElement | null} leader of a serial key
  * @property {string[]} primaries
  * @property {boolean} siblings some replica has more versions than cells
  * @property {(c: import("./cluster.js").Cluster) => HTMLElement} table
@@ -28,6 +30,11 @@ export async function holders(key, db) {
     key,
     slot: where.slot,
     equal: where.equal === 1,
+    leader: (c) => {
+      if (where.serial !== 1) return null;
+      if (!where.leader) return h("p", null, state("bad", "A serial key without a majority"));
+      return h("p", null, `A serial key, led by ${c.member(where.leader)?.address ?? where.leader.slice(0, 8)}.`);
+    },
     primaries: replicas.filter((r) => r.role === "primary").map((r) => r.node),
     siblings: replicas.some((r) => r.versions > r.cells),
     table: (c) =>

@@ -212,6 +212,7 @@ export class Key {
             ? state("ok", "its replicas are equal")
             : state("warn", "its replicas differ, or a write is in progress"),
         ),
+        where.leader(this.app.cluster),
         where.table(this.app.cluster),
       ],
     );

@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/membership"
+	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/serial"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+func (n *Node) newSerial(o *Options) (*serial.Service, error) {
+	return serial.New(serial.Options{
+		Peers: n.peers, Store: o.Store, Runner: o.Runner, Happened: n.events.Happened, Logger: o.Logger,
+		Self: n.peers.Self, Settings: o.Settings, ExpireCommand: keyspace.ExpireCommand,
+		KeepsExpired: func() bool { return n.sweeper.KeepsExpired() },
+		Fetch: func(peer ring.NodeID, key object.Key, done func(error)) {
+			n.coordinator.Pull(peer, key, func(err error) {
+				if errors.Is(err, engine.ErrTooLarge) {
+					n.copies.FetchAsync(peer, key, done)
+				} else {
+					done(err)
+				}
+			})
+		},
+	})
+}
+
+// SerialStatus is the state of serial keys as one node sees it.
+type SerialStatus = serial.Status
+
+// SerialStatus returns this node's SerialStatus.
+func (n *Node) SerialStatus() SerialStatus { return n.serial.Status() }
+
+// SerialLeader returns the node that leads a slot's serial commands, or "" if this one reaches no majority.
+func (n *Node) SerialLeader(slot object.Slot) string { return string(n.serial.Leader(slot)) }
+
+// IsSerial reports whether a command on the named keys is serial.
+func (n *Node) IsSerial(choice quorum.Choice, names [][]byte) bool {
+	matches := func(name []byte) bool { return n.serial.Matches(object.Key{Name: string(name)}) }
+	return n.serial.Possible(choice) && (choice.Strict == quorum.Serial || slices.ContainsFunc(names, matches))
+}
+
+// ErrSwapSerial refuses SWAPDB, which nodes apply at different times, so that a lock could be taken twice.
+var ErrSwapSerial = errors.New("SWAPDB is not allowed while serial-keys is set")
+
+// SetSerialKeys changes this node's patterns of serial keys. Every node applies the patterns of all.
+func (n *Node) SetSerialKeys(list []string) error {
+	patterns := membership.PatternsOf(list)
+	if own, _ := n.peers.Record(n.peers.Self); own.SerialKeys == patterns {
+		return nil
+	}
+	err := n.peers.Members.Set(n.peers.Self, func(r membership.Record) membership.Record {
+		r.SerialKeys = patterns
+		return r
+	})
+	for _, node := range n.peers.Ring().Nodes() {
+		if n.peers.Up(string(node.ID)) {
+			n.peers.Agree(node.ID, func(bool) {}) // gossip may take seconds
+		}
+	}
+	return err
+}
+
+func (n *Node) isSerial(c *Command) bool {
+	if !n.serial.Possible(c.Quorum) || (c.Mode&Read == 0 && mutant.Breaks("unordered-write")) {
+		return false
+	}
+	for i := c.FirstKey; i <= c.LastKey && i < len(c.Args); i += max(1, c.KeyStep) {
+		if n.IsSerial(c.Quorum, c.Args[i:i+1]) {
+			return true
+		}
+	}
+	return false
+}
+
+// executeMixed is Execute for a batch with serial commands. Runs of serial and of ordinary commands take turns, so that
+// a pipelined write has ended before the lock that guards it is released.
+func (n *Node) executeMixed(batch []*Command, done func()) bool {
+	for len(batch) > 0 {
+		isSerial, end := n.isSerial(batch[0]), 1
+		for end < len(batch) && n.isSerial(batch[end]) == isSerial {
+			end++
+		}
+		run, rest := batch[:end], batch[end:]
+		resume := func() {
+			if finished := n.executeMixed(rest, done); finished {
+				done()
+			}
+		}
+		if isSerial {
+			n.executeSerial(run, resume)
+			return false
+		}
+		if finished := n.executeOrdinary(run, resume); !finished {
+			return false
+		}
+		batch = rest
+	}
+	return true
+}
+
+func (n *Node) executeSerial(batch []*Command, done func()) {
+	standalone := n.serial.Standalone(func(ran func()) bool { return n.executeOrdinary(batch, ran) }, func(err error) {
+		for i := 0; err != nil && i < len(batch); i++ {
+			batch[i].Err = err
+		}
+		done()
+	})
+	if !standalone {
+		n.serial.Execute(batch, done)
+	}
+}
+
+func (n *Node) isSerialTxn(s *Txn) bool {
+	return n.serial.Possible(s.Quorum) && len(s.Keys) > 0 &&
+		(s.Quorum.Strict == quorum.Serial || slices.ContainsFunc(s.Keys, n.serial.Matches))
+}
+
+func (n *Node) runSerialTxn(ctx context.Context, s *Txn, done func()) {
+	standalone := n.serial.Standalone(func(ran func()) bool { return n.txns.Start(ctx, s, ran) }, func(err error) {
+		if err != nil {
+			s.Err = err
+		}
+		done()
+	})
+	if !standalone {
+		n.serial.RunTxn(s, done)
+	}
+}

@@ -1,0 +1,204 @@
+package serial
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/transaction"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// The keys are in two slots. One is under no pattern, one is long enough for deltas, and the values of one expire.
+var (
+	keyA, keyB = object.Key{Name: "p{a}"}, object.Key{Name: "p{b}"}
+	unmatched  = object.Key{Name: "q{b}"}
+	padded     = object.Key{Name: "p{a}padded"}
+	lease      = object.Key{Name: "p{b}lease"}
+	keys       = [...]object.Key{keyA, keyB, unmatched, padded, lease}
+)
+
+const (
+	paddedBytes = 300
+	leaseTime   = 30 * time.Millisecond
+)
+
+// step reads a key, and may write it. It replies with the old value. The empty value means that there is no key.
+type step struct {
+	verb  string
+	key   object.Key
+	value string
+}
+
+const (
+	get   = "get"
+	swap  = "swap"
+	claim = "claim" // writes only if there is no key
+)
+
+func (s step) writesOver(old string) bool { return s.verb == swap || (s.verb == claim && old == "") }
+
+func (s step) run(access *engine.Access) (old string) {
+	if o := access.Object(s.key); o != nil {
+		for _, v := range o.Cell(object.ValueCell).Versions { // siblings would give a value that nobody wrote
+			old += strings.TrimSpace(string(v.Value()))
+		}
+	}
+	if !s.writesOver(old) {
+		return old
+	}
+	e := access.Edit(s.key)
+	kind.Clear(e)
+	switch {
+	case s.value == "":
+	case s.key == padded:
+		e.Put(object.ValueCell, []byte(s.value+strings.Repeat(" ", paddedBytes)))
+	case s.key == lease:
+		e.SetDeadline(access.Now() + leaseTime.Milliseconds())
+		fallthrough
+	default:
+		e.Put(object.ValueCell, []byte(s.value))
+	}
+	return old
+}
+
+func (s step) command() *coordinator.Command {
+	c := &coordinator.Command{
+		Args:     [][]byte{[]byte(s.verb), []byte(s.key.Name), []byte(s.value)},
+		FirstKey: 1, LastKey: 1, KeyStep: 1, Slot: s.key.Slot(), Mode: coordinator.Read,
+	}
+	if s.verb != get {
+		c.Mode |= coordinator.Write
+	}
+	return c
+}
+
+type toyRunner struct{}
+
+func (toyRunner) Run(access *engine.Access, c *coordinator.Command) {
+	c.Reply = append(c.Reply, step{string(c.Args[0]), c.Key(1), string(c.Args[2])}.run(access)...)
+}
+
+// do runs one step as a command, or several as a transaction.
+func (p *process) do(steps ...step) (replies []string, err error) {
+	done := make(chan struct{})
+	if len(steps) == 1 {
+		c := steps[0].command()
+		p.service.Execute([]*coordinator.Command{c}, func() { close(done) })
+		<-done
+		return []string{string(c.Reply)}, c.Err
+	}
+	txn := &transaction.Txn{Body: funcOf(func(access *engine.Access) {
+		replies = nil
+		for _, s := range steps {
+			access.NextCommand()
+			replies = append(replies, s.run(access))
+		}
+	})}
+	for _, s := range steps {
+		txn.Keys = distinct(append(txn.Keys, s.key))
+	}
+	p.service.RunTxn(txn, func() { close(done) })
+	<-done
+	return replies, txn.Err
+}
+
+// model checks all keys together. The lease may vanish at any time, but must not return.
+var model = porcupine.Model{
+	Init: func() any { return [len(keys)]string{} },
+	Step: func(state, input, output any) (bool, any) {
+		values := state.([len(keys)]string)
+		replies, known := output.([]string)
+		for i, s := range input.([]step) {
+			value := &values[slices.Index(keys[:], s.key)]
+			if known && s.key == lease && replies[i] == "" {
+				*value = ""
+			}
+			if known && replies[i] != *value {
+				return false, nil
+			}
+			if s.writesOver(*value) {
+				*value = s.value
+			}
+		}
+		return true, values
+	},
+}
+
+// history is what the clients of a world have seen.
+type history struct {
+	w        *world
+	clock    atomic.Int64
+	unknown  atomic.Int64
+	violated bool // it is not linearizable
+
+	mu  sync.Mutex // guards ops
+	ops []porcupine.Operation
+}
+
+// do runs steps at a node and records them. A refusal is not recorded, so any effect of it is a violation.
+func (h *history) do(node int, steps ...step) error {
+	o := porcupine.Operation{ClientId: node, Input: steps, Call: h.clock.Add(1), Return: math.MaxInt64}
+	replies, err := h.w.processOf(node).do(steps...)
+	switch {
+	case err == nil:
+		o.Output, o.Return = replies, h.clock.Add(1)
+	case errors.Is(err, coordinator.ErrClusterDown), errors.Is(err, coordinator.ErrClosed):
+		return err
+	case errors.Is(err, coordinator.ErrNoQuorum):
+		h.unknown.Add(1)
+	default:
+		h.w.t.Errorf("%v: %v", steps, err)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ops = append(h.ops, o)
+	return err
+}
+
+// notLinearizable is in the output of a test that has found a violation.
+const notLinearizable = "is not linearizable"
+
+// finish ends the faults, and checks that every key can be read, all registers become idle, and the history is
+// linearizable.
+func (h *history) finish(name string) {
+	w := h.w
+	defer w.close()
+	w.locked(func() {
+		w.odds, w.cut = odds{}, [machines][machines]bool{}
+		for _, n := range w.nodes {
+			w.learn(n, len(w.views)-1)
+		}
+	})
+	time.Sleep(settings.Timeout) // until no message is in flight
+	for _, key := range keys {
+		if err := h.do(0, step{verb: get, key: key}); err != nil {
+			defer w.t.Errorf("%s: without faults, reading %s fails: %v", name, key.Name, err)
+		}
+	}
+	isBusy := func(n *node) bool { return w.processOf(n.index).service.registers.countBusy() > 0 }
+	for began := time.Now(); slices.ContainsFunc(w.nodes[:], isBusy); time.Sleep(leaderDelay) {
+		if time.Since(began) > 5*time.Second {
+			w.t.Errorf("%s: the registers do not become idle", name)
+			break
+		}
+	}
+	if !porcupine.CheckOperations(model, h.ops) {
+		h.violated = true
+		var text strings.Builder
+		for _, o := range h.ops {
+			fmt.Fprintf(&text, "%d–%d node %d: %v → %q\n", o.Call, o.Return, o.ClientId, o.Input, o.Output)
+		}
+		w.t.Errorf("%s %s:\n%s", name, notLinearizable, &text)
+	}
+}

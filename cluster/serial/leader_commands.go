@@ -1,0 +1,152 @@
+package serial
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// runCommands runs the commands of several origins, and commits their changes as one entry.
+func (t *term) runCommands(batch []*pending) error {
+	run := &commandRun{s: t.s}
+	for _, p := range batch {
+		if t.entry.sessionOf(p.id.store).id.number < p.id.number {
+			run.commands = append(run.commands, p.commands...)
+		}
+	}
+	changes, err := run.propose(t)
+	if err != nil {
+		fail(batch, statusNotDone)
+		return err
+	}
+	next, responses := t.entry.withResults(batch, changes)
+	if err := t.finish(next); err != nil {
+		fail(batch, failureOf(next))
+		return err
+	}
+	t.s.Happened(run.events)
+	for i, p := range batch {
+		p.respond(responses[i])
+	}
+	return nil
+}
+
+// failureOf returns the status of requests after finish has failed for an entry, which may be nil.
+func failureOf(proposed *entry) status {
+	if proposed == nil {
+		return statusNotDone
+	}
+	return statusUnknown
+}
+
+// withResults returns the entry for a batch that has run, or nil if it needs none, and the responses. A retry gets a
+// session even if it changes nothing, so that an earlier attempt cannot take effect afterwards.
+func (e *entry) withResults(batch []*pending, changes []engine.Proposal) (*entry, []response) {
+	next, needed := e.next(), len(changes) > 0
+	next.changes = changes
+	responses := make([]response, len(batch))
+	for i, p := range batch {
+		switch known := e.sessionOf(p.id.store); {
+		case known.id == p.id:
+			responses[i].payload = known.reply
+		case known.id.number > p.id.number:
+			responses[i].status = statusUnknown
+		default:
+			responses[i].payload = coordinator.AppendOutcomes(nil, p.commands)
+			if writes(p.commands) {
+				next.record(p.id, responses[i].payload)
+				needed = needed || (p.retry && !mutant.Breaks("idle-retry-unrecorded"))
+			}
+		}
+	}
+	if !needed {
+		return nil, responses
+	}
+	return next, responses
+}
+
+// commandRun is the txn function that runs commands in order.
+type commandRun struct {
+	s        *Service
+	commands []*coordinator.Command
+	keys     []object.Key
+	refused  *coordinator.Command // the one that failed the latest run
+	events   []events.Event
+}
+
+// propose returns the changes of the commands. One that the store refuses gets that error, and the others run again.
+func (r *commandRun) propose(t *term) ([]engine.Proposal, error) {
+	for _, c := range r.commands {
+		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, true
+		r.keys = slices.AppendSeq(r.keys, c.Keys)
+	}
+	r.keys = distinct(r.keys)
+	if err := t.refresh(r.keys); err != nil {
+		return nil, err
+	}
+	for {
+		changes, err := r.s.Store.Propose(r, func(key object.Key) bool { return key.Slot() == t.slot })
+		if err == nil || r.refused == nil || isLocal(err) {
+			return changes, err
+		}
+		r.refused.Err = err
+	}
+}
+
+// isLocal reports whether an error is caused by this node rather than by the command, so that another may succeed.
+func isLocal(err error) bool {
+	return errors.Is(err, engine.ErrFailed) || errors.Is(err, engine.ErrDiskFull) || errors.Is(err, causal.ErrDrift)
+}
+
+// Run implements engine.Func.
+func (r *commandRun) Run(access *engine.Access) {
+	r.events, r.refused = nil, nil
+	if len(r.commands) > 0 && !replays(r.commands) {
+		r.events = r.s.removeExpired(access, r.keys)
+	}
+	for _, c := range r.commands {
+		if access.Refused() != nil {
+			return
+		}
+		if c.Err != nil {
+			continue
+		}
+		r.refused, c.Reply = c, c.Reply[:0]
+		access.NextCommand()
+		r.s.Runner.Run(access, c)
+		r.events = append(r.events, c.Events...)
+	}
+	if access.Refused() == nil {
+		r.refused = nil
+	}
+}
+
+// removeExpired deletes what has expired of the keys. Merely hiding it would let a node with a slower clock show it
+// again.
+func (s *Service) removeExpired(access *engine.Access, keys []object.Key) (list []events.Event) {
+	for _, key := range keys {
+		for isDue(access, key) && access.Refused() == nil && !s.KeepsExpired() && !mutant.Breaks("expiry-not-written") {
+			c := s.ExpireCommand(key)
+			access.NextCommand()
+			s.Runner.Run(access, c)
+			list = append(list, c.Events...)
+		}
+	}
+	return list
+}
+
+func isDue(access *engine.Access, key object.Key) bool {
+	o := access.Raw(key)
+	if o == nil || o.Tombstone() {
+		return false
+	}
+	field := kind.NextFieldDeadline(o)
+	return o.Expired(access.ExpiryTime()) || (field != object.NoDeadline && field <= access.ExpiryTime())
+}

@@ -1,0 +1,43 @@
+//go:build mutants
+
+package serial
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// TestMutants breaks each rule in turn. Most give a history that is not linearizable within a hundred random schedules.
+// Those that take longer must fail a scenario or a table.
+func TestMutants(t *testing.T) {
+	for _, group := range []struct {
+		tests, failure string
+		mutants        []string
+	}{
+		{"TestSchedules", notLinearizable, []string{
+			"accept-ignores-promise", "accept-not-synced", "leads-without-majority",
+			"applies-before-majority", "acceptor-applies-at-once", "replies-before-majority", "skips-predecessor",
+			"takes-own-entry", "trusts-own-store", "read-not-confirmed", "expiry-not-written", "retry-ignores-session",
+			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers", "lost-store-same-view",
+			"commit-without-lock", "intent-does-not-block", "takeover-drops-intent", "aborts-without-asking",
+		}},
+		{"TestScenarios", "--- FAIL", []string{
+			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded",
+			"intent-without-lock", "reads-not-validated", "outcome-keeps-lock", "outcome-not-confirmed",
+		}},
+		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
+	} {
+		for _, name := range group.mutants {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				cmd := exec.Command(os.Args[0], "-test.run="+group.tests, "-schedules=10000")
+				cmd.Env = append(os.Environ(), "KINDRED_MUTANT="+name, "GOGC=400")
+				if out, _ := cmd.CombinedOutput(); !bytes.Contains(out, []byte(group.failure)) {
+					t.Errorf("not caught:\n%s", out)
+				}
+			})
+		}
+	}
+}

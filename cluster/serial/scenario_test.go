@@ -1,0 +1,238 @@
+package serial
+
+import (
+	"errors"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/transaction"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// TestScenarios has the interleavings that random schedules seldom reach. The nodes 0 to 2 are the primaries.
+func TestScenarios(t *testing.T) {
+	for name, run := range map[string]func(script){
+		"a read ends a minority's proposal":            readEndsProposal,
+		"a promise survives a crash":                   promiseSurvivesCrash,
+		"a retry without changes is final":             idleRetryIsFinal,
+		"an aborted transaction cannot go on":          abortIsFinal,
+		"a deposed home slot reports no outcome":       deposedHomeIsSilent,
+		"a slot that is only read is validated":        readsAreValidated,
+		"expiry can be suspended":                      expirySuspended,
+		"a batch may have more slots than run at once": longBatch,
+		"a command takes one round":                    oneRound,
+		"a clock far ahead does not block a slot":      clockFarAhead,
+		"a tombstone stays while an entry names it":    entryHoldsTombstone,
+		"a minority acknowledges nothing":              minorityRefuses,
+	} {
+		t.Run(name, func(t *testing.T) {
+			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
+				w := newWorld(t, all, 0, three)
+				defer w.close()
+				run(script{w})
+			})
+		})
+	}
+}
+
+// script sends single attempts to chosen leaders.
+type script struct{ *world }
+
+func (s script) service(node int) *Service { return s.processOf(node).service }
+
+func (s script) id(origin int) requestID {
+	id, _ := s.service(origin).newID()
+	return id
+}
+
+func (s script) try(leader int, q request) response {
+	time.Sleep(2 * silentTicks * settings.HedgeDelay) // until there is no incumbent
+	return s.service(leader).attempt(idOf(leader), &q)
+}
+
+func (s script) want(leader int, q request, want status) response {
+	s.t.Helper()
+	r := s.try(leader, q)
+	if r.status != want {
+		s.t.Fatalf("op %d at node %d: status %d, want %d", q.op, leader, r.status, want)
+	}
+	return r
+}
+
+func (s script) command(origin int, c step) request {
+	return request{op: opRun, slot: c.key.Slot(), id: s.id(origin), commands: []*coordinator.Command{c.command()}}
+}
+
+func (s script) wantReply(leader int, c step, want string) {
+	s.t.Helper()
+	q := s.command(leader, c)
+	err := coordinator.ReadOutcomes(s.want(leader, q, statusOK).payload, q.commands)
+	if got := string(q.commands[0].Reply); err != nil || got != want {
+		s.t.Fatalf("%v at node %d: %q, %v; want %q", c, leader, got, err, want)
+	}
+}
+
+// lock locks keyA, and returns the request that commits a write of it, with an intent in another slot.
+func (s script) lock(leader int) request {
+	q := request{op: opLock, slot: keyA.Slot(), id: s.id(leader), keys: keys[:1], slots: []object.Slot{keyB.Slot()}}
+	g, _ := decode(s.want(leader, q, statusOK).payload, readGrant)
+	write := funcOf(func(access *engine.Access) { step{swap, keyA, "txn"}.run(access) })
+	q.changes, _ = s.nodes[leader].store.Propose(write, func(object.Key) bool { return true })
+	q.op, q.token = opCommit, g.token
+	return q
+}
+
+func (q request) as(o op) request {
+	q.op = o
+	return q
+}
+
+var getA, setA = step{get, keyA, ""}, step{swap, keyA, "x"}
+
+func readEndsProposal(s script) {
+	s.wantReply(0, getA, "")
+	s.isolate(0)
+	s.want(0, s.command(0, setA), statusUnknown)
+	s.wantReply(1, getA, "")
+	s.isolate(1)
+	s.wantReply(2, getA, "")
+}
+
+func promiseSurvivesCrash(s script) {
+	s.wantReply(0, getA, "")
+	s.isolate(0)
+	commit := s.lock(1)
+	s.restart(s.nodes[2], func() {})
+	s.isolate(1)
+	s.want(0, s.command(0, setA), statusUnknown)
+	s.isolate(0)
+	s.want(1, commit, statusOK)
+}
+
+func idleRetryIsFinal(s script) {
+	s.wantReply(0, setA, "")
+	first := s.command(3, step{claim, keyA, "late"})
+	retry := first
+	retry.retry = true
+	s.want(0, retry, statusOK)
+	s.wantReply(0, step{swap, keyA, ""}, "x")
+	s.want(0, first, statusOK)
+	s.wantReply(0, getA, "")
+}
+
+func abortIsFinal(s script) {
+	commit := s.lock(0)
+	s.want(0, commit.as(opOutcome), statusConflict)
+	s.want(0, commit.as(opLock), statusOK) // a late duplicate
+	s.want(0, commit, statusConflict)
+	s.want(0, commit.as(opPrepare), statusConflict)
+	commit = s.lock(0)
+	s.want(0, commit.as(opOutcome), statusConflict)
+	s.want(0, commit, statusConflict)
+}
+
+func deposedHomeIsSilent(s script) {
+	s.wantReply(0, getA, "")
+	s.isolate(0)
+	commit := s.lock(1)
+	s.want(1, commit, statusOK)
+	s.want(0, commit.as(opOutcome), statusUnknown)
+	s.want(2, commit.as(opOutcome), statusOK)
+}
+
+func readsAreValidated(s script) {
+	challenger, runs := indexOf(three.Primaries(keyB.Slot())[1]), 0
+	txn := &transaction.Txn{Keys: keys[:2], Body: funcOf(func(access *engine.Access) {
+		step{swap, keyA, "copy of " + step{get, keyB, ""}.run(access)}.run(access)
+		if s.service(3).Quiet() {
+			s.t.Error("the origin is quiet during a transaction")
+		}
+		runs++
+		if runs == 1 {
+			s.try(challenger, s.command(challenger, step{swap, keyB, "new"}))
+		}
+	})}
+	done := make(chan struct{})
+	s.service(3).RunTxn(txn, func() { close(done) })
+	<-done
+	s.wantReply(0, getA, "copy of new")
+}
+
+func oneRound(s script) {
+	leader := indexOf(three.Primaries(keyA.Slot())[0])
+	s.wantReply(leader, getA, "")
+	for _, steps := range [][]step{{setA}, {getA}, {setA, {swap, padded, "y"}}} {
+		before := s.service(leader).Status().Rounds
+		_, err := s.processOf(3).do(steps...)
+		if rounds := s.service(leader).Status().Rounds - before; err != nil || rounds != 1 {
+			s.t.Errorf("%v: %d rounds, %v", steps, rounds, err)
+		}
+	}
+}
+
+func clockFarAhead(s script) {
+	s.nodes[0].skew.Store(int64(24 * time.Hour))
+	s.want(0, s.command(0, step{swap, keyA, "tomorrow"}), statusUnknown)
+	s.isolate(0) // as the transport does
+	s.wantReply(1, setA, "")
+	s.nodes[0].skew.Store(0)
+	s.isolate()
+	s.want(0, s.command(0, setA), statusNotDone)
+	s.wantReply(2, getA, "x")
+}
+
+func entryHoldsTombstone(s script) {
+	s.wantReply(0, setA, "")
+	for _, want := range []bool{true, false} {
+		s.want(0, request{op: opSettle, slot: keyA.Slot()}, statusOK)
+		if got := s.service(0).Holds(keyA); got != want || s.service(0).Holds(padded) {
+			s.t.Errorf("Holds is %t, want %t, and only for the written key", got, want)
+		}
+	}
+}
+
+func minorityRefuses(s script) {
+	s.isolate(0)
+	s.locked(func() { s.odds.suspected = 100 })
+	for _, steps := range [][]step{{setA}, {getA}, {setA, {get, keyB, ""}}} {
+		if _, err := s.processOf(0).do(steps...); !errors.Is(err, errNoMajority) {
+			s.t.Errorf("%v: %v", steps, err)
+		}
+	}
+	if got := s.service(0).Status(); got.WithoutMajority != object.Slots || got.Refused != 3 {
+		s.t.Errorf("the status is %+v", got)
+	}
+}
+
+func expirySuspended(s script) {
+	s.wantReply(0, step{swap, lease, "x"}, "")
+	time.Sleep(2 * leaseTime) // of fake time
+	for _, keeps := range []bool{true, false} {
+		s.keepsExpired.Store(keeps)
+		s.wantReply(0, step{get, lease, ""}, "")
+		if o, _ := s.nodes[0].store.Peek(lease); o.Tombstone() == keeps {
+			s.t.Errorf("with KeepsExpired %t, a read leaves %+v", keeps, o)
+		}
+	}
+}
+
+func longBatch(s script) {
+	for _, n := range []int{batchWindow, batchWindow + 1, 2 * maxRunning} {
+		var batch []*coordinator.Command
+		for i := range n {
+			key := object.Key{Name: "p" + strconv.Itoa(i)}
+			batch = append(batch, step{swap, key, strconv.Itoa(n)}.command(), step{get, key, ""}.command())
+		}
+		done := make(chan struct{})
+		s.service(3).Execute(batch, func() { close(done) })
+		<-done
+		for i := 1; i < len(batch); i += 2 {
+			if c := batch[i]; c.Err != nil || string(c.Reply) != strconv.Itoa(n) {
+				s.t.Fatalf("command %d of %d: %q, %v", i, len(batch), c.Reply, c.Err)
+			}
+		}
+	}
+}

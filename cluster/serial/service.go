@@ -1,0 +1,87 @@
+package serial
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/membership"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// Service is a node's part in serial commands. It is safe for concurrent use.
+type Service struct {
+	Options
+	view      atomic.Pointer[view]
+	registers registers
+	votes     mailbox[*pendingVote]
+	leaders   sync.Map // object.Slot to *leader
+	scheduler scheduler
+	running   sync.Map      // the requestIDs of this node's transactions
+	direct    atomic.Int64  // see Standalone
+	writing   atomic.Int64  // see Quiet
+	admitted  chan struct{} // a semaphore of maxRunning
+	suspected sync.Map      // ring.NodeID to the time.Time of the latest call of Peers.Suspect
+	counters  counters
+	workers
+}
+
+// New loads the registers from the store and returns a Service. Update must be called before it is used.
+func New(o Options) (*Service, error) {
+	s := &Service{Options: o, admitted: make(chan struct{}, maxRunning), workers: workers{handoff: make(chan func())}}
+	return s, s.registers.load(o.Store)
+}
+
+// Update adopts the member records, and the ring that was built from them.
+func (s *Service) Update(table *ring.Table, records []membership.Record) {
+	s.view.Store(newView(table, records))
+}
+
+// Close waits until nothing uses the store any more. The peers must have been stopped.
+func (s *Service) Close() { s.workers.stop() }
+
+// Serve serves a peer's request. It does not block.
+func (s *Service) Serve(r *transport.Request) {
+	s.serve(r, time.Now().Add(r.Timeout-r.Age()), func(a response) { r.Respond(uint8(a.status), a.payload) })
+}
+
+func (s *Service) serve(r *transport.Request, deadline time.Time, respond func(response)) {
+	if r.Kind != kindRunning && !s.hasView(r.RingVersion) {
+		respond(response{status: statusOtherView})
+		return
+	}
+	if err := s.dispatch(r, deadline, respond); err != nil {
+		s.Logger.Warn("a peer's request failed", "peer", r.From, "kind", r.Kind, "error", err)
+		respond(response{status: statusNotDone})
+	}
+}
+
+func (s *Service) dispatch(r *transport.Request, deadline time.Time, respond func(response)) error {
+	switch r.Kind {
+	case kindRequest:
+		return s.submit(r.Payload, deadline, respond)
+	case kindRunning:
+		return s.serveRunning(r.Payload, respond)
+	case kindCopy:
+		return s.serveCopy(r.Payload, respond)
+	}
+	q, err := decode(r.Payload, readVoteRequest)
+	if err == nil {
+		s.castVote(&pendingVote{
+			voteRequest: q, size: len(r.Payload), viewID: r.RingVersion, deadline: deadline,
+			respond: func(v vote) { respond(response{payload: appendVote(nil, v)}) },
+		})
+	}
+	return err
+}
+
+func (s *Service) hasView(id uint64) bool {
+	return id == s.view.Load().id || mutant.Breaks("votes-in-other-view")
+}
+
+func (s *Service) timeout() time.Duration { return s.Settings().Timeout }
+
+// tick is the interval at which a waiting node checks on the nodes that it waits for.
+func (s *Service) tick() time.Duration { return s.Settings().HedgeDelay }

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/kindredkv/kindred/internal/testkit"
+)
+
+const takeLock = "return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', 600000) and redis.call('INCR', KEYS[2])"
+
+func (c *client) takeLock(owner string) string {
+	return c.do("EVAL", takeLock, "2", "lock:report", "lock:token", owner)
+}
+
+// TestSerialKeys holds a lock while the nodes are killed, one after the other.
+func TestSerialKeys(t *testing.T) {
+	t.Parallel()
+	nodes := threeZones(t)
+	nodes[0].client().want("OK", "CONFIG", "SET", "serial-keys", "lock:* queue:*")
+	c := nodes[2].client()
+	await(t, "the patterns spread", func() bool { return c.infoField("kindred", "serial_keys") == "lock:* queue:*" })
+	if token := c.takeLock("first"); token != "1" {
+		t.Fatalf("the token is %q", token)
+	}
+	wantText := func(got, want string) {
+		t.Helper()
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in %q", want, got)
+		}
+	}
+	wantText(c.do("SWAPDB", "0", "1"), "not allowed while serial-keys is set")
+	wantText(nodes[2].cli(0, "status").out, "Serial keys (lock:* queue:*): 0 slots without a majority.")
+	wantText(run(t, nil, "where", "lock:report", "-s", nodes[2].address(0)).out, "It is a serial key, led by ")
+
+	nodes[0].kill()
+	c.takeLock("second")
+	c.want("first", "GET", "lock:report")
+
+	nodes[1].kill()
+	await(t, "no majority", func() bool { return c.infoField("kindred", "serial_slots_without_majority") == "16384" })
+	c.want("OK", "QUORUM", "R", "1", "W", "1")
+	c.want("1", "SADD", "cart", "tea")
+	for _, command := range []string{"SET lock:report x", "MGET cart lock:report", "QUORUM SERIAL -- SCARD cart"} {
+		wantText(c.do(strings.Fields(command)...), "CLUSTERDOWN not enough replicas are reachable: a serial key needs")
+	}
+}
+
+// TestSerialKeysAreNotEvicted fills a standalone cache that holds a lock.
+func TestSerialKeysAreNotEvicted(t *testing.T) {
+	t.Parallel()
+	c := serve(t, "", "--serial-keys", "lock:*", "--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru").client()
+	c.takeLock("first")
+	for i := range 1000 {
+		c.want("OK", "SET", strconv.Itoa(i), strings.Repeat("x", 100<<10))
+	}
+	c.want("0", "EXISTS", "0")
+	c.want("first", "GET", "lock:report")
+}
+
+// TestSerialKeysReachRedis checks that a Redis replica gets serial writes at the cost of the change.
+func TestSerialKeysReachRedis(t *testing.T) {
+	t.Parallel()
+	master := threeZones(t, "--serial-keys", "*")[0]
+	c, replica := master.client(), startReplica(t, testkit.Redis7, master)
+	const element = 10_000
+	for range 20 {
+		c.do("RPUSH", "queue", strings.Repeat("x", element))
+	}
+	c.replicated(3)
+	before := c.infoNumber("master_repl_offset")
+	for range 20 {
+		c.want("21", "RPUSH", "queue", "job")
+		c.want("OK", "LTRIM", "queue", "0", "19")
+		c.replicated(3)
+	}
+	if sent := c.infoNumber("master_repl_offset") - before; sent > 3*20*element {
+		t.Errorf("40 small writes have cost %d bytes", sent)
+	}
+	wantSameState(t, master, replica, false)
+}
