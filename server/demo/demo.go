@@ -179,6 +179,7 @@ func (d *demo) act(n *node, what string) error {
 	case "pause":
 		d.log.add("%d is paused: its connections stay open, but it does not respond.", n.port)
 	case "cut":
+		d.watch.Go(func() { d.contendForLock(n) })
 		d.log.add("%d was cut off from the other nodes. Clients still reach it.", n.port)
 		d.watch.Go(func() { d.writeBothSides(n) })
 	case "back":

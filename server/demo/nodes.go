@@ -81,7 +81,7 @@ func newNode(program []string, dir string, port int, first *node) *node {
 		id: hex.EncodeToString(id[:]), port: port, logFile: filepath.Join(dir, fmt.Sprint(port, ".log")), state: killed,
 	}
 	n.args = append(program[:len(program):len(program)], "--port", strconv.Itoa(port),
-		"--dir", filepath.Join(dir, strconv.Itoa(port)), "--bind", host)
+		"--dir", filepath.Join(dir, strconv.Itoa(port)), "--bind", host, "--serial-keys", "lock:*")
 	if first != nil {
 		n.args = append(n.args, "--join", first.address())
 	}

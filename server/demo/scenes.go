@@ -64,14 +64,17 @@ func await(ctx context.Context, holds func() bool) bool {
 	return true
 }
 
+// awaitIsolation waits until a node has noticed that it is cut off, and reports whether it still is.
+func (d *demo) awaitIsolation(n *node) bool {
+	noticed := await(d.ctx, func() bool { return n.condition() != cutOff || field(n, "members_alive") == "1" })
+	return noticed && n.condition() == cutOff
+}
+
 // writeBothSides writes the same key on both sides of a partition, once the partition is detected. The isolated node
 // accepts the write only with W=1.
 func (d *demo) writeBothSides(n *node) {
 	other := d.other(n)
-	if other == nil || !await(d.ctx, func() bool {
-		return n.condition() != cutOff ||
-			field(n, "members_alive") == "1"
-	}) || n.condition() != cutOff {
+	if other == nil || !d.awaitIsolation(n) {
 		return
 	}
 	write := func(at *node, city string, command string, args ...any) bool {
