@@ -24,7 +24,7 @@ FILLS := ^TestDeletingMakesRoom$$
 # Less garbage collection speeds up the short tests and the compiler.
 QUICKLY := GOGC=400 $(GO) test -short
 test: ## run the tests, which need only Go; LONG=1 adds those with large data
-	$(if $(LONG),$(GO) test,$(QUICKLY)) -timeout 30m -skip '$(FILLS)' ./server/cmd/kindred ./...
+	$(if $(LONG),$(GO) test,$(QUICKLY)) -timeout $(if $(KINDRED_SOAK),3h,30m) -skip '$(FILLS)' ./server/cmd/kindred ./...
 	$(if $(LONG),$(GO) test -timeout 10m -run '$(FILLS)' ./server/cmd/kindred)
 
 # The packages whose goroutines share state: those that import sync.
@@ -48,7 +48,8 @@ soak: ## the long form of all randomized checks; as root it includes chaos
 	$(MAKE) bench SHORT=1
 
 mutants: ## break each rule of replication in turn, and crash at every crash point: tests must notice
-	$(GO) test -tags mutants -run 'TestMutants|TestCrashPoints' ./cluster/clustertest/sim ./cluster/clustertest
+	$(GO) test -tags mutants -run 'TestMutants|TestCrashPoints' ./cluster/clustertest/sim ./cluster/clustertest \
+		./cluster/serial ./cluster/peers
 
 SEEDS ?= 100
 FIRST ?= 1
@@ -71,6 +72,7 @@ lint: ## gofmt, go vet, staticcheck
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "not gofmt'ed: $$files"; exit 1; }
 	$(GO) vet ./...
 	$(GO) tool staticcheck ./...
+	staticcheck=$$($(GO) tool -n staticcheck) && cd bench/lockload && $(GO) vet . && $$staticcheck .
 
 bench: build ## measure against Redis and Valkey; BRIEF=1 takes ten minutes, SHORT=1 is a smoke run; ARGS for flags
 	$(GO) run ./bench $(if $(BRIEF),-brief) $(if $(SHORT),-short) $(ARGS)

@@ -20,6 +20,7 @@ type program struct {
 type programs struct {
 	servers []program // Redis and Valkey; tables with a single peer use the first
 	kvrocks []program // none or one
+	etcd    []program // none or one
 	missing []string
 }
 
@@ -33,6 +34,7 @@ func findPrograms() (p programs, err error) {
 	}{
 		{"Redis 8.8", "KINDRED_REDIS8", "", &p.servers}, {"Valkey 9.1", "KINDRED_VALKEY", "", &p.servers},
 		{"Redis 7.0", "KINDRED_REDIS7", "redis-server", &p.servers}, {"Kvrocks", "KINDRED_KVROCKS", "", &p.kvrocks},
+		{"etcd", "KINDRED_ETCD", "etcd", &p.etcd},
 	} {
 		named := os.Getenv(wanted.variable)
 		path := cmp.Or(named, wanted.fallback)

@@ -75,8 +75,17 @@ type fleet struct {
 	closed  bool
 }
 
-// launch starts a process. close stops it, if nothing else has.
+// launch starts a process, and waits until it answers PING.
 func (f *fleet) launch(dir string, port int, name string, args ...string) (*process, error) {
+	p, err := f.spawn(dir, port, name, args...)
+	if err != nil {
+		return p, err
+	}
+	return p, p.await()
+}
+
+// spawn starts a process. close stops it, if nothing else has.
+func (f *fleet) spawn(dir string, port int, name string, args ...string) (*process, error) {
 	f.mu.Lock()
 	if f.closed {
 		f.mu.Unlock()
@@ -87,10 +96,7 @@ func (f *fleet) launch(dir string, port int, name string, args ...string) (*proc
 		f.started = append(f.started, p)
 	}
 	f.mu.Unlock()
-	if err != nil {
-		return p, err
-	}
-	return p, p.await()
+	return p, err
 }
 
 func (s *system) stop() {
@@ -254,14 +260,14 @@ func (f *fleet) startClusterPorts(path string) (*system, error) {
 }
 
 // startNodes starts a Kindred cluster.
-func (f *fleet) startNodes(path string, port, n int) (*system, error) {
+func (f *fleet) startNodes(path string, port, n int, more ...string) (*system, error) {
 	s := &system{name: fmt.Sprint("kindred ×", n), port: port}
 	for i := range n {
 		var join []string
 		if i > 0 {
 			join = []string{"--join", fmt.Sprint("127.0.0.1:", port)}
 		}
-		node, err := f.startNode(path, port+i, join...)
+		node, err := f.startNode(path, port+i, append(join, more...)...)
 		s.processes = append(s.processes, node.processes...)
 		if err != nil {
 			return s, err

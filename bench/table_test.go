@@ -69,7 +69,7 @@ func TestFindPrograms(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir)
-	for _, name := range []string{"REDIS7", "REDIS8", "VALKEY", "KVROCKS"} {
+	for _, name := range []string{"REDIS7", "REDIS8", "VALKEY", "KVROCKS", "ETCD"} {
 		t.Setenv("KINDRED_"+name, "")
 	}
 	if _, err := findPrograms(); err == nil {
@@ -78,7 +78,7 @@ func TestFindPrograms(t *testing.T) {
 	t.Setenv("KINDRED_VALKEY", valkey)
 	got, err := findPrograms()
 	if err != nil || !slices.Equal(got.servers, []program{{"Valkey 9.1.2", valkey}}) ||
-		len(got.missing) != 3 || !strings.Contains(got.missingText(), "KINDRED_REDIS8") {
+		len(got.missing) != 4 || !strings.Contains(got.missingText(), "KINDRED_REDIS8") {
 		t.Errorf("%+v, %v", got, err)
 	}
 	t.Setenv("KINDRED_REDIS8", filepath.Join(dir, "absent"))
