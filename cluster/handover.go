@@ -1,6 +1,10 @@
 package cluster
 
 import (
+	"context"
+	"slices"
+	"time"
+
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/route"
@@ -53,4 +57,19 @@ func (n *Node) settling() bool {
 		}
 	}
 	return n.coordinator.RollingBack()
+}
+
+// coordinatorsInterval is the polling interval of AwaitCoordinators.
+const coordinatorsInterval = 2 * time.Millisecond
+
+// AwaitCoordinators waits until every other member is known to coordinate its slots, or ctx ends. A starting node that
+// served clients sooner would route around the peers that it has yet to reach, and give their keys a second
+// coordinator.
+func (n *Node) AwaitCoordinators(ctx context.Context) {
+	unknown := func(node ring.Node) bool {
+		return node.ID != n.peers.Self && node.State != ring.Joining && !node.Gone() && !n.peers.IsCoordinating(node.ID)
+	}
+	for ctx.Err() == nil && slices.ContainsFunc(n.peers.Ring().Nodes(), unknown) {
+		time.Sleep(coordinatorsInterval)
+	}
 }

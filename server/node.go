@@ -148,6 +148,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		undo = append(undo, func() { _ = n.cluster.Close() })
 		return fail(err)
 	}
+	n.awaitPeers(stop)
 	n.shareConfig()
 	n.keepAnnouncing()
 	n.startReplication(c)
@@ -160,6 +161,16 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	}
 	n.handler.Load(false)
 	return n, nil
+}
+
+// peersTimeout is how long a starting node waits for the remaining members, which may be down.
+const peersTimeout = 500 * time.Millisecond
+
+// awaitPeers delays serving until this node routes commands as the other members do.
+func (n *Node) awaitPeers(stop context.Context) {
+	ctx, cancel := context.WithTimeout(stop, peersTimeout)
+	defer cancel()
+	n.cluster.AwaitCoordinators(ctx)
 }
 
 // check validates a CONFIG SET against the running node.
