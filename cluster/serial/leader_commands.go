@@ -93,11 +93,30 @@ func (r *commandRun) propose(t *term) ([]engine.Proposal, error) {
 	}
 	for {
 		changes, err := r.s.Store.Propose(r, func(key object.Key) bool { return key.Slot() == t.slot })
+		if key, found := oversized(changes); found {
+			r.refused, err = r.largestWriteOf(key), errTooLarge
+		}
 		if err == nil || r.refused == nil || isLocal(err) {
 			return changes, err
 		}
 		r.refused.Err = err
 	}
+}
+
+// largestWriteOf returns the command with the longest arguments among those that may have changed a key. For a key that
+// only expiry has changed, that is a read.
+func (r *commandRun) largestWriteOf(key object.Key) (largest *coordinator.Command) {
+	most := 0
+	for _, c := range r.commands {
+		size := 0
+		for i := 0; c.Mode&coordinator.Write != 0 && i < len(c.Args); i++ {
+			size += len(c.Args[i])
+		}
+		if c.Err == nil && size >= most && slices.Contains(slices.Collect(c.Keys), key) {
+			largest, most = c, size
+		}
+	}
+	return largest
 }
 
 // isLocal reports whether an error is caused by this node rather than by the command, so that another may succeed.
@@ -108,7 +127,7 @@ func isLocal(err error) bool {
 // Run implements engine.Func.
 func (r *commandRun) Run(access *engine.Access) {
 	r.events, r.refused = nil, nil
-	if len(r.commands) > 0 && !replays(r.commands) {
+	if slices.ContainsFunc(r.commands, func(c *coordinator.Command) bool { return c.Err == nil }) && !replays(r.commands) {
 		r.events = r.s.removeExpired(access, r.keys)
 	}
 	for _, c := range r.commands {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -182,13 +183,14 @@ func voteOf(id ring.NodeID, q *voteRequest, r response) vote {
 func (t *term) collect(p phase, awaited []ring.NodeID, answers <-chan vote, due time.Time) ([]vote, error) {
 	ticker := time.NewTicker(t.s.tick())
 	defer ticker.Stop()
+	longest := t.s.timeout() + transport.TransferTime(2*maxChanges) // calls without progress time out sooner
 	votes, voters := make([]vote, 0, len(awaited)), make([]voter, 0, len(awaited))
 	for !t.view.isQuorum(t.slot, voters) {
 		if len(votes) > 0 && (p == phasePrepare && mutant.Breaks("leads-without-majority") ||
 			p == phaseAccept && mutant.Breaks("replies-before-majority")) {
 			break
 		}
-		hopeless := !t.s.mayReachQuorum(t.view, t.slot, voters, awaited, due) || time.Since(due) > t.s.timeout()
+		hopeless := !t.s.mayReachQuorum(t.view, t.slot, voters, awaited, due) || time.Since(due) > longest
 		if hopeless && len(answers) == 0 {
 			return nil, errNoQuorum
 		}

@@ -3,6 +3,7 @@ package serial
 import (
 	"errors"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,7 @@ func TestScenarios(t *testing.T) {
 		"a slot that is only read is validated":        readsAreValidated,
 		"expiry can be suspended":                      expirySuspended,
 		"a batch may have more slots than run at once": longBatch,
+		"a write above the limit is refused alone":     oversizedWrite,
 		"a command takes one round":                    oneRound,
 		"a clock far ahead does not block a slot":      clockFarAhead,
 		"a tombstone stays while an entry names it":    entryHoldsTombstone,
@@ -235,4 +237,19 @@ func longBatch(s script) {
 			}
 		}
 	}
+}
+
+func oversizedWrite(s script) {
+	huge := step{swap, padded, strings.Repeat("x", maxChanges)}
+	batch, done := []*coordinator.Command{huge.command(), setA.command()}, make(chan struct{})
+	s.service(3).Execute(batch, func() { close(done) })
+	<-done
+	if batch[0].Err == nil || batch[0].Err.Error() != errTooLarge.Error() || batch[1].Err != nil {
+		s.t.Errorf("the commands end with %v and %v", batch[0].Err, batch[1].Err)
+	}
+	if _, err := s.processOf(3).do(step{swap, keyA, "y"}, huge); !errors.Is(err, errTooLarge) {
+		s.t.Errorf("the transaction ends with %v", err)
+	}
+	s.wantReply(0, getA, "x")
+	s.wantReply(0, step{get, padded, ""}, "")
 }

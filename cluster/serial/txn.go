@@ -101,6 +101,10 @@ func (a *attempt) execute() error {
 			return err
 		}
 		changes, err := a.s.Store.Propose(a, a.inScope)
+		if key, found := oversized(changes); found {
+			uses := func(txn *transaction.Txn) bool { return slices.Contains(txn.Keys, key) }
+			a.refused, err = a.txns[max(0, slices.IndexFunc(a.txns, uses))], errTooLarge
+		}
 		switch txn := a.refused; {
 		case err == nil:
 			for _, change := range changes {
