@@ -291,14 +291,14 @@ func (p *peer) call(kind uint8, ring uint64, head []byte, tail [][]byte, timeout
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closed = true
-	t.cancel()
-	t.listener.Close()
 	for _, conn := range t.pending {
 		conn.Close()
 	}
 	for _, in := range t.incoming {
 		in.close(errClosed)
 	}
+	t.cancel() // only now, or peers would hear that their requests failed for lack of this node's own calls
+	t.listener.Close()
 	t.mu.Unlock()
 	t.work.Wait()
 }

@@ -35,6 +35,7 @@ func launchProgram(t *testing.T, program string, port int, dir string, flags ...
 type checkedLoad struct {
 	name   string
 	rounds atomic.Int64 // all before this one are acknowledged
+	busy   sync.Mutex   // held during a round
 }
 
 // run writes until stop is set. Every command must succeed.
@@ -43,6 +44,7 @@ func (l *checkedLoad) run(t *testing.T, n *node, stop *atomic.Bool) {
 	c := redis.NewClient(&redis.Options{Addr: n.address(0), MaxRetries: -1, ReadTimeout: awaitTimeout, Protocol: 2})
 	defer c.Close()
 	for !stop.Load() {
+		l.busy.Lock()
 		round := l.rounds.Load()
 		_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
 			p.Set(ctx, fmt.Sprint(l.name, "-", round), round, 0)
@@ -50,12 +52,20 @@ func (l *checkedLoad) run(t *testing.T, n *node, stop *atomic.Bool) {
 			p.HSet(ctx, fmt.Sprint(l.name, "-hash-", round%8), round, round)
 			return nil
 		})
+		l.busy.Unlock()
 		if err != nil {
 			t.Errorf("round %d through port %d: %v", round, n.port, err)
 			return
 		}
 		l.rounds.Add(1)
 	}
+}
+
+// between calls f between two rounds.
+func (l *checkedLoad) between(f func()) {
+	l.busy.Lock()
+	defer l.busy.Unlock()
+	f()
 }
 
 // verify reads all that was acknowledged.
@@ -100,7 +110,8 @@ func TestRollingUpgrade(t *testing.T) {
 				clients.Go(func() { l.run(t, through, &stop) })
 			}
 			progress()
-			nodes[i].stop()
+			// The released programs can answer a forwarded write with NOQUORUM while they stop.
+			loads[0].between(func() { loads[1].between(nodes[i].stop) })
 			progress()
 			nodes[i] = launchProgram(t, binary, nodes[i].port, dirs[i], join[i]...)
 			nodes[i].ready()
