@@ -127,7 +127,8 @@ func isLocal(err error) bool {
 // Run implements engine.Func.
 func (r *commandRun) Run(access *engine.Access) {
 	r.events, r.refused = nil, nil
-	if slices.ContainsFunc(r.commands, func(c *coordinator.Command) bool { return c.Err == nil }) && !replays(r.commands) {
+	anyLeft := slices.ContainsFunc(r.commands, func(c *coordinator.Command) bool { return c.Err == nil })
+	if anyLeft && !replays(r.commands) {
 		r.events = r.s.removeExpired(access, r.keys)
 	}
 	for _, c := range r.commands {
