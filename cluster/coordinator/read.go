@@ -52,9 +52,7 @@ func (q *readRequest) mustFollow(slots map[object.Slot]struct{}) bool {
 // readReplicas is the read phase. It consults R−1 other replicas for each command that depends on its keys' values.
 func (b *batch) readReplicas() {
 	b.mu.Lock()
-	if !b.writes {
-		b.openView()
-	}
+	b.openView()
 	requests := make([]*readRequest, 0, usualPeers)
 	for i := range b.ops {
 		o := &b.ops[i]
@@ -76,6 +74,9 @@ func (b *batch) readReplicas() {
 		case ring.TallyMissed:
 			o.readFailed()
 		}
+	}
+	if b.writes {
+		b.closeView() // writes run on their shards
 	}
 	waiting := b.open > 0
 	b.reading = waiting
@@ -136,7 +137,7 @@ func (b *batch) openView() {
 
 // digest returns the local digest of a command's i-th key.
 func (b *batch) digest(o *op, i int, key object.Key) causal.Digest {
-	if b.view != nil {
+	if b.view != nil && o.FallbackFor == nil {
 		return b.view.Digest(o.read.viewIndex + i)
 	}
 	if o.FallbackFor != nil {
