@@ -40,6 +40,21 @@ func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	return n.router.Execute(batch, done)
 }
 
+// BeginStandalone returns the store if commands with this quorum need nothing else: no peer, region, journal or
+// consensus. Otherwise store is nil. A node that joins meanwhile gets their writes by bootstrap, and a journal that
+// starts waits for EndStandalone, which must follow in either case.
+func (n *Node) BeginStandalone(choice ring.Quorum) (store *engine.Store, phase uint32) {
+	c := n.coordinator
+	phase = c.InFlight.Begin()
+	if c.StandaloneRing() == nil || c.Journal.On() || n.regions.Routes() || n.serial.Possible(choice) {
+		return nil, phase
+	}
+	return n.store, phase
+}
+
+// EndStandalone ends BeginStandalone.
+func (n *Node) EndStandalone(phase uint32) { n.coordinator.InFlight.End(phase) }
+
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.
 func (n *Node) ViewLocal(funcs iter.Seq[engine.Func]) bool {

@@ -24,6 +24,9 @@ type (
 	Copy = apply.Copy
 	// View runs read-only txn functions concurrently with the shards.
 	View = apply.View
+	// InPlace runs small commands of a standalone store without tasks, and Flush makes their results durable.
+	InPlace = apply.InPlace
+	Flush   = apply.Flush
 )
 
 // Errors of tasks.
@@ -41,6 +44,13 @@ func NewChange(key object.Key, o *object.Object, delta []byte) Change {
 // share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.
 func (s *Store) Do(tasks []*Task, done func()) bool { return s.shards.Do(tasks, done) }
+
+// InPlace returns the means to run commands in place, which must be closed, or nil if that is not possible now.
+func (s *Store) InPlace() *InPlace { return s.shards.InPlace() }
+
+// Flush makes the results of commands that ran in place durable. It returns true if that has finished, as it does if
+// done is nil. Otherwise done is called when the store is released.
+func (s *Store) Flush(f *Flush, done func()) bool { return s.shards.Flush(f, done) }
 
 // Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
 // goroutine.

@@ -109,5 +109,5 @@ func (g *commitGroup) prefetch(txns []*Txn) {
 		}
 	}
 	p.ReadCold(g.all.base.DB)
-	p.Warm(g.all.base.DB, txn.Mark{}, p.End())
+	p.Warm(g.all.base.DB, txn.Mark{}, p.End(), true)
 }

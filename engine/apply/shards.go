@@ -4,6 +4,7 @@
 // no lock, and all queued tasks share one group commit. Start with shard.go.
 //
 //   - Reads run concurrently, on their caller's goroutine: view.go.
+//   - Small commands of a standalone store need no task: inplace.go.
 //   - A task that would delay others runs on the slow path, outside its shard: slowpath.go.
 //   - A transaction over several slots acquires their shards: txn.go, group_commit.go and group_wait.go.
 //   - A large transaction locks its keys instead: txn_large.go.
@@ -32,6 +33,9 @@ type Shards struct {
 	txns      WaitQueue[*Txn]
 	groupPool sync.Pool // of *commitGroup
 	pending   pendingGroup
+
+	inPlacePool sync.Pool // of *InPlace
+	flushes     WaitQueue[*Flush]
 	// largeToken is a semaphore for commitLarge.
 	largeToken chan struct{}
 
@@ -121,6 +125,7 @@ func (all *Shards) Release() {
 	all.held.Add(-1)
 	all.releaseTasks()
 	all.releaseTxns()
+	all.releaseFlushes()
 }
 
 func (all *Shards) releaseTasks() {

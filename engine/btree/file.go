@@ -60,7 +60,10 @@ func (f *File) Pin() *Tree {
 	return f.current
 }
 
-// Pin adds a pin to a version that is already pinned.
+// Current returns the current version without a pin. It may be read until the next call of another method.
+func (f *File) Current() *Tree { return f.current }
+
+// Pin adds a pin to a version that is already pinned, or is Current.
 func (t *Tree) Pin() {
 	t.file.readers.Add(1)
 	t.pins.Add(1)

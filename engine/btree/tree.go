@@ -92,13 +92,18 @@ func (t *Tree) load(n *node) *page {
 func (t *Tree) Len() int64 { return t.load(t.root).count() }
 
 // Get returns the value of a key.
-func (t *Tree) Get(key string) (value []byte, ok bool) {
+func (t *Tree) Get(key string) (value []byte, ok bool) { return t.get(key, nil) }
+
+func (t *Tree) get(key string, way *position) (value []byte, ok bool) {
 	p := t.load(t.root)
 	for !p.leaf() {
-		p = t.load(p.children[p.childFor(key)].node)
+		i := p.childFor(key)
+		way.add(i)
+		p = t.load(p.children[i].node)
 	}
 	mem.PrefetchSlice(p.slots)
 	i, ok := p.search(key)
+	way.end(key, i, ok)
 	if ok {
 		_, value, _ = p.entry(i)
 	}
@@ -118,13 +123,16 @@ func (t *Tree) Rank(key string) (rank int64) {
 }
 
 // At returns the entry with a rank.
-func (t *Tree) At(rank int64) (key string, value []byte, ok bool) {
+func (t *Tree) At(rank int64) (key string, value []byte, ok bool) { return t.at(rank, nil) }
+
+func (t *Tree) at(rank int64, way *position) (key string, value []byte, ok bool) {
 	p := t.load(t.root)
 	for !p.leaf() {
 		i := 0
 		for ; i < len(p.slots) && rank >= p.children[i].count; i++ {
 			rank -= p.children[i].count
 		}
+		way.add(i)
 		p = t.load(p.children[i].node)
 	}
 	if rank < 0 || rank >= int64(len(p.slots)) {
@@ -134,6 +142,7 @@ func (t *Tree) At(rank int64) (key string, value []byte, ok bool) {
 		mem.Prefetch(&p.data[s.offset]) // the next pop takes a neighbor
 	}
 	key, value, _ = p.entry(int(rank))
+	way.end(key, int(rank), true)
 	return key, value, true
 }
 

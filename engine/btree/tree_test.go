@@ -213,3 +213,37 @@ func FuzzDecodePage(f *testing.F) {
 		}
 	})
 }
+
+// A cursor's writes are right whether they follow a read of the same key, of another, or none.
+func TestCursorIsLikeAMap(t *testing.T) {
+	c, want, rng := Cursor{Tree: New()}, map[string]string{}, rand.New(rand.NewPCG(1, 2))
+	for i := range 60_000 {
+		key := fmt.Sprint(rng.IntN(8000))
+		switch rng.IntN(4) {
+		case 0:
+			c.Get(key)
+		case 1:
+			key, _, _ = c.At(rng.Int64N(c.Len() + 1))
+		case 2:
+			c.Get(key + "5")
+		}
+		if i%100 == 0 {
+			c.Tree = c.Fork()
+		}
+		if rng.IntN(60_000) < i {
+			c.Delete(key)
+			delete(want, key)
+		} else {
+			want[key] = fmt.Sprintf("%0300d", i)
+			c.Set(key, []byte(want[key]))
+		}
+	}
+	for rank, key := range slices.Sorted(maps.Keys(want)) {
+		if got, value, _ := c.At(int64(rank)); got != key || string(value) != want[key] {
+			t.Fatalf("rank %d has %q, want %q", rank, got, key)
+		}
+	}
+	if c.Len() != int64(len(want)) {
+		t.Errorf("%d entries, want %d", c.Len(), len(want))
+	}
+}

@@ -16,12 +16,13 @@ type level struct {
 const usualDepth = 6
 
 // Set adds an entry or replaces its value. Both are copied.
-func (t *Tree) Set(key string, value []byte) {
+func (t *Tree) Set(key string, value []byte) { t.set(key, value, nil) }
+
+func (t *Tree) set(key string, value []byte, way *position) {
 	var buf [usualDepth]level
 	size := entrySize(key, value)
-	for {
-		path, p := t.ownPath(buf[:0], key)
-		i, found := p.search(key)
+	for ; ; way = nil {
+		path, p, i, found := t.ownPath(buf[:0], key, way)
 		if found {
 			t.removeEntry(path, p, i)
 		}
@@ -37,10 +38,11 @@ func (t *Tree) Set(key string, value []byte) {
 }
 
 // Delete removes an entry, if it exists.
-func (t *Tree) Delete(key string) {
+func (t *Tree) Delete(key string) { t.delete(key, nil) }
+
+func (t *Tree) delete(key string, way *position) {
 	var buf [usualDepth]level
-	path, p := t.ownPath(buf[:0], key)
-	i, found := p.search(key)
+	path, p, i, found := t.ownPath(buf[:0], key, way)
 	if !found {
 		return
 	}
@@ -67,16 +69,25 @@ func addCount(path []level, n int64) {
 	}
 }
 
-// ownPath makes the pages from the root to a key's leaf writable.
-func (t *Tree) ownPath(path []level, key string) (_ []level, leaf *page) {
+// ownPath makes the pages from the root to a key's leaf writable, and returns where the key is or belongs. It searches
+// unless the way is given.
+func (t *Tree) ownPath(path []level, key string, way *position) (_ []level, leaf *page, i int, found bool) {
 	p := t.own(&t.root)
 	for !p.leaf() {
-		i := p.childFor(key)
+		if way != nil {
+			i = int(way.at[len(path)])
+		} else {
+			i = p.childFor(key)
+		}
 		path = append(path, level{p, i})
 		p = t.own(&p.children[i].node)
 	}
+	if way != nil && len(p.slots) > 0 { // a page that could not be read again is empty
+		return path, p, int(way.at[len(path)]), way.found
+	}
 	mem.PrefetchSlice(p.slots)
-	return path, p
+	i, found = p.search(key)
+	return path, p, i, found
 }
 
 // own returns the page of a node for writing, replacing the node with a copy if another version created it.

@@ -51,13 +51,26 @@ func (c *Clock) Now() (Time, error) { return c.At(c.wall().UnixMilli()) }
 // At is Now for a caller that has read the wall clock, once for many events.
 func (c *Clock) At(milliseconds int64) (Time, error) {
 	for {
-		last := c.last.Load()
-		next := max(Time(last)+1, TimeAt(milliseconds))
+		next, issued := c.TryAt(milliseconds)
+		if issued {
+			return next, nil
+		}
 		if err := c.cover(next, 0); err != nil {
 			return 0, err
 		}
+	}
+}
+
+// TryAt is At for a caller that must not wait for the disk. It reports false if the ceiling is reached.
+func (c *Clock) TryAt(milliseconds int64) (Time, bool) {
+	for {
+		last := c.last.Load()
+		next := max(Time(last)+1, TimeAt(milliseconds))
+		if uint64(next) >= c.ceiling.Load() {
+			return next, false
+		}
 		if c.last.CompareAndSwap(last, uint64(next)) {
-			return next, nil
+			return next, true
 		}
 	}
 }

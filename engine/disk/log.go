@@ -58,6 +58,9 @@ func (l *Log) ReplaceTail(end Position, n int, tail []byte) (Position, bool) {
 // End returns the position after the last appended entry.
 func (l *Log) End() Position { return Position(l.buffer.end.Load()) }
 
+// Unflushed reports whether entries have yet to be written.
+func (l *Log) Unflushed() bool { return Position(l.written.Load()) < l.End() }
+
 // Flush returns once all entries appended before the call survive the death of the process and, under SyncAlways, a
 // power loss. Concurrent calls share writes and syncs. It returns ErrFailed if the store has failed.
 func (l *Log) Flush() error {

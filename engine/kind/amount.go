@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/big"
+	"math/bits"
 )
 
 // amount is an integer of any size. Nearly all fit an int64, and those cost no allocation.
@@ -77,13 +78,8 @@ func appendAmount(b []byte, a amount) []byte {
 		}
 		return append(append(b, sign), a.large.Bytes()...)
 	}
-	var full [8]byte
-	binary.BigEndian.PutUint64(full[:], uint64(a.small))
-	skip := 0
-	for skip < 7 && (full[skip] == 0 && full[skip+1] < 0x80 || full[skip] == 0xff && full[skip+1] >= 0x80) {
-		skip++
-	}
-	return append(b, full[skip:]...)
+	size := bits.Len64(uint64(a.small^a.small>>63))/8 + 1 // with room for the sign
+	return binary.BigEndian.AppendUint64(b, uint64(a.small)<<(64-8*size))[:len(b)+size]
 }
 
 // decodeAmount reads what appendAmount wrote. Every input is valid.

@@ -426,6 +426,17 @@ type OutlineRoom struct {
 // InTree reports whether the result keeps the base's tree.
 func (e *Edit) InTree() bool { return !e.cleared && e.base.Outline != nil }
 
+// OnlyElements returns the touched cells, and reports whether the edit does nothing but set and remove elements of one
+// type, without siblings.
+func (e *Edit) OnlyElements(kind Kind) (changed []Cell, ok bool) {
+	for i := range e.changed {
+		if c := &e.changed[i]; c.Name.Kind() != kind || len(c.Versions) > 1 {
+			return nil, false
+		}
+	}
+	return e.changed, e.context == nil && !e.cleared
+}
+
 // ResultInTree is Result in a room, for an edit that is InTree. What does not fit is allocated.
 func (e *Edit) ResultInTree(room *OutlineRoom) *Object {
 	e.beginResult(&room.object, room.context[:0])

@@ -42,10 +42,12 @@ type Object struct {
 // Tombstone reports whether the key does not exist: no cell of any type is alive. Cells of kind None may be, such as a
 // deadline that was set while another node removed the key.
 func (o *Object) Tombstone() bool {
-	if len(o.Cells) > 0 && o.Cells[len(o.Cells)-1].Name.Kind() != None {
-		return false
-	}
-	return o.Outline == nil || o.Outline.empty()
+	return !o.HasInlineElements() && (o.Outline == nil || o.Outline.empty())
+}
+
+// HasInlineElements reports whether an inline cell makes the key exist.
+func (o *Object) HasInlineElements() bool {
+	return len(o.Cells) > 0 && o.Cells[len(o.Cells)-1].Name.Kind() != None
 }
 
 // OrNone returns o, or nil if it is the empty object, which represents a forgotten key.

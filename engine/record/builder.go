@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
@@ -73,7 +74,7 @@ func (b *Builder) Object(context causal.Context) (*object.Object, error) {
 	b.unpin()
 	b.commit()
 	if b.err == nil {
-		b.cells.tree, b.cells.lastName = b.db.Tree(b.slot, b.cells.id), ""
+		b.cells.tree, b.cells.lastName = btree.Cursor{Tree: b.db.Tree(b.slot, b.cells.id)}, ""
 	}
 	if err := b.Err(); err != nil {
 		return nil, err
@@ -138,8 +139,8 @@ func (b *Builder) commit() {
 }
 
 func (b *Builder) unpin() {
-	if b.cells.tree != nil {
+	if b.cells.tree.Tree != nil {
 		b.cells.tree.Unpin()
-		b.cells.tree = nil
+		b.cells.tree = btree.Cursor{}
 	}
 }

@@ -18,6 +18,8 @@ type Limit interface {
 	Scan() bool
 	// MayRead reports whether so many bytes of a long string may be read.
 	MayRead(bytes int) bool
+	// MayReadLargeCell reports whether a cell above storage.MaxPacked may be read.
+	MayReadLargeCell() bool
 }
 
 // Cells is the object.Tree of a large collection. It is not safe for concurrent use.
@@ -27,7 +29,7 @@ type Limit interface {
 // about 6 bytes instead of 24.
 type Cells struct {
 	id     storage.TreeID
-	tree   *btree.Tree
+	tree   btree.Cursor
 	actors []causal.Actor // only ever appended to; stored in the record
 	arena  *object.Arena
 	limit  Limit // may be nil
@@ -59,7 +61,7 @@ func (c *Cells) Versions(name object.CellName) []causal.Version {
 
 // Each implements object.Tree.
 func (c *Cells) Each(from object.CellName, visit func(*object.Cell) bool) {
-	if c.tree != nil { // nil while a new tree is written
+	if c.tree.Tree != nil { // nil while a new tree is written
 		cell := c.newCell()
 		c.tree.Ascend(string(from), func(name string, value []byte) bool {
 			return c.next(cell, from, name, value) && visit(cell)
@@ -78,7 +80,11 @@ func (c *Cells) Back(before object.CellName, visit func(*object.Cell) bool) {
 // next decodes an entry into cell, and reports whether the scan that began at start includes it.
 func (c *Cells) next(cell *object.Cell, start object.CellName, name string, value []byte) bool {
 	cell.Name, cell.Versions = object.CellName(name), c.decode(cell.Versions[:0], value)
-	return cell.Name.Local() == start.Local() && (c.limit == nil || c.limit.Scan())
+	return cell.Name.Local() == start.Local() && c.mayScan(name)
+}
+
+func (c *Cells) mayScan(name string) bool {
+	return c.limit == nil || (c.limit.Scan() && (len(name) <= storage.MaxPacked || c.limit.MayReadLargeCell()))
 }
 
 // Rank implements object.Tree.
@@ -87,7 +93,7 @@ func (c *Cells) Rank(name object.CellName) int64 { return c.tree.Rank(string(nam
 // At implements object.Tree.
 func (c *Cells) At(rank int64) *object.Cell {
 	name, value, ok := c.tree.At(rank)
-	if !ok || (c.limit != nil && !c.limit.Scan()) {
+	if !ok || !c.mayScan(name) {
 		return nil
 	}
 	c.lastName, c.lastValue = object.CellName(name), value
@@ -103,6 +109,9 @@ func (c *Cells) newCell() *object.Cell {
 }
 
 func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version {
+	if len(value) > storage.MaxPacked && c.limit != nil && !c.limit.MayReadLargeCell() {
+		return append(versions, causal.Version{}) // the reader is stopped
+	}
 	for r := wire.NewReader(value); r.Len() > 0; {
 		head := r.Uvarint()
 		v := causal.Version{Dot: causal.Dot{Actor: c.actors[head/2]}}

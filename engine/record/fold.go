@@ -47,6 +47,9 @@ func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *o
 	case len(before.Versions) > 0:
 		to.Delete(string(after.Name))
 	}
+	if after.Name.Kind() != object.ZSet {
+		return
+	}
 	f.oldIndex = kind.AppendIndexName(f.oldIndex[:0], before.Name, before.Versions)
 	f.newIndex = kind.AppendIndexName(f.newIndex[:0], after.Name, after.Versions)
 	if bytes.Equal(f.oldIndex, f.newIndex) {
@@ -80,14 +83,15 @@ func Draft(o *object.Object, changed []object.Cell) *object.Object {
 	case o.Outline == nil && len(o.Cells) <= draftCells:
 		return o
 	case o.Outline == nil:
-		o = withTree(o, &Cells{tree: btree.New(), draft: true})
+		o = withTree(o, &Cells{tree: btree.Cursor{Tree: btree.New()}, draft: true})
 	case !CellsOf(o).draft:
 		base, outline := CellsOf(o), *o.Outline
-		outline.Tree = &Cells{tree: base.tree.Fork(), actors: slices.Clip(base.actors), limit: base.limit, draft: true}
+		fork := btree.Cursor{Tree: base.tree.Fork()}
+		outline.Tree = &Cells{tree: fork, actors: slices.Clip(base.actors), limit: base.limit, draft: true}
 		o.Outline = &outline
 	}
 	cells := CellsOf(o)
-	o = new(folder).fold(cells.tree, o)
+	o = new(folder).fold(&cells.tree, o)
 	cells.lastName = ""
 	return o
 }

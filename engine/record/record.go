@@ -162,7 +162,7 @@ func (c Codec) Decode(r storage.Record, h *Header, arena *Arena, limit Limit) (*
 		ok = attachText(o, h.Tree, textLen, r.Tree, limit)
 	default:
 		cells := arena.newCells()
-		cells.id, cells.tree, cells.arena, cells.limit = h.Tree, r.Tree, arena.objects(), limit
+		cells.id, cells.tree.Tree, cells.arena, cells.limit = h.Tree, r.Tree, arena.objects(), limit
 		o.Outline, ok = &cells.outline, cells.decodeOutline(outline, o.Context)
 	}
 	if !ok {
@@ -179,8 +179,8 @@ func Detach(o *object.Object) *object.Object {
 	if o == nil || o.Outline == nil {
 		return o
 	}
-	cells := &Cells{tree: btree.New(), actors: CellsOf(o).actors, outline: *o.Outline}
-	CellsOf(o).copyTo(cells.tree)
+	cells := &Cells{tree: btree.Cursor{Tree: btree.New()}, actors: CellsOf(o).actors, outline: *o.Outline}
+	CellsOf(o).copyTo(&cells.tree)
 	out := *o
 	out.Outline, cells.outline.Tree = &cells.outline, cells
 	return &out

@@ -50,7 +50,7 @@ var examples = rapid.Custom(func(t *rapid.T) (x example) {
 	switch rapid.SampledFrom([]string{"inline", "cells", "blocks", "tombstone"}).Draw(t, "layout") {
 	case "cells":
 		tree := btree.New()
-		if flat = new(folder).fold(tree, withTree(flat, &Cells{tree: tree})); flat.Outline != nil {
+		if flat = new(folder).fold(tree, withTree(flat, &Cells{tree: btree.Cursor{Tree: tree}})); flat.Outline != nil {
 			x.Tree = tree
 		}
 	case "blocks":

@@ -75,11 +75,16 @@ func (w *Writer) PutHint(old *Stored, h *Hint) []byte {
 }
 
 func (w *Writer) put(old *Stored, o *object.Object, h *Header) []byte {
+	return w.putOver(old, Digest(old.Object), o, h)
+}
+
+// putOver replaces a record whose object had the digest before.
+func (w *Writer) putOver(old *Stored, before causal.Digest, o *object.Object, h *Header) []byte {
 	w.buf = w.buf[:0]
 	if o.OrNone() != nil || (h != nil && len(h.Debts) > 0) {
 		w.buf = CodecOf(w.db).Append(w.buf, o, h)
 	}
-	leaf := object.MerkleLeaf(old.Key.Key, Digest(old.Object)) ^ object.MerkleLeaf(old.Key.Key, Digest(o))
+	leaf := object.MerkleLeaf(old.Key.Key, before) ^ object.MerkleLeaf(old.Key.Key, Digest(o))
 	if mutant.TreesMissMerges && o.Birth == 0 {
 		leaf = 0
 	}
@@ -133,7 +138,7 @@ func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*ob
 		cells := CellsOf(o)
 		w.batch.EditTree(slot, cells.id)
 		flat := w.folder.fold(&w.batch, o)
-		w.batch.Prepare(cells.tree)
+		w.batch.Prepare(cells.tree.Tree)
 		if flat.Outline == nil {
 			return flat, 0
 		}

@@ -61,7 +61,7 @@ func (db *DB) Clear() error {
 	return db.Sync()
 }
 
-// apply is the only function that changes the data, for commits and for recovery. The caller holds the latches. spans
+// apply changes the data, for commits and for recovery. The caller holds the latches. spans
 // are those of the batch, or nil.
 func (db *DB) apply(ops []byte, spans []span, sequence uint64) error {
 	for r := wire.NewReader(ops); r.Len() > 0; {
@@ -133,6 +133,11 @@ func (d *dataset) treeToChange(r *wire.Reader) *tree {
 	if r.Failed() || slot >= object.Slots {
 		return nil
 	}
+	return d.changeTree(slot, id)
+}
+
+// changeTree returns a tree that is about to change.
+func (d *dataset) changeTree(slot object.Slot, id TreeID) *tree {
 	t := d.tree(slot, id)
 	for _, s := range d.snapshots {
 		s.keepTree(t)

@@ -62,16 +62,22 @@ const maxKept = 1 << 20
 
 // Reset empties the batch.
 func (b *Batch) Reset() {
+	b.resetIndex()
+	b.ops = b.ops[:0]
+	if cap(b.ops) > maxKept {
+		b.ops, b.spans, b.hashes = nil, nil, nil
+	}
+}
+
+// resetIndex forgets all but the bytes of the operations.
+func (b *Batch) resetIndex() {
 	for i := range b.spans {
 		if s := &b.spans[i]; s.base != nil {
 			s.base.Unpin()
 			s.base, s.fork = nil, nil
 		}
 	}
-	if cap(b.ops) > maxKept {
-		b.ops, b.spans, b.hashes = nil, nil, nil
-	}
-	b.ops, b.spans, b.hashes, b.chunks, b.latches = b.ops[:0], b.spans[:0], b.hashes[:0], b.chunks[:0], 0
+	b.spans, b.hashes, b.chunks, b.latches = b.spans[:0], b.hashes[:0], b.chunks[:0], 0
 }
 
 // Put replaces a record, or deletes it if value is empty. before are its old flags, and leaf is the XOR of its old and

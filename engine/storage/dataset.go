@@ -35,7 +35,7 @@ type dataset struct {
 
 // partition is the records and trees of a range of slots.
 type partition struct {
-	// The latch guards all fields. It is held for single lookups and commits, never while a caller's code runs.
+	// The latch guards all fields. It is held for single lookups and commits, or by a Latched.
 	sync.Mutex
 	table *hashTable
 	used  [2]object.SlotSet // the slots that have a group, by space

@@ -141,6 +141,9 @@ func (db *DB) Flush() error {
 	return nil
 }
 
+// Unflushed reports whether commits have yet to be written to the log.
+func (db *DB) Unflushed() bool { return db.log != nil && db.log.Unflushed() }
+
 // Sync blocks until all commits so far are on disk.
 func (db *DB) Sync() error {
 	if db.log == nil {

@@ -137,8 +137,12 @@ func (db *DB) Tree(slot object.Slot, id TreeID) *btree.Tree {
 	return d.tree(slot, id).Pin()
 }
 
-// Prefetch loads what writes of keys will read into the CPU cache.
-func (db *DB) Prefetch(keys []Key) {
+// Prefetch loads what reads or writes of keys will touch into the CPU cache.
+func (db *DB) Prefetch(keys []Key, writes bool) {
+	if !writes {
+		db.byPartition(keys, false, func(*dataset, *partition, int) {})
+		return
+	}
 	groups := &db.data.Load().groups
 	for i := range keys {
 		mem.Prefetch(&groups[keys[i].Group])

@@ -20,14 +20,15 @@ type absences struct {
 	clears  atomic.Uint32
 }
 
-// count counts a committed write.
-func (a *absences) count(e *entry, now int64) {
+// counter returns what to increment after a write has committed, or nil.
+func (a *absences) counter(e *entry, now int64) *atomic.Uint32 {
 	switch bucket := &a.buckets[e.Key.Hash%absenceBuckets]; {
 	case e.size == 0:
-		bucket.removed.Add(1)
+		return &bucket.removed
 	case e.origin != reindexed && e.absent(now):
-		bucket.created.Add(1)
+		return &bucket.created
 	}
+	return nil
 }
 
 // absent reports whether the key was missing, deleted or expired before the function ran.

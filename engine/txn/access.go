@@ -25,6 +25,7 @@ type Access struct {
 	background *Background // usually nil
 	ahead      Prefetch
 	locked     bool // see Runner.LockKeys
+	inPlace    bool // see InPlace
 
 	entries []*entry
 	byName  map[entryName]*entry // nil while there are few
@@ -176,6 +177,11 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 }
 
 func (access *Access) newDot(of *object.Object) causal.Dot {
+	if access.inPlace {
+		now, issued := access.base.DB.Clock().TryAt(access.opts.Now)
+		access.mayContinue(!issued)
+		return access.base.dotAt(of, now)
+	}
 	dot, err := access.base.NewDot(of, access.opts.Now)
 	if err != nil {
 		access.fail(err)
@@ -238,7 +244,12 @@ func (access *Access) Changed(key object.Key) bool {
 
 // Observe advances the store's clock past a context supplied by a client, so that the task's later writes are newer. It
 // fails with causal.ErrDrift if the context has times in the future.
-func (access *Access) Observe(c causal.Context) error { return access.base.Observe(c.Newest()) }
+func (access *Access) Observe(c causal.Context) error {
+	if declined := access.declineInPlace(); declined {
+		return ErrRestart
+	}
+	return access.base.Observe(c.Newest())
+}
 
 // resume returns an edit, advanced to the current command.
 func (access *Access) resume(e *object.Edit) *object.Edit {

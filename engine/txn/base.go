@@ -76,13 +76,17 @@ func (b *Base) NewDot(of *object.Object, at int64) (causal.Dot, error) {
 		b.DB.Fail(err)
 		return causal.Dot{}, err
 	}
+	return b.dotAt(of, now), nil
+}
+
+func (b *Base) dotAt(of *object.Object, now causal.Time) causal.Dot {
 	dot := causal.Dot{Actor: causal.Actor{Node: b.DB.Node(), Birth: now}, Time: now}
 	if of != nil && of.Birth != 0 {
 		dot.Birth = of.Birth
 	} else if mutant.ReusesForgottenEpochs && of == nil {
 		dot.Birth = 1
 	}
-	return dot, nil
+	return dot
 }
 
 // Observe advances the clock past a time from another node.

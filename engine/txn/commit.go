@@ -42,8 +42,8 @@ func (r *Runner) Commit(g *GroupCommit) error {
 		if e.reported() {
 			*e.part.Changes = append(*e.part.Changes, e.change)
 		}
-		if access.standalone {
-			base.absences.count(e, access.opts.Now)
+		if counter := base.absences.counter(e, access.opts.Now); access.standalone && counter != nil {
+			counter.Add(1)
 		}
 		g.note(base, e)
 	}
@@ -65,19 +65,26 @@ func (g *GroupCommit) note(base *Base, e *entry) {
 		}
 		return
 	}
-	if !e.visible() {
-		return
-	}
-	content, watched := object.CompareRevisions(e.Object, e.result)
-	if content && e.edit != nil {
-		g.changes += e.edit.Changes()
-	}
-	if content && e.origin != notReplaced && e.origin != renamed {
-		g.changes++
-	}
+	changes, watched := e.changes()
+	g.changes += changes
 	if watched && base.Observer.On() {
 		g.observed = append(g.observed, Observed{Key: e.Key.Key, Digest: record.Digest(e.result), By: e.part.Origin})
 	}
+}
+
+// changes returns how many changes an object's write counts as, and whether client-side caches must learn of it.
+func (e *entry) changes() (n int, watched bool) {
+	if !e.visible() {
+		return 0, false
+	}
+	content, watched := object.CompareRevisions(e.Object, e.result)
+	if content && e.edit != nil {
+		n = e.edit.Changes()
+	}
+	if content && e.origin != notReplaced && e.origin != renamed {
+		n++
+	}
+	return n, watched
 }
 
 // visible reports whether clients may notice the change of an object. They do not notice a reaped tombstone.
@@ -85,8 +92,14 @@ func (e *entry) visible() bool {
 	return (storage.FlagsOf(e.Value)|e.flags)&storage.Live != 0 && e.origin != reindexed
 }
 
-// Flush makes the group's commits durable, publishes them, and empties it. The caller must still hold their shards.
-// After an error the commits are in doubt.
+// Absorb moves another group's commits, which were made in place, into g.
+func (g *GroupCommit) Absorb(o *GroupCommit) {
+	g.wrote, g.changes = g.wrote || o.wrote, g.changes+o.changes
+	o.wrote, o.changes = false, 0
+}
+
+// Flush makes the group's commits durable, publishes them, and empties it. Unless they were made in place, the caller
+// must still hold their shards. After an error the commits are in doubt.
 func (g *GroupCommit) Flush(base *Base) error {
 	err := base.DB.Flush()
 	if err == nil && g.wrote {

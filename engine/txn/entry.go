@@ -89,6 +89,9 @@ func (access *Access) entryIn(space storage.Space, key object.Key) *entry {
 	if e := access.known(key, space); e != nil {
 		return e
 	}
+	if declined := access.declineInPlace(); declined {
+		return &entry{}
+	}
 	e := access.entryArena.New()
 	if err := access.load(&e.Stored, space, key); err != nil {
 		access.fail(err)

@@ -21,7 +21,7 @@ const ScanLimit = 4096
 // MayAllocate reports whether the function may build a value of the given size here. If not, it must return, and is
 // restarted.
 func (access *Access) MayAllocate(bytes int64) bool {
-	return access.mayContinue(bytes > int64(access.base.LongBytes))
+	return access.mayContinue(bytes > int64(access.base.LongBytes) || (access.inPlace && bytes > maxInPlaceBytes))
 }
 
 // mayTouch is MayAllocate for a number of cells to change.
@@ -35,6 +35,9 @@ func (access *Access) mayContinue(expensive bool) bool {
 	}
 	return access.failed == nil
 }
+
+// declineInPlace stops a function that runs in place, and reports whether it did.
+func (access *Access) declineInPlace() bool { return access.inPlace && !access.mayContinue(true) }
 
 // AllowLongScan declares that a write may scan many cells, and can be restarted if it does.
 func (access *Access) AllowLongScan() { access.longScan = true }
@@ -82,6 +85,9 @@ type limit Access
 func (l *limit) Scan() bool {
 	l.scanned++
 	access := (*Access)(l)
+	if l.inPlace {
+		return access.mayContinue(l.scanned > maxInPlaceScan)
+	}
 	if l.longScan && !l.opts.ReadOnly {
 		return access.mayTouch(l.scanned)
 	}
@@ -92,6 +98,9 @@ func (l *limit) Scan() bool {
 func (l *limit) MayRead(bytes int) bool {
 	return bytes <= l.base.LongBytes || (*Access)(l).mayContinue(true)
 }
+
+// MayReadLargeCell implements record.Limit.
+func (l *limit) MayReadLargeCell() bool { return !(*Access)(l).declineInPlace() }
 
 // Background holds the hooks of a function that runs on its own goroutine. Such a function may finish its task early,
 // so that its first results are sent while it produces more.

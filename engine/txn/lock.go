@@ -44,6 +44,9 @@ func (r *Runner) WithinLocks() bool {
 // get reads a record. A writer waits for a transaction that has locked it, and a reader while that is being applied.
 // Where others would wait with it, the function is restarted instead.
 func (access *Access) get(key *storage.Key) (storage.Record, error) {
+	if declined := access.declineInPlace(); declined {
+		return storage.Record{}, ErrRestart
+	}
 	access.pace()
 	if lock := &access.base.Committing; lock.Covers(key) && !access.locked {
 		if waits := !access.opts.ReadOnly || access.base.DB.Applying(key); waits && access.opts.MayRestart {

@@ -53,6 +53,13 @@ func (p *Prefetch) AddFunc(fn Func) {
 	}
 }
 
+// AddElement adds a member or field of the latest key: see ElementKeyed.
+func (p *Prefetch) AddElement(name, score []byte) {
+	if len(name) <= maxElementName {
+		p.elements.all = append(p.elements.all, element{p.keys[len(p.keys)-1], name, score})
+	}
+}
+
 // Len returns the number of keys.
 func (p *Prefetch) Len() int { return len(p.keys) }
 
@@ -65,11 +72,11 @@ func (p *Prefetch) End() Mark { return Mark{len(p.keys), len(p.elements.all)} }
 // ReadCold reads the records that are on disk only.
 func (p *Prefetch) ReadCold(db *storage.DB) { p.cold.Fill(db, p.keys) }
 
-// Warm loads the keys between two marks into the CPU cache, for the writers that run next.
-func (p *Prefetch) Warm(db *storage.DB, from, to Mark) {
+// Warm loads the keys between two marks into the CPU cache, for the functions that run next.
+func (p *Prefetch) Warm(db *storage.DB, from, to Mark, writes bool) {
 	p.next = from.keys
 	if to.keys-from.keys > 1 {
-		db.Prefetch(p.keys[from.keys:to.keys])
+		db.Prefetch(p.keys[from.keys:to.keys], writes)
 	}
 	p.elements.warm(db, p.elements.all[from.elements:to.elements])
 }

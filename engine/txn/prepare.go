@@ -91,10 +91,9 @@ func (access *Access) isLong(o *object.Object) bool {
 	return size > limit && (o.Text() == nil || o.Text().ToWrite() > limit)
 }
 
-// encode adds an entry to the writer's batch, and sets its Change.
-func (access *Access) encode(e *entry) {
+// put adds an entry to the writer's batch, and returns its record.
+func (access *Access) put(e *entry) (value []byte) {
 	base := access.base
-	var value []byte
 	switch {
 	case e.isHint():
 		value = access.writer.PutHint(&e.Stored, e.hint.OrNone())
@@ -104,6 +103,12 @@ func (access *Access) encode(e *entry) {
 		value = access.writer.Put(&e.Stored, e.result, access.opts.Now)
 	}
 	e.flags, e.size = storage.FlagsOf(value), len(value)
+	return value
+}
+
+// encode is put, and also sets the entry's Change.
+func (access *Access) encode(e *entry) {
+	base, value := access.base, access.put(e)
 	if base.DB.NearlyFull() {
 		base.DB.NoteRemoved(max(0, content(e.Object)-content(e.result)))
 	}

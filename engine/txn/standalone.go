@@ -15,6 +15,9 @@ import (
 // Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks, and in
 // functions with several commands, where the next command might change an object that one has moved.
 func (access *Access) Standalone() bool {
+	if declined := access.declineInPlace(); declined {
+		return false
+	}
 	return access.standalone && !access.opts.ReadOnly && !access.opts.AnyFallback && !access.multiCommand
 }
 

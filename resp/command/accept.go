@@ -66,10 +66,7 @@ func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	reply := c.Reply[:0]
 	*c = cluster.Command{} // a literal with fields would be built on the stack and copied
 	c.Args, c.FirstKey, c.LastKey, c.KeyStep, c.Slot = args, first, last, step, slot
-	c.Mode, c.Reply, c.Element = spec.ModeFor(args), reply, spec.Element
-	if c.Element < 0 {
-		c.Element += len(args)
-	}
+	c.Mode, c.Reply, c.Element = spec.ModeFor(args), reply, spec.elementAt(args)
 	if last > first {
 		c.Mode |= cluster.Atomic
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp"
 )
@@ -32,13 +33,31 @@ type Call struct {
 
 	longestReply int
 	measured     bool // WillBeTooLong has measured the reply
+	lookups      lookups
+}
+
+// lookups are keyspace hits and misses that are not yet in the statistics.
+type lookups struct{ hits, misses int64 }
+
+func (l lookups) addTo(s *stats) {
+	if l.hits > 0 {
+		s.Hits.Add(l.hits)
+	}
+	if l.misses > 0 {
+		s.Misses.Add(l.misses)
+	}
 }
 
 // Spec returns the command's Spec.
 func (c *Call) Spec() *Spec { return c.spec }
 
 // Key returns argument i as a key in the selected database.
-func (c *Call) Key(i int) object.Key { return c.Command.Key(i) }
+func (c *Call) Key(i int) object.Key {
+	if c.Command.Args == nil {
+		return object.Key{DB: c.DB, Name: mem.AsString(c.Args[i])} // in a Run, nothing retains it
+	}
+	return c.Command.Key(i)
+}
 
 // Lookup returns the object that a client sees at key, or nil. It counts a keyspace hit or miss for INFO; a command
 // that reads a key only to change it uses Access.Object.
@@ -54,10 +73,10 @@ func (c *Call) LookupRaw(key object.Key) (o, raw *object.Object) {
 	switch {
 	case c.Command.Silent: // not a client's lookup
 	case o == nil:
-		c.Handler.Stats.Misses.Add(1)
+		c.lookups.misses++
 		c.emitMiss(key)
 	default:
-		c.Handler.Stats.Hits.Add(1)
+		c.lookups.hits++
 	}
 	return o, raw
 }

@@ -136,6 +136,9 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	call.Access, call.Args, call.DB, call.Reply.Buf, call.Reply.Proto = access, c.Args, c.DB, c.Reply, c.Proto
 	call.Settings, call.spec, call.Handler, call.Command, call.longestReply = h.Settings(), spec, h, c, longestReply
 	call.run()
+	if !access.Stopped() {
+		call.lookups.addTo(&h.Stats)
+	}
 	c.Reply = call.Reply.Buf
 	if call.Pieces != nil {
 		pieces := cluster.Pieces(append(call.Pieces[1:], c.Reply))
@@ -146,18 +149,19 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	if c.FollowerRead {
 		return // the coordinator counts the access: see Read
 	}
-	if h.Hot.Sampled() {
-		for key := range c.Keys {
-			h.Hot.Note(key, spec.Flags&WriteFlag != 0, access.Now())
-		}
+	for key := range c.Keys {
+		h.noteUse(access, key, spec, c.Mode&cluster.NoTouch == 0)
 	}
-	if table := h.Usage.Table(); table != nil && c.Mode&cluster.NoTouch == 0 {
-		for key := range c.Keys {
-			// A new key has the time of its write. Its entry, or an absent key's, would only make others look used.
-			if table.Mode() != keyspace.Recency || !access.WasAbsent(key) {
-				table.Touch(key, access.Now())
-			}
-		}
+}
+
+// noteUse records a command's use of a key for HOTKEYS and, with touch, for eviction.
+func (h *Handler) noteUse(access *engine.Access, key object.Key, spec *Spec, touch bool) {
+	if h.Hot.Sampled() {
+		h.Hot.Note(key, spec.Flags&WriteFlag != 0, access.Now())
+	}
+	// A new key has the time of its write. Its entry, or an absent key's, would only make others look used.
+	if table := h.Usage.Table(); table != nil && touch && (table.Mode() != keyspace.Recency || !access.WasAbsent(key)) {
+		table.Touch(key, access.Now())
 	}
 }
 

@@ -79,6 +79,8 @@ type Spec struct {
 	// AllowFollowerRead lets a single-key read run on the replica that the client is connected to. That pays off for
 	// small objects, on which replicas usually agree.
 	AllowFollowerRead bool
+	// InPlace lets a command without the flag Fast run in place, because it is fast with a single small key.
+	InPlace bool
 	// ModeOf, if set, replaces Mode and computes it from the arguments. Only their number has been validated.
 	ModeOf func(args [][]byte) cluster.Mode
 	// Run executes a keyed command at the coordinator of its slot, or within a transaction. It must not block.
@@ -118,6 +120,7 @@ type Spec struct {
 	fullName string           // "get", or "client|id" for a subcommand
 	Parent   *Spec            // the container of a subcommand, or nil
 	oneKey   bool             // the first argument is the only key
+	inPlace  bool             // see MayRunInPlace
 	children map[string]*Spec // Subcommands by name
 }
 
@@ -172,6 +175,14 @@ func (s *Spec) ModeFor(args [][]byte) cluster.Mode {
 		return s.ModeOf(args)
 	}
 	return s.Mode
+}
+
+// elementAt returns the position of Element in args, or 0 if there is none.
+func (s *Spec) elementAt(args [][]byte) int {
+	if s.Element < 0 {
+		return s.Element + len(args)
+	}
+	return s.Element
 }
 
 // Keys returns the inclusive range of key positions in a command. first is 0 if it has no keys or an invalid key count.

@@ -35,6 +35,7 @@ func (t *Table) index(specs []Spec, parent *Spec) map[string]*Spec {
 			s.fullName = parent.Name + "|" + s.Name
 		}
 		s.oneKey = s.FirstKey == 1 && s.LastKey == 1 && s.KeyStep <= 1 && s.NumKeys == 0 && s.Keyword == ""
+		s.inPlace = (s.Flags&Fast != 0 || s.InPlace) && s.FirstKey == 1 && s.Run != nil && s.NeedsMayWait == nil
 		s.Category = implied(s.Flags, s.Category)
 		if names[s.Name] != nil {
 			panic("command: two specs for " + s.fullName)

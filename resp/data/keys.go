@@ -50,7 +50,7 @@ func KeySpecs() []command.Spec {
 	}
 	return []command.Spec{
 		many(command.Spec{
-			Name: "del", Usage: "<key> ...",
+			Name: "del", InPlace: true, Usage: "<key> ...",
 			Flags:    command.WriteFlag,
 			KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete},
 			Since:    "1.0.0", Mode: repeatable, Run: del,

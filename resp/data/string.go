@@ -133,14 +133,14 @@ func StringSpecs() []command.Spec {
 			Summary: "Sets the values of one or more keys, all at once, if none of the keys exists.",
 		},
 		{
-			Name: "psetex", Usage: "<key> <milliseconds> <value>",
+			Name: "psetex", InPlace: true, Usage: "<key> <milliseconds> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.6.0",
 			Mode: sets, Run: pSetEx,
 			Summary: "Sets both string value and expiration time in milliseconds of a key. The key is created if it " +
 				"doesn't exist.",
 		},
 		{
-			Name: "set",
+			Name: "set", InPlace: true,
 			Usage: "<key> <value> [NX|XX|" + comparisonUsage + "] [GET] [" + expiryUsage + "|KEEPTTL] " +
 				"[CONTEXT <token>]",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "1.0.0", ModeOf: setMode, Run: set,
@@ -150,7 +150,7 @@ func StringSpecs() []command.Spec {
 			Summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
 		},
 		{
-			Name: "setex", Usage: "<key> <seconds> <value>",
+			Name: "setex", InPlace: true, Usage: "<key> <seconds> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.0.0",
 			Mode: sets, Run: setEx,
 			Summary: "Sets the string value and expiration time of a key. Creates the key if it doesn't exist.",

@@ -17,8 +17,9 @@
 //
 // # Two examples
 //
-// SET: gatherKeyed turns it into a cluster.Command, and execute passes that to Cluster.Execute. The slot's coordinator
-// calls command.Handler.Run, which calls the Spec.Run of SET. Once the write has its quorum, sendReplies replies.
+// SET in a cluster: gatherKeyed turns it into a cluster.Command, and execute passes that to Cluster.Execute. The slot's
+// coordinator calls command.Handler.Run, which calls the Spec.Run of SET. Once the write has its quorum, sendReplies
+// replies.
 //
 // MULTI over two slots: gatherOne queues each command with transaction.Queue. At EXEC, gatherExec cannot pack the queue
 // into one keyed command, so the segment ends. dispatch reaches exec, which calls transaction.Exec.Start; the comment
@@ -26,11 +27,12 @@
 //
 // # The ways a command can run
 //
-// The pipeline submits all keyed commands in the same way. Package cluster chooses among the first four ways, and
-// package transaction switches to the last two while a transaction runs. cluster/DESIGN.md says which ways are only
-// optimizations.
+// Unless they run in place, the pipeline submits all keyed commands alike. Package cluster chooses among the next four
+// ways, and package transaction switches to the last two while a transaction runs. cluster/DESIGN.md says which ways
+// are only optimizations.
 //
 //	way                  used for                       reason                              where
+//	in place             one small key, no peers        no task, no copies                  inplace.go
 //	standalone           keys of one slot, no peers     no route, plan or quorum            cluster
 //	local coordinator    keys of one slot               base case: no lock, group commit    gatherKeyed
 //	remote coordinator   the same, at another node      one node orders a slot's writes     cluster

@@ -13,13 +13,14 @@ import (
 // gather collects the next segment: the commands up to the first one that must wait for its predecessors.
 func (p *pipeline) gather() {
 	limit := p.segmentLimit()
-	for p.next < len(p.batch) && !p.s.Close && !p.ended && p.used < limit &&
+	for p.next < len(p.batch) && !p.s.Close && !p.ended && p.used+p.inPlace.Len() < limit &&
 		len(p.buffered) < maxBuffered && !p.paused() {
 		args := p.batch[p.next]
 		p.next++
 		p.muted = p.s.NextMuted()
 		p.gatherOne(args, p.s.Quorum)
 	}
+	p.runInPlace()
 }
 
 // gatherOne checks one command, and then queues it for EXEC, collects it, runs it, or ends the segment with it.
@@ -36,6 +37,14 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		return
 	}
 	p.h.Accept(p.s, spec, args)
+	if p.mayRunInPlace(spec, args, choice) {
+		p.recorder.Ran(spec, args)
+		if room := p.inPlace.Add(spec, args); !room {
+			p.runInPlace()
+		}
+		return
+	}
+	p.runInPlace()
 	if p.s.Tracker != nil {
 		p.owner.TrackReads(p.s, spec, args)
 	}
@@ -62,7 +71,7 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		replyStart := p.beginReply()
 		spec.Local(&p.request)
 		p.endReply(spec, replyStart)
-	case p.used > 0:
+	case p.used > 0 || p.inPlace.unflushed:
 		p.setRequest(spec, args, choice)
 		p.ended = true
 	default:
@@ -103,6 +112,7 @@ func (p *pipeline) gatherExec(exec *command.Spec, args [][]byte, choice ring.Quo
 
 // reject replies to a command that is not run.
 func (p *pipeline) reject(spec *command.Spec, refusal string) {
+	p.runInPlace()
 	replyStart := p.beginReply()
 	p.h.Reject(p.s, spec, refusal)
 	p.endReply(nil, replyStart)
@@ -134,10 +144,15 @@ func (p *pipeline) gatherKeyed(spec *command.Spec, args [][]byte, choice ring.Qu
 			return
 		}
 	}
+	p.collect(spec, args, slot, choice, p.muted)
+	p.recorder.Ran(spec, args)
+}
+
+// collect adds a keyed command and its reply to the segment.
+func (p *pipeline) collect(spec *command.Spec, args [][]byte, slot object.Slot, choice ring.Quorum, silent bool) {
 	c := p.add(spec, args, slot, choice)
 	c.Mode |= cluster.Paged
-	p.items = append(p.items, item{spec: spec, command: c, silent: p.muted})
-	p.recorder.Ran(spec, args)
+	p.items = append(p.items, item{spec: spec, command: c, silent: silent})
 }
 
 // add appends a command, with the session's current state, to those that execute will submit.

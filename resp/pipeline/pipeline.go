@@ -35,6 +35,7 @@ type pipeline struct {
 	copied  int   // size of batch if copyBatch has copied it
 	large   int64 // size of the batch if it reaches largeBatch; otherwise 0
 
+	inPlace  inPlace
 	commands []*cluster.Command // every command allocated so far, for reuse
 	used     int                // how many belong to the current segment
 	touched  int                // how many the batch has used
@@ -114,7 +115,7 @@ func (p *pipeline) run() flow {
 // execute submits the segment's keyed commands to the cluster.
 func (p *pipeline) execute() flow {
 	if p.used == 0 {
-		return proceed
+		return p.awaitFlush()
 	}
 	if p.large > 0 {
 		p.taken = p.owner.budget.acquire(p.large)
@@ -127,6 +128,7 @@ func (p *pipeline) executed() { p.resumeAfter(p.finishSegment()) }
 
 // finishSegment sends the replies of the segment, and runs the command that ended it.
 func (p *pipeline) finishSegment() flow {
+	p.checkFlush()
 	next := p.sendReplies()
 	if next == suspended || !p.ended {
 		return next

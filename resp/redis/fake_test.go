@@ -37,6 +37,8 @@ type fakeCluster struct {
 	status  cluster.Status
 	// async finishes batches on another goroutine.
 	async bool
+	// tasksOnly keeps commands from running in place.
+	tasksOnly bool
 	// fail is the error of a command, when not nil.
 	fail func(*cluster.Command) error
 	// forwarded, if not nil, answers the commands that are forwarded to other nodes.
@@ -96,6 +98,15 @@ func (c *fakeCluster) SerialLeader(object.Slot) string     { return "" }
 func (c *fakeCluster) SerialStatus() cluster.SerialStatus  { return cluster.SerialStatus{} }
 
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
+
+func (c *fakeCluster) BeginStandalone(ring.Quorum) (*engine.Store, uint32) {
+	if c.tasksOnly {
+		return nil, 0
+	}
+	return c.store, 0
+}
+
+func (c *fakeCluster) EndStandalone(uint32) {}
 
 func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 	return c.Standalone() && c.store.ViewAtOnce(funcs)

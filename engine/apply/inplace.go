@@ -1,0 +1,93 @@
+package apply
+
+import (
+	"github.com/kindredkv/kindred/engine/txn"
+)
+
+// InPlace runs small commands of a standalone store on the caller's goroutine, without tasks: see txn.InPlace. For a
+// write it keeps the lock of an idle shard, so that no drainer can start. If the shard is busy, it declines.
+type InPlace struct {
+	*txn.InPlace
+	all   *Shards
+	owned *shard // whose lock it has, or nil
+}
+
+// InPlace returns nil if the store allows none now. Otherwise the result must be closed.
+func (all *Shards) InPlace() *InPlace {
+	if !all.base.AllowsInPlace() {
+		return nil
+	}
+	if p, ok := all.inPlacePool.Get().(*InPlace); ok {
+		return p
+	}
+	return &InPlace{InPlace: txn.NewInPlace(all.base), all: all}
+}
+
+// Run is txn.InPlace.Run, with the shard that it needs. No result may leave the node before Shards.Flush of f.
+func (p *InPlace) Run(i int, fn txn.Func, writes bool, f *Flush) bool {
+	if sh := p.all.shard(p.Slot(i)); writes && sh != p.owned {
+		if owned := p.own(sh); !owned {
+			return false
+		}
+	}
+	return p.InPlace.Run(i, fn, writes, &f.commit)
+}
+
+func (p *InPlace) own(sh *shard) bool {
+	p.Unlatch()
+	p.disown()
+	sh.mu.Lock()
+	p.owned = sh
+	return !sh.draining && !sh.dead && len(sh.slowRuns) == 0 && p.all.base.AllowsInPlace()
+}
+
+func (p *InPlace) disown() {
+	if p.owned != nil {
+		p.owned.mu.Unlock()
+		p.owned = nil
+	}
+}
+
+// Close releases all locks.
+func (p *InPlace) Close() {
+	p.End()
+	p.disown()
+	p.all.inPlacePool.Put(p)
+}
+
+// Flush is what commands that ran in place have yet to make durable. The zero value is ready to use.
+type Flush struct {
+	// Err is set by Shards.Flush. If it is not nil, the writes are in doubt and all results must be discarded.
+	Err error
+
+	commit txn.GroupCommit
+	done   func()
+}
+
+// Flush makes durable what commands have read and written in place, and returns true. But if the store is held and
+// done is not nil, it may return false, and call done after one flush for all who have waited for the release.
+func (all *Shards) Flush(f *Flush, done func()) bool {
+	if f.done = done; done != nil && all.base.DB.Unflushed() {
+		if queued := all.flushes.Add(f, all); queued {
+			return false
+		}
+	}
+	f.Err = f.commit.Flush(all.base)
+	return true
+}
+
+func (all *Shards) releaseFlushes() {
+	waiting := all.flushes.Take()
+	if len(waiting) > 0 {
+		group := &waiting[0].commit
+		for _, f := range waiting[1:] {
+			group.Absorb(&f.commit)
+		}
+		err := group.Flush(all.base)
+		for _, f := range waiting {
+			f.Err = err
+			f.done()
+		}
+	}
+	all.flushes.Recycle(waiting)
+}

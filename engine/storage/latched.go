@@ -1,0 +1,110 @@
+package storage
+
+import (
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// Latched reads and commits while it keeps a latch, so that consecutive commands share one acquisition and one log
+// entry. Their changes reach the log before the latch is released, and so before anybody else can see them.
+//
+// Its user must call nothing that takes a latch, and must be the only writer of the slots that it changes.
+type Latched struct {
+	batch    *Batch
+	d        *dataset
+	held     latchSet
+	applied  int    // the bytes of batch that are applied, and not yet logged
+	sequence uint64 // of those changes; 0 before the first
+
+	// Between BeginTree and EndTree.
+	tree   *tree
+	cursor *btree.Cursor
+}
+
+// Latched returns the means to commit b under a latch that is kept.
+func (b *Batch) Latched() Latched { return Latched{batch: b} }
+
+// Get takes a key's latch if necessary, and returns its record, or false if that would mean waiting or reading the
+// disk. The value is valid until the next change. The tree is not pinned, and is valid while the latch is kept.
+func (l *Latched) Get(key *Key, r *Record) (ok bool) {
+	db, slot := l.batch.db, SlotOf(key.Group)
+	if l.held&db.latchOf(slot) == 0 {
+		l.acquire(db.latchOf(slot))
+	}
+	r.Value, ok = l.d.resident(l.d.partition(slot), key)
+	if !ok || db.applying.Held() {
+		return false
+	}
+	if id := TreeOf(r.Value); id != 0 {
+		r.Tree = l.d.tree(slot, id).Current()
+	}
+	return true
+}
+
+func (l *Latched) acquire(latches latchSet) {
+	l.Release()
+	l.d, l.held = l.batch.db.lock(latches), latches
+}
+
+// Acquire takes the latches that Commit needs. If it lacks one, it has to release the others first.
+func (l *Latched) Acquire() {
+	if l.batch.latches&^l.held != 0 {
+		l.acquire(l.batch.latches)
+	}
+}
+
+// Commit applies what was added to the batch since the last call.
+func (l *Latched) Commit() {
+	b := l.batch
+	if l.sequence == 0 {
+		l.sequence = b.db.sequence.Add(1)
+	}
+	err := b.db.apply(b.ops[l.applied:], b.spans, l.sequence)
+	l.markApplied()
+	if err != nil {
+		b.db.Fail(err)
+	}
+}
+
+func (l *Latched) markApplied() {
+	l.applied = len(l.batch.ops)
+	l.batch.resetIndex()
+}
+
+// BeginTree selects a tree for Set and Delete, and moves a cursor on it to the version that they change.
+func (l *Latched) BeginTree(slot object.Slot, id TreeID, cursor *btree.Cursor) {
+	l.batch.EditTree(slot, id)
+	l.tree = l.d.changeTree(slot, id)
+	l.cursor, cursor.Tree = cursor, l.tree.Writable()
+}
+
+// Set writes an entry of the selected tree at once.
+func (l *Latched) Set(key string, value []byte) {
+	l.batch.Set(key, value)
+	l.cursor.Set(key, value)
+}
+
+// Delete removes an entry of the selected tree at once.
+func (l *Latched) Delete(key string) {
+	l.batch.Delete(key)
+	l.cursor.Delete(key)
+}
+
+// EndTree ends the changes of a tree. Its record must be committed next, and need no other latch.
+func (l *Latched) EndTree() {
+	l.tree.Commit(l.cursor.Tree)
+	l.tree, l.cursor = nil, nil
+	l.markApplied()
+}
+
+// Release logs what was applied, and releases the latch.
+func (l *Latched) Release() {
+	if b := l.batch; l.applied > 0 {
+		if b.db.log != nil {
+			b.db.log.Append(b.ops[:l.applied])
+		}
+		b.ops = append(b.ops[:0], b.ops[l.applied:]...)
+	}
+	l.d.unlock(l.held)
+	l.d, l.held, l.applied, l.sequence = nil, 0, 0, 0
+}

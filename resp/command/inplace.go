@@ -1,0 +1,133 @@
+package command
+
+import (
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/resp/frontend"
+)
+
+// Limits on what runs in place, where other threads may wait for it: the commands of a run, and the number and bytes of
+// the arguments of each.
+const maxInPlace, maxInPlaceArgs, maxInPlaceBytes = 32, 32, 4 << 10
+
+// MayRunInPlace reports whether a keyed command is small enough for a Run, and has a single key.
+func (s *Spec) MayRunInPlace(args [][]byte) bool {
+	return s.inPlace && (s.oneKey || len(args) == 2) && len(args) <= maxInPlaceArgs && SizeOf(args) <= maxInPlaceBytes
+}
+
+// Pending is a command of a Run.
+type Pending struct {
+	Spec *Spec
+	Args [][]byte
+
+	replyEnd int
+}
+
+// Run is consecutive commands of one client that a standalone node runs in place: directly on its store, and with
+// their replies going straight to the client's output. It is reused.
+type Run struct {
+	store   *engine.Store
+	flush   engine.Flush
+	pending []Pending
+	call    inPlaceCall
+}
+
+// Add appends a command for which MayRunInPlace is true, and reports whether there is room for another.
+func (r *Run) Add(spec *Spec, args [][]byte) bool {
+	r.pending = append(r.pending, Pending{Spec: spec, Args: args})
+	return len(r.pending) < maxInPlace
+}
+
+// Len returns the number of commands that wait for Execute.
+func (r *Run) Len() int { return len(r.pending) }
+
+// Execute runs commands for the recorder's session until the store declines one. It passes that and the following ones
+// to rest, and returns how many have run. Their replies must wait for Flush.
+func (r *Run) Execute(rec *Recorder, rest func(Pending)) int {
+	h, out := rec.h, &rec.s.Out
+	start, ran := len(out.Buf), r.execute(h, rec.s)
+	for i := range r.pending[:ran] {
+		c := &r.pending[i]
+		rec.Meter(c.Spec, c.Args, c.replyEnd-start)
+		if out.Buf[start] == '-' {
+			h.Stats.CountError(c.Spec, out.Buf[start:c.replyEnd])
+		}
+		start = c.replyEnd
+	}
+	for _, c := range r.pending[ran:] {
+		rest(c)
+	}
+	clear(r.pending)
+	r.pending = r.pending[:0]
+	return ran
+}
+
+// Flush makes the results of all runs so far durable: see engine.Store.Flush.
+func (r *Run) Flush(done func()) bool { return r.store.Flush(&r.flush, done) }
+
+// Failed reports whether the latest Flush has left the results in doubt.
+func (r *Run) Failed() bool { return r.flush.Err != nil }
+
+func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
+	settings, full := h.Settings(), h.MemoryFull() || h.DiskFull()
+	store, phase := h.Cluster.BeginStandalone(s.Quorum)
+	defer h.Cluster.EndStandalone(phase)
+	if store == nil || settings.Events != 0 {
+		return 0
+	}
+	in := store.InPlace()
+	if in == nil {
+		return 0
+	}
+	defer in.Close()
+	r.store = store
+
+	c, db := &r.call, h.Cluster.Databases().Stored(s.DB)
+	c.Call = Call{DB: db, Reply: s.Out, Settings: settings, Handler: h, Command: &c.command}
+	c.command.AtFirstPrimary = true
+	r.begin(in, db)
+	var counted lookups
+	for ; ran < len(r.pending); ran++ {
+		p := &r.pending[ran]
+		if full && p.Spec.Flags&DenyOOM != 0 {
+			break
+		}
+		c.spec, c.Args, c.command.Mode = p.Spec, p.Args, p.Spec.ModeFor(p.Args)
+		if done := in.Run(ran, c, c.command.Mode&cluster.Write != 0, &r.flush); !done {
+			break
+		}
+		h.noteUse(c.Access, c.Key(1), p.Spec, true)
+		s.Out.Buf, p.replyEnd, counted = c.Reply.Buf, len(c.Reply.Buf), c.lookups
+	}
+	counted.addTo(&h.Stats)
+	c.Call = Call{}
+	return ran
+}
+
+// begin declares the keys and elements of the commands.
+func (r *Run) begin(in *engine.InPlace, db uint8) {
+	var flags Flags
+	for i := range r.pending {
+		p := &r.pending[i]
+		flags |= p.Spec.Flags
+		in.Prefetch().Add(object.Key{DB: db, Name: mem.AsString(p.Args[1])})
+		if at := p.Spec.elementAt(p.Args); at > 0 {
+			in.Prefetch().AddElement(p.Args[at], p.Args[at-1])
+		}
+	}
+	in.Begin(flags&WriteFlag != 0)
+}
+
+// inPlaceCall is the current command of a Run, as an engine.Func.
+type inPlaceCall struct {
+	Call
+	command cluster.Command
+}
+
+// Run implements engine.Func.
+func (c *inPlaceCall) Run(access *engine.Access) {
+	c.Access = access
+	c.spec.Run(&c.Call)
+}

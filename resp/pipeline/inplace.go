@@ -1,0 +1,67 @@
+package pipeline
+
+import (
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// On a standalone node, the small commands at the start of a segment run in place, as a command.Run. From the first
+// that cannot, commands are collected for the cluster as usual.
+
+// inPlace is the state of that within a segment.
+type inPlace struct {
+	command.Run
+	unflushed  bool // the output depends on changes that may not be durable
+	replyStart int  // from this offset on
+}
+
+// mayRunInPlace reports whether an accepted command can join the current run, or start one.
+func (p *pipeline) mayRunInPlace(spec *command.Spec, args [][]byte, choice ring.Quorum) bool {
+	s := p.s
+	if p.used > 0 || p.muted || !spec.MayRunInPlace(args) {
+		return false
+	}
+	if p.inPlace.Len() > 0 {
+		return true // the session has not changed since the run began
+	}
+	return p.h.Cluster.Standalone() && !s.Multi && s.Tracker == nil && !s.Replay && !s.NoTouch && choice == s.Quorum &&
+		len(s.Out.Buf) <= writeSize
+}
+
+// runInPlace executes the current run, if there is one.
+func (p *pipeline) runInPlace() {
+	in := &p.inPlace
+	if in.Len() == 0 {
+		return
+	}
+	if !in.unflushed {
+		in.replyStart = len(p.s.Out.Buf)
+	}
+	ran := in.Execute(&p.recorder, func(c command.Pending) {
+		p.collect(c.Spec, c.Args, object.SlotOf(c.Args[1]), p.s.Quorum, false)
+	})
+	in.unflushed = in.unflushed || ran > 0
+}
+
+// awaitFlush waits for the group commit of a segment that has run wholly in place.
+func (p *pipeline) awaitFlush() flow {
+	return flow(!p.inPlace.unflushed || p.inPlace.Flush(p.onExecuted))
+}
+
+// checkFlush makes sure that the replies of the segment's runs may be sent. If the store has failed, it withdraws them
+// and closes the connection, which tells the client that its writes are in doubt.
+func (p *pipeline) checkFlush() {
+	in := &p.inPlace
+	if !in.unflushed {
+		return
+	}
+	in.unflushed = false
+	if p.used > 0 {
+		in.Flush(nil) // the other commands have nearly always flushed the log
+	}
+	if in.Failed() {
+		p.s.Out.Buf = p.s.Out.Buf[:in.replyStart]
+		p.abort()
+	}
+}

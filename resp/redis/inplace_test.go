@@ -1,0 +1,229 @@
+package redis
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/testkit"
+)
+
+// standaloneOn returns a standalone node with two shards on a disk.
+func standaloneOn(t *testing.T, fs disk.FS, inlineBytes int) *node {
+	o := engine.DefaultOptions()
+	o.Dir, o.FS, o.InlineBytes, o.CheckpointBytes = "/store", fs, inlineBytes, 64<<10
+	n := newKeyspaceOver(t, o)
+	n.cluster.store.SetStandalone(true)
+	return n
+}
+
+// takeTasks returns the commands that have not run in place since the last call.
+func (c *fakeCluster) takeTasks() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	tasks := slices.Concat(c.batches...)
+	c.batches = nil
+	return tasks
+}
+
+// contents returns the encoding of every object, and checks the summaries of their slots.
+func contents(t *testing.T, s *engine.Store) map[object.Key]string {
+	t.Helper()
+	all := map[object.Key]string{}
+	for _, name := range []string{"a", "b", "c", "d", "", "h", "s", "t", "z", "y", "l", "m", "bits", "p", "g", "x"} {
+		key := object.Key{Name: name}
+		o, err := s.Get(key)
+		v, failed := s.Verify(key.Slot())
+		if err != nil || failed != nil || v.Buckets+v.Counts > 0 {
+			t.Fatalf("key %q: %v, %v, %+v", name, err, failed, v)
+		}
+		if o != nil {
+			all[key] = string(object.Append(nil, o))
+		}
+	}
+	return all
+}
+
+// afterKill returns a new node on what the death of n's process would leave, and checks that nothing was lost.
+func afterKill(t *testing.T, n *node, fs *disktest.Mem, inlineBytes int) (*node, *disktest.Mem) {
+	t.Helper()
+	fs = disktest.Crash(fs, 100, rand.New(rand.NewPCG(1, 1)))
+	next := standaloneOn(t, fs, inlineBytes)
+	next.cluster.databases.Store(n.cluster.databases.Load())
+	if got, want := contents(t, next.cluster.store), contents(t, n.cluster.store); !maps.Equal(got, want) {
+		t.Fatalf("recovered\n%q, want\n%q", got, want)
+	}
+	return next, fs
+}
+
+// Most batches consist of commands that may run in place, since a segment does not return there after another.
+func TestCommandsInPlaceBehaveLikeRedis(t *testing.T) {
+	testkit.NeedRedis(t)
+	for _, f := range commandFamilies() {
+		for _, inlineBytes := range []int{0, 2 << 10} {
+			t.Run(fmt.Sprint(f.name, ",", inlineBytes), func(t *testing.T) {
+				t.Parallel()
+				compareInPlace(t, &f, inlineBytes)
+			})
+		}
+	}
+}
+
+func compareInPlace(t *testing.T, f *family, inlineBytes int) {
+	fs, batches := disktest.NewCrashable(), 40
+	if testkit.Soak {
+		batches *= 20
+	}
+	d := &differential{
+		t: t, redis: startRedis(t), node: standaloneOn(t, fs, inlineBytes), batch: 50,
+		generator: newGenerator(testkit.Seed, f), name: fmt.Sprint("seed ", testkit.Seed),
+	}
+	d.session = d.node.session()
+	for range 3 {
+		for i := range batches {
+			d.compare(slices.DeleteFunc(d.draw(), func(args [][]byte) bool {
+				spec := d.node.Table().Find(args)
+				return i%4 > 0 && (spec == nil || !spec.MayRunInPlace(args))
+			}))
+		}
+		db := d.session.DB
+		d.node, fs = afterKill(t, d.node, fs, inlineBytes)
+		d.session = d.node.session()
+		d.session.DB = db
+	}
+}
+
+func TestWhatRunsInPlace(t *testing.T) {
+	long := strings.Repeat("v", 5000)
+	setup := []string{"set long " + long, "hset h a 1 b 2 long " + long, "rpush l" + strings.Repeat(" element", 300)}
+	for _, c := range []struct {
+		lines []string
+		tasks int // how many of the last lines
+	}{
+		{[]string{"set a 1", "incr a", "get a", "ping", "set b 1 ex 100", "expire a 50", "del a", "get a"}, 0},
+		{[]string{"lpush l x", "lpop l", "rpop l 3", "llen l", "hset h c 3", "hget h c", "expire l 9", "lpop l"}, 0},
+		{[]string{"set a 1", "lpop a", "nosuch", "get", "select 1", "get a"}, 0},
+		{[]string{"set a 1", "lrange l 0 0", "get a"}, 2},
+		{[]string{"get a", "get long", "get a"}, 2},
+		{[]string{"hset h c 3", "hget h long"}, 1},
+		{[]string{"lpop l", "lpop l 200", "llen l"}, 2},
+		{[]string{"set a 1", "renamenx a {a}b", "get a"}, 2},
+		{[]string{"sadd s a b c", "sadd s " + long[:3000], "scard s"}, 2},
+		{[]string{"set a 1", "client reply skip", "incr a", "get a"}, 2},
+	} {
+		var results [2]string
+		for i := range results {
+			n := standaloneOn(t, disktest.New(), 2<<10)
+			n.cluster.tasksOnly = i == 0
+			n.run(n.session(), setup...)
+			n.cluster.takeTasks()
+			results[i] = n.run(n.session(), c.lines...)
+			results[i] += fmt.Sprint(n.Stats.Hits.Load(), n.Stats.Misses.Load(), n.Stats.Processed.Load(),
+				n.Stats.ErrorReplies(), n.cluster.store.Stats().Changes)
+			if got := n.cluster.takeTasks(); i == 1 && !slices.Equal(got, c.lines[len(c.lines)-c.tasks:]) {
+				t.Errorf("%.40q: these were tasks: %.40q", c.lines, got)
+			}
+		}
+		if results[0] != results[1] {
+			t.Errorf("%.40q: as tasks %q, in place %q", c.lines, results[0], results[1])
+		}
+	}
+}
+
+// Writes in place race with tasks, transactions, readers and checkpoints.
+func TestInPlaceLosesNoUpdate(t *testing.T) {
+	const clients, rounds = 4, 300
+	fs := disktest.NewCrashable()
+	n := standaloneOn(t, fs, 0)
+	var running sync.WaitGroup
+	for c := range clients {
+		running.Go(func() {
+			s := n.session()
+			for i := range rounds {
+				lines := []string{"incr a", "incr b", "rpush l x x", "lpop l", fmt.Sprint("pexpire a ", 1_000_000-i)}
+				switch {
+				case c == 0:
+					lines = slices.Concat([]string{"multi"}, lines, []string{"exec"})
+				case i%4 == c:
+					lines = slices.Insert(lines, i%5, "lrange l 0 -1")
+				}
+				n.run(s, lines...)
+			}
+		})
+	}
+	running.Wait()
+	n, _ = afterKill(t, n, fs, 0)
+	if got := n.run(n.session(), "incrby a 0", "incrby b 0", "llen l"); got != strings.Repeat(":1200\r\n", 3) {
+		t.Errorf("got %q, want %d each", got, clients*rounds)
+	}
+}
+
+// The clients of one round share a write to the log. If it fails, neither the writer nor a reader gets its reply.
+func TestRepliesInPlaceWaitForTheLog(t *testing.T) {
+	const pong = "+PONG\r\n"
+	for fails, want := range map[bool]string{false: pong + "+OK\r\n" + pong + "$1\r\n1\r\n", true: pong + pong} {
+		var broken atomic.Bool
+		o := engine.DefaultOptions()
+		o.Dir, o.Fatal, o.Logger = "/store", func(error) {}, slog.New(slog.DiscardHandler)
+		o.FS = disktest.Refusing(disktest.New(), func(op disktest.Op) error {
+			if disktest.Writes(op) && broken.Load() {
+				return syscall.EIO
+			}
+			return nil
+		})
+		store, err := engine.Open(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		store.SetStandalone(true)
+		n := newKeyspace(t)
+		n.cluster.store = store
+
+		broken.Store(fails)
+		store.Hold()
+		writer, reader, done := n.session(), n.session(), 0
+		wrote := n.Serve(writer, batchOf("ping", "set a 1"), func() { done++ })
+		read := n.Serve(reader, batchOf("ping", "get a"), func() { done++ })
+		if wrote || read || done > 0 {
+			t.Error("a batch has ended before the flush")
+		}
+		store.Release()
+		got := string(writer.Out.Buf) + string(reader.Out.Buf)
+		if done != 2 || got != want || writer.Close != fails || reader.Close != fails {
+			t.Errorf("fails %v: %d done, replies %q, closed %v %v", fails, done, got, writer.Close, reader.Close)
+		}
+		_ = store.Close() // it may have failed
+	}
+}
+
+// A command whose scan is stopped must end, and leave nothing behind.
+func TestLongScansAreDeclinedInPlace(t *testing.T) {
+	for _, c := range []struct{ add, remove, count string }{
+		{"sadd k m%d", "spop k 400", "scard k"},
+		{"zadd k 1 m%d", "zpopmax k 400", "zcard k"},
+		{"rpush k m%d", "rpop k 400", "llen k"},
+		{"xadd k * f %d", "xadd k maxlen 600 * f v", "xlen k"},
+	} {
+		n := standaloneOn(t, disktest.New(), 2<<10)
+		s := n.session()
+		for i := range 1000 {
+			n.run(s, fmt.Sprintf(c.add, i))
+		}
+		n.cluster.takeTasks()
+		n.run(s, c.remove)
+		if tasks, left := n.cluster.takeTasks(), n.run(s, c.count); len(tasks) != 1 || left != ":600\r\n" {
+			t.Errorf("%s: tasks %q, %q left", c.remove, tasks, left)
+		}
+	}
+}
