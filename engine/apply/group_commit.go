@@ -56,8 +56,9 @@ func (g *commitGroup) run() {
 		returned = true
 		return
 	}
-	for part := range slices.Chunk(g.txns, prefetchTasks) {
-		g.prefetch(part)
+	for rest := g.txns; len(rest) > 0; {
+		part := rest[:g.prefetch(rest)]
+		rest = rest[len(part):]
 		for _, tx := range part {
 			tx.setErr(g.runTxn(tx))
 		}
@@ -100,14 +101,19 @@ func (g *commitGroup) runTxn(tx *Txn) error {
 // maxPrefetch is about the number of keys that the CPU cache holds.
 const maxPrefetch = 1024
 
-// prefetch loads the first keys of transactions into the CPU cache.
-func (g *commitGroup) prefetch(txns []*Txn) {
+// prefetch loads the keys of the first transactions into the CPU cache, and returns how many transactions those are.
+func (g *commitGroup) prefetch(txns []*Txn) (n int) {
 	p := g.runner.Prefetch()
-	for _, tx := range txns {
+	for _, tx := range txns[:min(len(txns), prefetchTasks)] {
+		if p.Len() >= prefetchTasks && !g.all.base.DB.HasCold() {
+			break
+		}
+		n++
 		for i := 0; i < len(tx.Tasks) && p.Len() < maxPrefetch; i++ {
 			p.AddFunc(tx.Tasks[i].Func)
 		}
 	}
 	p.ReadCold(g.all.base.DB)
 	p.Warm(g.all.base.DB, txn.Mark{}, p.End(), true)
+	return n
 }

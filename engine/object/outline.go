@@ -361,13 +361,16 @@ func (o *Object) NumCells() int {
 	return len(o.Cells) + int(o.Outline.Rest())
 }
 
+// attributeNames has the two bytes with which the attributes of each type begin.
+const attributeNames CellName = "\x00\x00\x00\x01\x00\x02\x00\x03\x00\x04\x00\x05\x00\x06"
+
 // HasAttributes reports whether there are cells that belong to a type and do not make the key exist.
 func (o *Object) HasAttributes(kind Kind) bool {
 	if o.Outline != nil {
 		_, attributes := o.Outline.sizes(kind)
 		return attributes > 0
 	}
-	at, _ := o.find(CellName([]byte{byte(None), byte(kind)}))
+	at, _ := o.find(attributeNames[2*kind:][:2])
 	return at < len(o.Cells) && o.Cells[at].Name.Kind() == None && o.Cells[at].Name.Owner() == kind
 }
 

@@ -43,6 +43,7 @@ func (b *txnFunc) Run(access *engine.Access) {
 // run resets the per-run state and calls the function.
 func (b *txnFunc) run(access *engine.Access) {
 	b.Access, b.missed, b.missedSet, b.events, b.afterCommit = access, nil, nil, nil, nil
+	b.latest[0] = object.Key{}
 	b.ended, b.admission, b.deferredOps, b.flushed = false, command.Admission{}, deferred{}, nil
 	b.scripting.calls, b.usesKeys = b.scripting.calls[:0], false
 	b.footprint = footprint{names: b.names}

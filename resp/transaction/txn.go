@@ -30,8 +30,9 @@ type Txn struct {
 	ctx            context.Context
 	quorum         ring.Quorum
 	has            func(object.Key) bool
-	known          []object.Key // this run's key set, for cluster.Command.Known
-	scripting      *scripting   // nil if no script can run
+	known          []object.Key  // this run's key set, for cluster.Command.Known
+	latest         [1]object.Key // the key of the latest command, which the next often uses too
+	scripting      *scripting    // nil if no script can run
 	missed         []object.Key
 	missedSet      map[object.Key]struct{} // index of missed, from manyKeys on
 	atFirstPrimary func() bool             // see cluster.Command
@@ -186,9 +187,14 @@ const manyKeys = 32
 
 // run runs a keyed command.
 func (s *Txn) run(c *cluster.Command) {
-	if !s.named {
+	switch latest := &s.latest[0]; {
+	case s.named:
+	case c.FirstKey == c.LastKey && latest.Name != "" && latest.DB == c.DB && latest.Name == string(c.Args[c.FirstKey]):
+		c.Known = s.latest[:]
+	default:
 		for key := range c.Keys {
 			s.UseKey(key)
+			*latest = key
 		}
 	}
 	c.AtFirstPrimary = s.atFirstPrimary()
