@@ -52,8 +52,13 @@ func (n *Node) BeginStandalone(choice ring.Quorum) (store *engine.Store, phase u
 	return n.store, phase
 }
 
-// EndStandalone ends BeginStandalone.
-func (n *Node) EndStandalone(phase uint32) { n.coordinator.InFlight.End(phase) }
+// EndStandalone ends BeginStandalone. If commands have written in place, it first evicts to make up for them.
+func (n *Node) EndStandalone(phase uint32, wrote bool) {
+	if wrote {
+		n.sweeper.EvictInPlace()
+	}
+	n.coordinator.InFlight.End(phase)
+}
 
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.

@@ -101,31 +101,38 @@ func (s *Store) scan(
 
 // Sample is like Scan, but visits a few objects from each of several cursors. It wraps around after the last slot.
 func (s *Store) Sample(slots *SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
-	return s.sample(s.db, slots, cursors, few, visit)
+	return s.sample(s.db, slots, cursors, false, few, visit)
 }
 
 // SampleInPlace is a faster Sample of the objects in memory. visit must not block, use the store, read an object's
 // tree or keep the key.
+//
+// Each cursor is advanced to the last key that it has visited.
 func (s *Store) SampleInPlace(slots *SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
-	return s.sample(storage.InPlace{DB: s.db}, slots, cursors, few, visit)
+	return s.sample(storage.InPlace{DB: s.db}, slots, cursors, true, few, visit)
 }
 
 func (s *Store) sample(
-	in record.Scanner, slots *SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object),
+	in record.Scanner, slots *SlotSet, cursors []Cursor, advance bool, few int, visit func(object.Key, *object.Object),
 ) error {
-	for _, from := range cursors {
-		left := few
-		next := func(r *record.Stored) bool {
-			visit(r.Key.Key, r.Object)
-			left--
-			return left > 0
-		}
+	var left int
+	var last Cursor
+	next := func(r *record.Stored) bool {
+		visit(r.Key.Key, r.Object)
+		left, last = left-1, r.Cursor()
+		return left > 0
+	}
+	for i, from := range cursors {
+		left = few
 		err := record.Scan(s.db, in, storage.Objects, slots, from, next)
 		if err == nil && left > 0 {
 			err = record.Scan(s.db, in, storage.Objects, slots, Cursor{}, next)
 		}
 		if err != nil {
 			return err
+		}
+		if advance {
+			cursors[i] = last
 		}
 	}
 	return nil

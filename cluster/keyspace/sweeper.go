@@ -48,6 +48,7 @@ type Sweeper struct {
 	held      atomic.Pointer[func() bool] // see HoldWhile
 	postponed int                         // keys of the current pass that are beyond their ExpiryLimit
 	exhausted atomic.Bool                 // the store is full, and samples have found no evictable key
+	byWriters writerEviction
 }
 
 // NewSweeper returns a Sweeper. The caller runs its Expire and Evict loops.

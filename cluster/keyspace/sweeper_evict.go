@@ -60,6 +60,8 @@ type candidate struct {
 type sample struct {
 	live       []candidate
 	tombstones []object.Key // deleted keys that still take up space
+	// hands are where the next runs begin. They go round the store, so every key is examined equally often.
+	hands []engine.Cursor
 
 	// Reused from sample to sample: a full cache leaves the garbage collector little headroom.
 	names  mem.Arena[byte] // of live
@@ -75,7 +77,15 @@ func (s *sample) keep(key object.Key) object.Key {
 	return object.Key{DB: key.DB, Name: s.kept.Of([]byte(key.Name))}
 }
 
-// worst returns the share of the live keys with the lowest scores.
+// keepAll replaces keys with such copies.
+func (s *sample) keepAll(keys []object.Key) []object.Key {
+	for i := range keys {
+		keys[i] = s.keep(keys[i])
+	}
+	return keys
+}
+
+// worst returns the share of the live keys with the lowest scores. Their names are valid until the next sample.
 func (s *sample) worst() []object.Key {
 	s.scores, s.keys = s.scores[:0], s.keys[:0]
 	for _, c := range s.live {
@@ -86,7 +96,7 @@ func (s *sample) worst() []object.Key {
 	for _, order := range [...]int{-1, 0} { // those below the n-th score, and then those equal to it
 		for _, c := range s.live {
 			if len(s.keys) < n && cmp.Compare(c.score, s.scores[n-1]) == order {
-				s.keys = append(s.keys, s.keep(c.key))
+				s.keys = append(s.keys, c.key)
 			}
 		}
 	}
@@ -148,18 +158,12 @@ func (w *Sweeper) Evicting() bool { return w.policy().Evicts && !w.exhausted.Loa
 
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
 func (w *Sweeper) evictSome(s *sample) bool {
-	policy := w.policy()
-	slots := w.keyspace.Assignment().Slots[w.peers.Self]
-	if slots == nil {
-		return false
-	}
 	standalone := len(w.peers.Ring().Nodes()) == 1 && !w.keyspace.coordinator.Journal.On()
-	if err := w.sample(s, policy, slots, standalone); err != nil {
-		w.logger.Warn("looking for keys to evict", "error", err)
+	keys, ok := w.choose(s, standalone)
+	if !ok {
 		return false
 	}
-	w.addUsage(policy, s.live)
-	keys := s.worst()
+	keys = s.keepAll(keys)
 	if !standalone {
 		return w.evicted(w.deleteEach(keys))
 	}
@@ -167,6 +171,20 @@ func (w *Sweeper) evictSome(s *sample) bool {
 		return len(w.purge(s, s.tombstones)) > 0
 	}
 	return w.evicted(w.purge(s, keys))
+}
+
+// choose takes a sample, and returns the keys to evict.
+func (w *Sweeper) choose(s *sample, standalone bool) (keys []object.Key, ok bool) {
+	policy, slots := w.policy(), w.keyspace.Assignment().Slots[w.peers.Self]
+	if slots == nil {
+		return nil, false
+	}
+	if err := w.sample(s, policy, slots, standalone); err != nil {
+		w.logger.Warn("looking for keys to evict", "error", err)
+		return nil, false
+	}
+	w.addUsage(policy, s.live)
+	return s.worst(), true
 }
 
 // evicted counts evicted keys and publishes their events. It reports whether there were any.
@@ -190,11 +208,10 @@ func (w *Sweeper) sample(s *sample, policy Eviction, slots *engine.SlotSet, stan
 	if !everything && !standalone {
 		return nil
 	}
-	var positions [evictSample / evictRun]engine.Cursor
-	for i := range positions {
-		positions[i].Slot = object.Slot(rand.IntN(object.Slots))
+	for i := len(s.hands); i < evictSample/evictRun; i++ {
+		s.hands = append(s.hands, engine.Cursor{Slot: object.Slot(i * object.Slots * evictRun / evictSample)})
 	}
-	err = w.store.SampleInPlace(slots, positions[:], evictRun, func(key object.Key, o *object.Object) {
+	err = w.store.SampleInPlace(slots, s.hands, evictRun, func(key object.Key, o *object.Object) {
 		switch {
 		case o.Tombstone():
 			s.tombstones = append(s.tombstones, s.keep(key))
@@ -290,6 +307,9 @@ type purgeTask struct {
 	engine.Task
 	key object.Key
 }
+
+// Keys lets the store prefetch the key.
+func (f *purgeTask) Keys(yield func(object.Key) bool) { yield(f.key) }
 
 // Run purges the key.
 func (f *purgeTask) Run(access *engine.Access) { access.Forget(f.key) }

@@ -2,6 +2,7 @@ package record
 
 import (
 	"cmp"
+	"sync"
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/storage"
@@ -47,16 +48,29 @@ func Scan(
 	db *storage.DB, in Scanner, space storage.Space, slots *object.SlotSet, from object.Cursor,
 	visit func(*Stored) bool,
 ) error {
-	var (
-		s       Stored
-		arena   Arena
-		corrupt error
-	)
+	var corrupt error
+	memory := scanMemories.Get().(*scanMemory)
+	defer memory.recycle()
+	s, arena := &memory.stored, &memory.arena
 	err := in.Scan(space, slots, from, func(key *storage.Key, r storage.Record) bool {
 		arena.Clear()
-		s = Stored{Key: *key, Record: r}
-		corrupt = s.Decode(db, &arena, nil)
-		return corrupt == nil && visit(&s)
+		s.Key, s.Record, s.Header = *key, r, Header{}
+		corrupt = s.Decode(db, arena, nil)
+		return corrupt == nil && visit(s)
 	})
 	return cmp.Or(corrupt, err)
+}
+
+// scanMemory is reused, because a full cache samples often and leaves the garbage collector little headroom.
+type scanMemory struct {
+	stored Stored
+	arena  Arena
+}
+
+var scanMemories = sync.Pool{New: func() any { return new(scanMemory) }}
+
+func (m *scanMemory) recycle() {
+	m.stored = Stored{}
+	m.arena.Clear()
+	scanMemories.Put(m)
 }

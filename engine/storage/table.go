@@ -205,11 +205,12 @@ func (t *hashTable) Ascend(from *tableKey, visit func(key tableKey, value []byte
 	}
 	tag := tagOf(from.Hash)
 	for _, s := range x.segments[x.find(tag):] {
-		const ahead = 16
+		const ahead, usualHead = 32, 48 // most visitors read only the key and the context
 		entries := s.entries[s.seek(max(tag, s.low)):]
 		for i, e := range entries {
 			for j := i; i%ahead == 0 && j < min(i+ahead, len(entries)); j++ {
-				t.prefetchCell(entries[j])
+				cell := t.cell(entries[j])
+				mem.PrefetchSlice(cell[:min(len(cell), usualHead)])
 			}
 			if key, value := t.record(e); key.Compare(from) >= 0 && !visit(key, value) {
 				return

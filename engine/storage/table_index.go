@@ -71,7 +71,7 @@ func (s *segment) insert(i int, e indexEntry) {
 
 func (s *segment) remove(i int) {
 	s.entries = append(s.entries[:i], s.entries[i+1:]...)
-	if len(s.entries)+4 < cap(s.entries)/2 {
+	if len(s.entries)+8 < cap(s.entries)/2 {
 		s.entries = append([]indexEntry(nil), s.entries...)
 	}
 }

@@ -115,7 +115,7 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 	access, e := &p.access, &p.entry
 	if e.edit == nil {
 		e.result = forgotten
-		return e.origin == removed && p.put(g)
+		return e.current == nil && p.put(g)
 	}
 	if keep := access.finishRedundant(e.edit); !keep {
 		return e.origin == notReplaced

@@ -73,7 +73,8 @@ func (r *Run) Failed() bool { return r.flush.Err != nil }
 func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	settings, full := h.Settings(), h.MemoryFull() || h.DiskFull()
 	store, phase := h.Cluster.BeginStandalone(s.Quorum)
-	defer h.Cluster.EndStandalone(phase)
+	writes := false
+	defer func() { h.Cluster.EndStandalone(phase, writes && ran > 0) }()
 	if store == nil || settings.Events != 0 {
 		return 0
 	}
@@ -87,7 +88,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	c, db := &r.call, h.Cluster.Databases().Stored(s.DB)
 	c.Call = Call{DB: db, Reply: s.Out, Settings: settings, Handler: h, Command: &c.command}
 	c.command.AtFirstPrimary = true
-	r.begin(in, db)
+	writes = r.begin(in, db)
 	var counted lookups
 	for ; ran < len(r.pending); ran++ {
 		p := &r.pending[ran]
@@ -106,18 +107,18 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	return ran
 }
 
-// begin declares the keys and elements of the commands.
-func (r *Run) begin(in *engine.InPlace, db uint8) {
-	var flags Flags
+// begin declares the keys and elements of the commands, and reports whether one may write.
+func (r *Run) begin(in *engine.InPlace, db uint8) (writes bool) {
 	for i := range r.pending {
 		p := &r.pending[i]
-		flags |= p.Spec.Flags
+		writes = writes || p.Spec.Flags&WriteFlag != 0
 		in.Prefetch().Add(object.Key{DB: db, Name: mem.AsString(p.Args[1])})
 		if at := p.Spec.elementAt(p.Args); at > 0 {
 			in.Prefetch().AddElement(p.Args[at], p.Args[at-1])
 		}
 	}
-	in.Begin(flags&WriteFlag != 0)
+	in.Begin(writes)
+	return writes
 }
 
 // inPlaceCall is the current command of a Run, as an engine.Func.

@@ -33,7 +33,7 @@ type Cluster interface {
 	Standalone() bool
 	// BeginStandalone returns the store if commands may run on it in place until EndStandalone, and otherwise nil.
 	BeginStandalone(choice ring.Quorum) (store *engine.Store, phase uint32)
-	EndStandalone(phase uint32)
+	EndStandalone(phase uint32, wrote bool)
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called
 	// once, later, from another goroutine.
 	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool

@@ -106,7 +106,7 @@ func (c *fakeCluster) BeginStandalone(ring.Quorum) (*engine.Store, uint32) {
 	return c.store, 0
 }
 
-func (c *fakeCluster) EndStandalone(uint32) {}
+func (c *fakeCluster) EndStandalone(uint32, bool) {}
 
 func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 	return c.Standalone() && c.store.ViewAtOnce(funcs)

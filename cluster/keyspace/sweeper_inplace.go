@@ -1,0 +1,88 @@
+package keyspace
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// The writers of a standalone node evict for themselves, as in Redis. Otherwise they would compete with the sweeper for
+// the shard and the latch, and move the same memory between two processors.
+
+// writerEviction is the memory for that.
+type writerEviction struct {
+	sync.Mutex
+	sample sample
+	forget forgetFunc
+	flush  engine.Flush
+}
+
+// EvictInPlace evicts from one sample if a standalone store is over its limit. It waits for no shard, and leaves
+// tombstones, keyspace events and any further samples to Evict.
+func (w *Sweeper) EvictInPlace() {
+	e := &w.byWriters
+	if w.store.FreeMemory() >= 0 || !w.Evicting() || w.events.Wants(pubsub.EvictedEvents) || !e.TryLock() {
+		return
+	}
+	keys, _ := w.choose(&e.sample, true)
+	if len(e.sample.tombstones) > 0 {
+		keys = nil
+	}
+	for more := true; more && len(keys) > 0; {
+		some := keys[:min(len(keys), evictTogether)]
+		ran := e.forget.each(w.store, some, &e.flush, &w.Evicted)
+		keys, more = keys[ran:], ran == len(some)
+	}
+	w.store.Flush(&e.flush, nil)
+	if len(keys) == 0 {
+		e.Unlock()
+		return
+	}
+
+	// Large values are declined, and must not outlive the others for that.
+	w.peers.Go(func() {
+		defer e.Unlock()
+		w.evicted(w.purge(&e.sample, e.sample.keepAll(keys)))
+	})
+}
+
+// evictTogether is the number of keys that are removed under one acquisition of the latch.
+const evictTogether = 32
+
+// forgetFunc removes keys without leaving tombstones.
+type forgetFunc struct {
+	key     object.Key
+	existed bool
+}
+
+// Run implements engine.Func.
+func (f *forgetFunc) Run(access *engine.Access) {
+	f.existed = access.Raw(f.key) != nil
+	access.Forget(f.key)
+}
+
+// each removes keys until the store declines one, and returns its index. It counts those that existed.
+func (f *forgetFunc) each(store *engine.Store, keys []object.Key, flush *engine.Flush, gone *atomic.Uint64) int {
+	in := store.InPlace()
+	if in == nil {
+		return 0
+	}
+	defer in.Close()
+	for _, key := range keys {
+		in.Prefetch().Add(key)
+	}
+	in.Begin(true)
+	for i, key := range keys {
+		f.key = key
+		if ran := in.Run(i, f, true, flush); !ran {
+			return i
+		}
+		if f.existed {
+			gone.Add(1)
+		}
+	}
+	return len(keys)
+}
