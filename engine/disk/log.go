@@ -37,7 +37,10 @@ type Log struct {
 	frames   [][]byte   // reused by write
 	recorded Position   // the synced position in the last frame
 
-	syncMu sync.Mutex // guards syncing and closing segments
+	syncMu sync.Mutex // guards syncing and closing segments, and the fields below
+	// The step of the log that was synced last, its syncs, and those of the one before: see zeroAhead.
+	syncedStep               Position
+	stepSyncs, lastStepSyncs int
 
 	syncDue, maintenanceDue chan struct{}
 
@@ -109,8 +112,9 @@ func (l *Log) writeFrame(frame []byte) error {
 	if err = l.disk.outcome(err); err != nil {
 		return err
 	}
-	s.size += int64(len(frame))
-	l.fileBytes.Add(int64(len(frame)))
+	overwritten := min(s.zeros, int64(len(frame)))
+	s.size, s.zeros = s.size+int64(len(frame)), s.zeros-overwritten
+	l.fileBytes.Add(int64(len(frame)) - overwritten)
 	l.written.Add(uint64(len(frame) - frameHeaderBytes))
 	return nil
 }

@@ -90,6 +90,13 @@ func (m *crashModel) step(t *testing.T, l *Log) {
 		check(t, l.Sync())
 		m.set(&m.now.from, max(m.now.from, m.ends[max(0, len(m.ends)-1-m.rng.IntN(3))]))
 		l.Truncate(m.now.from)
+	case n < 91: // enough syncs for zeroAhead
+		for i := range byte(2 * zeroAfterSyncs) {
+			l.Append([]byte{i})
+			m.appended, m.ends = append(m.appended, i), append(m.ends, l.End())
+			check(t, l.Sync())
+			m.set(&m.now.synced, l.Synced())
+		}
 	default:
 		time.Sleep(300 * time.Millisecond)
 	}

@@ -76,7 +76,7 @@ func (l *Log) createSpare() error {
 func (l *Log) rotateIfObsolete() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	if l.truncated.Load() < l.written.Load() || l.active().size < minSegmentBytes {
+	if l.truncated.Load() < l.written.Load() || l.active().size+l.active().zeros < minSegmentBytes {
 		return nil
 	}
 	l.rotate()
@@ -96,7 +96,7 @@ func (l *Log) removeObsolete() error {
 		if err := l.disk.options.FS.Remove(l.disk.path(segmentName(segments[0].number))); err != nil {
 			l.disk.options.Logger.Warn("a log segment could not be removed", "error", err)
 		}
-		l.fileBytes.Add(-segments[0].size)
+		l.fileBytes.Add(-segments[0].size - segments[0].zeros)
 		l.writeMu.Lock()
 		l.segments = l.segments[1:]
 		l.writeMu.Unlock()

@@ -40,6 +40,9 @@ func (l *Log) Sync() error {
 	if err := l.write(l.End()); err != nil {
 		return err
 	}
+	if err := l.zeroAhead(); err != nil {
+		return err
+	}
 	return l.syncLocked()
 }
 

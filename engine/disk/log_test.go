@@ -195,3 +195,22 @@ func BenchmarkLog(b *testing.B) {
 		}
 	})
 }
+
+func TestFrequentSyncsSeldomGrowTheSegment(t *testing.T) {
+	fs := vfs.NewMem()
+	d, l, _ := openLog(t, testOptions(t, fs), 0)
+	sizes, entry := map[int64]bool{}, bytes.Repeat([]byte("e"), 1000)
+	for range 1000 {
+		l.Append(entry)
+		check(t, l.Sync())
+		info, err := fs.Stat("/store/" + segmentName(1))
+		check(t, err)
+		sizes[info.Size()] = true
+	}
+	closeDisk(t, d)
+	d, _, replayed := openLog(t, testOptions(t, fs), 0)
+	closeDisk(t, d)
+	if len(sizes) > zeroAfterSyncs+4 || !bytes.Equal(replayed, bytes.Repeat(entry, 1000)) {
+		t.Errorf("the segment had %d sizes, and %d bytes were replayed", len(sizes), len(replayed))
+	}
+}

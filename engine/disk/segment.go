@@ -23,7 +23,8 @@ type segment struct {
 	number  uint64
 	salt    uint64
 	start   Position    // of its first frame; set when it becomes active
-	size    int64       // of the file
+	size    int64       // of the file, without zeros
+	zeros   int64       // bytes after that: see zeroAhead
 	file    File        // nil once the segment is complete and synced
 	durable atomic.Bool // its first frame and all earlier segments are synced
 }
