@@ -23,7 +23,7 @@ const (
 	unlinked    = 3 // the index of the cluster that is no region
 	regionNodes = 3
 	regionPort  = 7001
-	rounds      = 5
+	rounds      = 15
 )
 
 // oneWayDelay returns the delay between two regions.
@@ -150,7 +150,7 @@ func (r *regions) measure() error {
 		*p99s = append(*p99s, quantile(latencies, 0.99))
 		return err
 	}
-	for range rounds {
+	for range rounds / 2 {
 		probed := make(chan error)
 		go func() { probed <- r.probeLag(&lags) }()
 		if err := errors.Join(load(0, new([]time.Duration)), <-probed); err != nil {
@@ -172,8 +172,13 @@ func (r *regions) measure() error {
 	}
 	fmt.Printf("writes per second: at least %.0f\n", lowest)
 	for i, p99s := range [][]time.Duration{alone, linked, cut} {
+		var ratios []float64
+		for round, p99 := range p99s {
+			ratios = append(ratios, float64(p99)/float64(alone[round]))
+		}
+		slices.Sort(ratios)
 		fmt.Printf("local p99, %s: %s, %.2f of unlinked; rounds: %v\n", []string{"unlinked", "linked", "cut"}[i],
-			quantile(p99s, 0.5), float64(quantile(p99s, 0.5))/float64(quantile(alone, 0.5)), p99s)
+			quantile(p99s, 0.5), ratios[rounds/2], p99s)
 	}
 	for i := 1; i < unlinked; i++ {
 		fmt.Printf("lag over %s: median %s, p99 %s\n",

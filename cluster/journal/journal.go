@@ -126,12 +126,13 @@ func (j *Journal) Seal(upTo causal.Time, limit int64) {
 	}
 	j.collect()
 	n := sort.Search(len(j.unsealed), func(i int) bool { return j.unsealed[i].Time > upTo })
-	var data []byte
+	first, size := 0, 0
 	for i, r := range j.unsealed[:n] {
-		data = Append(data, r)
-		if i == n-1 || (len(data) >= blockBytes && j.unsealed[i+1].Time != r.Time) {
+		size += r.Size()
+		if i == n-1 || (size >= blockBytes && j.unsealed[i+1].Time != r.Time) {
+			data := Append(nil, j.unsealed[first:i+1]...)
 			j.blocks, j.bytes = append(j.blocks, block{r.Time, data}), j.bytes+int64(cap(data))
-			data = nil
+			first, size = i+1, 0
 		}
 	}
 	j.unsealed, j.extent.Sealed = slices.Delete(j.unsealed, 0, n), upTo
@@ -145,7 +146,7 @@ func (j *Journal) Seal(upTo causal.Time, limit int64) {
 func (j *Journal) collect() {
 	j.adding.Lock()
 	added := j.added
-	j.added = nil
+	j.added = make([]Record, 0, len(added)*5/4)
 	j.adding.Unlock()
 	for _, r := range added {
 		// The earliest time, because a write that builds on one of the changes has seen only that change's.
@@ -185,7 +186,7 @@ func (j *Journal) Read(after causal.Time, limit int) (records []byte, upTo causa
 func skip(data []byte, after causal.Time) []byte {
 	for r := wire.NewReader(data); ; {
 		rest := r.Peek()
-		if record := read(&r); record.Time > after {
+		if record := read(&r, nil); record.Time > after {
 			return rest
 		}
 	}

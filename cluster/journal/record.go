@@ -3,6 +3,7 @@ package journal
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -72,6 +73,13 @@ func (r *Record) Size() int {
 	return size
 }
 
+func sizeOf(records []Record) (size int) {
+	for i := range records {
+		size += records[i].Size()
+	}
+	return size
+}
+
 // ErrMalformed means that bytes are not a sequence of records.
 var ErrMalformed = errors.New("malformed journal record")
 
@@ -80,6 +88,7 @@ var ErrMalformed = errors.New("malformed journal record")
 //	record = time:8 kind:1 count:uvarint change…
 //	change = db:1 name:bytes form:1 encoding:bytes
 func Append(b []byte, records ...Record) []byte {
+	b = slices.Grow(b, sizeOf(records))
 	for _, r := range records {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(r.Time)), byte(r.Kind))
 		b = binary.AppendUvarint(b, uint64(len(r.Changes)))
@@ -93,20 +102,27 @@ func Append(b []byte, records ...Record) []byte {
 // Decode is the inverse of Append. The changes share memory with b.
 func Decode(b []byte) (records []Record, err error) {
 	r := wire.NewReader(b)
+	const usualRecord = 128
+	records = slices.Grow(records, min(len(b)/usualRecord, 4<<10))
+	changes := make([]Change, 0, cap(records))
 	for r.Len() > 0 && !r.Failed() {
-		records = append(records, read(&r))
+		record := read(&r, changes)
+		changes, record.Changes = record.Changes[len(record.Changes):], slices.Clip(record.Changes)
+		records = append(records, record)
 	}
 	return records, r.Err(ErrMalformed)
 }
 
-func read(r *wire.Reader) Record {
+// read decodes a record. Its changes are appended to the empty slice room.
+func read(r *wire.Reader, room []Change) Record {
 	record := Record{Time: causal.Time(r.Uint64()), Kind: Kind(r.Byte())}
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		c := Change{Key: r.Key(), Form: Form(r.Byte()), Encoding: r.Bytes()}
 		if c.Form > ContextOnly {
 			r.Fail()
 		}
-		record.Changes = append(record.Changes, c)
+		room = append(room, c)
+		record.Changes = room
 	}
 	if record.Kind > Omitted {
 		r.Fail()

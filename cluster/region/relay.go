@@ -63,6 +63,7 @@ func (s *Service) ReadJournal(after causal.Time) (Batch, []journal.Record, error
 		if err != nil {
 			return b, nil, err
 		}
+		merged = slices.Grow(merged, len(records))
 		for _, r := range records {
 			switch {
 			case skipped || r.Time > b.UpTo.Time:
