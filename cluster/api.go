@@ -100,8 +100,8 @@ func (n *Node) Flush(ctx context.Context, db int) error { return n.keyspace.Flus
 // Evicting reports whether eviction is in progress, so that memory will become available.
 func (n *Node) Evicting() bool { return n.sweeper.Evicting() }
 
-// Happened publishes the keyspace events of a command whose keys had several coordinators.
-func (n *Node) Happened(list []pubsub.Event) { n.events.Happened(list) }
+// PublishEvents publishes the keyspace events of a command whose keys had several coordinators.
+func (n *Node) PublishEvents(list []pubsub.Event) { n.events.PublishEvents(list) }
 
 // Databases returns the mapping from clients' database numbers to stored ones.
 func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }

@@ -200,7 +200,7 @@ func (n *Node) build(o *Options) (err error) {
 		Settings: o.Settings, Logger: o.Logger,
 		Journal:     &n.journal,
 		Incomplete:  n.peers.NeedsBootstrap,
-		Events:      pubsub.NewEventOrder(n.events.Happened),
+		Events:      pubsub.NewEventOrder(n.events.PublishEvents),
 		Coordinates: n.coordinates,
 		Agree:       n.peers.Agree,
 		CopyFrom:    n.copies.FetchAsync,

@@ -114,7 +114,7 @@ func TestAHintIsAckedOwnerByOwner(t *testing.T) {
 	keep(t, s, key, written(7, 100, "v"), "a", "b")
 	sent := hintOf(t, s, key).Context.Digest()
 	if strike(t, s, key, "c", sent) || strike(t, s, key, "a", sent+1) {
-		t.Fatal("struck for a stranger, or for another object")
+		t.Fatal("struck for an outsider, or for another object")
 	}
 	keep(t, s, key, written(8, 200, "w"), "a")
 	if strike(t, s, key, "a", sent) {

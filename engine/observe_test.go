@@ -13,13 +13,13 @@ func TestObserve(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
-	var told []Observed
+	var notified []Observed
 	emptied := 0
 	s.SetObserver(func(changed []Observed, all bool) {
 		if all {
 			emptied++
 		}
-		told = append(told, changed...)
+		notified = append(notified, changed...)
 	})
 	run := func(by uint64, standsFor []Owner, fn funcOf) {
 		t.Helper()
@@ -32,16 +32,16 @@ func TestObserve(t *testing.T) {
 	expect := func(what string, by ...uint64) {
 		t.Helper()
 		var got []uint64
-		for _, o := range told {
+		for _, o := range notified {
 			if o.Key != key {
-				t.Errorf("%s: told of %v", what, o.Key)
+				t.Errorf("%s: notified of %v", what, o.Key)
 			}
 			got = append(got, o.By)
 		}
 		if !slices.Equal(got, by) {
-			t.Errorf("%s: told of changes by %v, want %v", what, got, by)
+			t.Errorf("%s: notified of changes by %v, want %v", what, got, by)
 		}
-		told = nil
+		notified = nil
 	}
 	put := func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }
 
@@ -55,8 +55,8 @@ func TestObserve(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(told) != 1 || told[0].Digest != object.Context.Digest() {
-		t.Errorf("told of %v", told)
+	if len(notified) != 1 || notified[0].Digest != object.Context.Digest() {
+		t.Errorf("notified of %v", notified)
 	}
 	expect("a write", 2)
 	run(3, []Owner{"someone"}, put)
@@ -69,7 +69,7 @@ func TestObserve(t *testing.T) {
 		t.Fatal(err)
 	}
 	if emptied != 1 {
-		t.Errorf("told %d times that the store was emptied", emptied)
+		t.Errorf("notified %d times that the store was emptied", emptied)
 	}
 	s.Observe(false)
 	run(6, nil, put)

@@ -140,8 +140,8 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 	a, b := object.Key{Name: "a"}, object.Key{Name: "b"}
 	no := errors.New("no")
 	const txns = 10 // every other is refused
-	var told sync.WaitGroup
-	told.Add(txns)
+	var notified sync.WaitGroup
+	notified.Add(txns)
 	begin := func(refused bool) *Txn {
 		tx := &Txn{
 			Tasks: []*Task{{Slot: a.Slot()}, {Slot: b.Slot()}},
@@ -156,7 +156,7 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 				}
 			}),
 		}
-		if s.Transact(tx, told.Done) {
+		if s.Transact(tx, notified.Done) {
 			t.Error("a transaction did not wait")
 		}
 		return tx
@@ -168,7 +168,7 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 		all = append(all, begin(i%2 == 1))
 	}
 	s.Release()
-	told.Wait()
+	notified.Wait()
 	for i, tx := range all {
 		if refused := errors.Is(tx.Tasks[0].Err, no) && errors.Is(tx.Tasks[1].Err, no); refused != (i%2 == 1) {
 			t.Errorf("transaction %d ended with %v", i, tx.Tasks[0].Err)
@@ -214,14 +214,14 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 		access.Refuse(enough)
 	})
 	short := tx(func(access *Access) { access.Edit(own).Put(cell, []byte("1")) })
-	var told sync.WaitGroup
-	told.Add(2)
+	var notified sync.WaitGroup
+	notified.Add(2)
 	s.Hold()
-	if s.Transact(long, told.Done) || s.Transact(short, told.Done) {
+	if s.Transact(long, notified.Done) || s.Transact(short, notified.Done) {
 		t.Error("a transaction did not wait")
 	}
 	s.Release()
-	told.Wait()
+	notified.Wait()
 	if got := value(t, s, own.Name); got != "1" {
 		t.Errorf("the other transaction left %q", got)
 	}

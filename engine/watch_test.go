@@ -13,22 +13,22 @@ func TestWatch(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key, other := object.Key{Name: "k"}, object.Key{Name: "other"}
-	var told []object.Key
+	var notified []object.Key
 	reads := 0
 	s.SetWatcher(func(keys []object.Key) {
-		told = append(told, keys...)
+		notified = append(notified, keys...)
 		task := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) { reads++; access.Raw(key) })}
 		if s.Do([]*Task{task}, nil) {
-			t.Error("a task of the watcher ran within the batch that it was told of")
+			t.Error("a task of the watcher ran within the batch that it was notified of")
 		}
 	})
 	expect := func(what string, want ...object.Key) {
 		t.Helper()
 		do(t, s, key, func(*Access) {}) // runs after what the watcher has submitted
-		if !slices.Equal(told, want) || reads != len(want) {
-			t.Errorf("%s: told of %v, %d reads", what, told, reads)
+		if !slices.Equal(notified, want) || reads != len(want) {
+			t.Errorf("%s: notified of %v, %d reads", what, notified, reads)
 		}
-		told, reads = nil, 0
+		notified, reads = nil, 0
 	}
 	put := func(k object.Key) func(access *Access) {
 		return func(access *Access) { access.Edit(k).Put(cell, []byte("v")) }
@@ -43,9 +43,9 @@ func TestWatch(t *testing.T) {
 	expect("another key")
 	seen := make(chan int, 1)
 	task := &Task{Slot: key.Slot(), Func: funcOf(put(key))}
-	do(t, s, key, func(*Access) { s.Do([]*Task{task}, func() { seen <- len(told) }) }) // runs in the next batch
+	do(t, s, key, func(*Access) { s.Do([]*Task{task}, func() { seen <- len(notified) }) }) // runs in the next batch
 	if <-seen != 1 {
-		t.Error("who wrote was told before the watcher")
+		t.Error("who wrote was notified before the watcher")
 	}
 	expect("a write", key)
 	elsewhere := open(t, testOptions(t, disktest.New()))
@@ -69,14 +69,14 @@ func TestWatch(t *testing.T) {
 func TestClearNotifiesWatchers(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
-	var told []object.Key
-	s.SetWatcher(func(keys []object.Key) { told = append(told, keys...) })
+	var notified []object.Key
+	s.SetWatcher(func(keys []object.Key) { notified = append(notified, keys...) })
 	key := object.Key{Name: "k"}
 	s.Watch(key)
 	if err := s.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(told, []object.Key{key}) {
-		t.Errorf("told of %v", told)
+	if !slices.Equal(notified, []object.Key{key}) {
+		t.Errorf("notified of %v", notified)
 	}
 }

@@ -45,7 +45,7 @@ type Node struct {
 	network    namedNetwork
 	host       string        // the first bind address that this machine has
 	seeds      []config.Seed // other members through which to find the cluster
-	advertised string        // the host that other nodes are told
+	advertised string        // the host that other nodes are given
 	founder    bool          // join also names this node
 
 	store     *engine.Store
@@ -323,7 +323,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	}
 	if net.ParseIP(self.Host) != nil && isIPv6(self.Host) != isIPv6(bind) {
 		n.log.Warn("the advertised address is of a different family than the first bind address, on which this node "+
-			"listens for peers", "told", self.Host, "listens", bind)
+			"listens for peers", "advertises", self.Host, "listens", bind)
 	}
 	join, written := gossipOf(n.seeds)
 	var certificate func() (tls.Certificate, *x509.CertPool)

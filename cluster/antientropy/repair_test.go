@@ -385,7 +385,7 @@ func TestOldMessagesAreRefused(t *testing.T) {
 	if _, err := w.nodes[0].Serve(w.nodes[1].id, kindMerge, nil, testTimeout+1); !errors.Is(err, ErrTooOld) {
 		t.Error(err)
 	}
-	if _, err := w.nodes[0].Serve("stranger", kindObjects, appendItem(nil, object.Key{Name: "k"}, 0),
+	if _, err := w.nodes[0].Serve("outsider", kindObjects, appendItem(nil, object.Key{Name: "k"}, 0),
 		0); !errors.Is(err, ErrNotShared) {
 		t.Error(err)
 	}

@@ -12,13 +12,13 @@ func TestWhatWaitsHasAnEnd(t *testing.T) {
 		if closed {
 			b.end()
 		}
-		command, ran, told := &Command{}, make(chan struct{}), false
-		b.resume([]*Command{command}, func() { told = true }, func() { close(ran) })
+		command, ran, notified := &Command{}, make(chan struct{}), false
+		b.resume([]*Command{command}, func() { notified = true }, func() { close(ran) })
 		if !closed {
 			<-ran
 		}
-		if told != closed || errors.Is(command.Err, ErrClosed) != closed {
-			t.Errorf("closed %t: told %t, %v", closed, told, command.Err)
+		if notified != closed || errors.Is(command.Err, ErrClosed) != closed {
+			t.Errorf("closed %t: notified %t, %v", closed, notified, command.Err)
 		}
 	}
 }

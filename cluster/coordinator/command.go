@@ -81,9 +81,9 @@ type Command struct {
 	// command.
 	Events []pubsub.Event
 
-	// happened is set once a store was found to hold the effect of an earlier attempt. The command must then never run
-	// again, whatever stores respond later.
-	happened bool
+	// tookEffect is set once a store was found to hold the effect of an earlier attempt. The command must then never
+	// run again, whatever stores respond later.
+	tookEffect bool
 	// promised lists, for a retry, the replicas that have promised to reject earlier attempts.
 	promised []ring.NodeID
 

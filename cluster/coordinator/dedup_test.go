@@ -60,7 +60,7 @@ func prepareOf(attempt uint8) []byte {
 // TestAReplicaTakesOneAttempt checks that a replica's responses to two attempts depend on which arrives first.
 func TestAReplicaTakesOneAttempt(t *testing.T) {
 	held := wire.AppendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
-	carried, told := dedup.Piggyback{Effects: []dedup.Effect{{ID: sampleID, Reply: []byte(":1\r\n")}}},
+	carried, notified := dedup.Piggyback{Effects: []dedup.Effect{{ID: sampleID, Reply: []byte(":1\r\n")}}},
 		dedup.Piggyback{After: sampleID}
 	free := []byte{byte(dedup.Free)}
 	type txn struct {
@@ -89,10 +89,10 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 		"piggybacked after prepare": {{KindPrepare, prepareOf(1), free}, {KindReplicate, piggybacked(carried),
 			[]byte{replicaRefuse}}, {KindHint, piggybackedHint(carried), []byte{replicaRefuse}}},
 		"the message with its mark is lost": {
-			{KindReplicate, piggybacked(told), []byte{replicaGap}},
-			{KindHint, piggybackedHint(told), []byte{replicaGap}},
+			{KindReplicate, piggybacked(notified), []byte{replicaGap}},
+			{KindHint, piggybackedHint(notified), []byte{replicaGap}},
 			{KindReplicate, changeWithID(0), []byte{replicaHas}},
-			{KindReplicate, piggybacked(told), []byte{replicaHas}},
+			{KindReplicate, piggybacked(notified), []byte{replicaHas}},
 		},
 		"the command is reserved": {
 			{KindReserve, prepareOf(0), free}, {KindPrepare, prepareOf(1), []byte{byte(dedup.InDoubt)}},
@@ -192,11 +192,11 @@ func TestKeysInDoubt(t *testing.T) {
 		t.Fatal("another does not")
 	}
 	if <-late {
-		t.Error("a command that has waited for as long as it may is told that the doubt is over")
+		t.Error("a command that has waited for as long as it may is notified that the doubt is over")
 	}
 	u.end(d)
 	if !<-settled {
-		t.Error("a command is not told that the doubt is over")
+		t.Error("a command is not notified that the doubt is over")
 	}
 	if u.overdue() || trackInDoubt(&u, []op{{command: sampleCommand()}}) != nil {
 		t.Error("there is still a doubt")

@@ -58,10 +58,10 @@ func (b *batch) clearInDoubt() {
 // quorum has still changed its keys locally, so its events are published.
 func (b *batch) publishEvents() {
 	for i := range b.ops {
-		if o := &b.ops[i]; o.noted != nil {
+		if o := &b.ops[i]; o.events != nil {
 			err := o.command.Err
-			b.c.Events.Settle(o.noted, err == nil || errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrIndeterminate))
-			o.noted = nil
+			b.c.Events.Settle(o.events, err == nil || errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrIndeterminate))
+			o.events = nil
 		}
 	}
 }

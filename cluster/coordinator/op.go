@@ -43,7 +43,7 @@ type op struct {
 	read         readProgress
 	hints        hintProgress
 	dedup        dedupProgress
-	noted        *pubsub.EventEntry // the command's keyspace events; nil for none
+	events       *pubsub.EventEntry // the command's keyspace events; nil for none
 }
 
 // opState is where an op is in its life cycle.

@@ -277,9 +277,9 @@ func (l *prepare) settle() {
 		case item.inDoubt && len(item.held) == 0:
 			err = errPrepareAgain
 		case item.response == dedup.Held || len(item.held) > 0:
-			command.happened = true
+			command.tookEffect = true
 			err = l.adopt(item)
-		case command.happened:
+		case command.tookEffect:
 			err = errPrepareAgain // the local store may have part of the effect
 		case item.later || item.response == dedup.Later || late[command.Slot]:
 			err, late[command.Slot] = ErrLate, true

@@ -127,7 +127,7 @@ type vote struct {
 	by      effect
 	table   *dedup.Table      // nil if the change has no request ids
 	verdict byte              // why the change was rejected; replicaHas if it was not
-	noted   []dedup.RequestID // piggybacked ids that were new to the table
+	added   []dedup.RequestID // piggybacked ids that were new to the table
 }
 
 // begin attaches the table if the change has request ids.
@@ -172,7 +172,7 @@ func (v *vote) note(access *engine.Access) {
 	for _, e := range v.by.piggyback.Effects {
 		if !v.table.Holds(e.ID) {
 			v.table.Record(e.ID, known(e.Reply), access.Now())
-			v.noted = append(v.noted, e.ID)
+			v.added = append(v.added, e.ID)
 		}
 	}
 }
@@ -182,7 +182,7 @@ func (v *vote) forget() {
 	if v.by.reqID.IsSet() && v.table != nil {
 		v.table.Forget(v.by.reqID)
 	}
-	for _, reqID := range v.noted {
+	for _, reqID := range v.added {
 		v.table.Forget(reqID)
 	}
 }

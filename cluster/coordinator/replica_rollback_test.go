@@ -186,12 +186,12 @@ func TestRollbackNeedsNothingOfTheCommand(t *testing.T) {
 			KeyStep: 1, Slot: key.Slot(), DB: key.DB,
 			Mode: Write, Quorum: ring.Quorum{R: 1, W: 2, Strict: ring.Strict},
 		}
-		told := make(chan error, 1)
+		notified := make(chan error, 1)
 		c.Execute([]*Command{command}, func() {
-			told <- command.Err
+			notified <- command.Err
 			*command = Command{}
 		})
-		if err := <-told; !errors.Is(err, ErrNoQuorum) {
+		if err := <-notified; !errors.Is(err, ErrNoQuorum) {
 			t.Errorf("the command has ended with %v", err)
 		}
 		time.Sleep(time.Minute) // of the bubble's fake clock, for the rollback

@@ -313,12 +313,12 @@ func (o *op) noteUnreplicated(access *engine.Access) {
 // noteEvents queues a run's keyspace events in slot order, and cancels those of an earlier run.
 func (o *op) noteEvents(access *engine.Access) {
 	order := o.b.c.Events
-	if o.noted != nil {
-		order.Settle(o.noted, false)
-		o.noted = nil
+	if o.events != nil {
+		order.Settle(o.events, false)
+		o.events = nil
 	}
 	if len(o.command.Events) > 0 && order != nil && access.Refused() == nil {
-		o.noted = order.Add(o.Slot, o.command.Events)
+		o.events = order.Add(o.Slot, o.command.Events)
 	}
 }
 

@@ -149,7 +149,7 @@ func (b *standaloneBatch) replicate() bool {
 	for i, command := range b.commands {
 		from, o := &b.ops[i], &next.ops[i]
 		o.plan(next, command, b.table)
-		o.state, o.replied, o.noted, o.Changes, o.Err = opRan, from.replied, from.noted, from.Changes, from.Err
+		o.state, o.replied, o.events, o.Changes, o.Err = opRan, from.replied, from.events, from.Changes, from.Err
 	}
 	b.c.writing[standaloneSlot].Add(-1)
 	next.ran()

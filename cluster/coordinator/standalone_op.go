@@ -13,7 +13,7 @@ type standaloneOp struct {
 	c       *Coordinator
 	command *Command
 	replied int                // the length of command.Reply before the run
-	noted   *pubsub.EventEntry // the command's keyspace events; nil for none
+	events  *pubsub.EventEntry // the command's keyspace events; nil for none
 	engine.Task
 }
 
@@ -26,12 +26,12 @@ func (o *standaloneOp) Run(access *engine.Access) {
 		return
 	}
 	c.Runner.Run(access, command)
-	if o.noted != nil {
-		c.Events.Settle(o.noted, false)
-		o.noted = nil
+	if o.events != nil {
+		c.Events.Settle(o.events, false)
+		o.events = nil
 	}
 	if len(command.Events) > 0 && c.Events != nil && access.Refused() == nil {
-		o.noted = c.Events.Add(o.Slot, command.Events)
+		o.events = c.Events.Add(o.Slot, command.Events)
 	}
 }
 
@@ -49,7 +49,7 @@ func (o *standaloneOp) finish() {
 		o.command.Reply, o.command.Err = o.command.Reply[:o.replied], errorOf(o.Err)
 		o.command.Drop()
 	}
-	if o.noted != nil {
-		o.c.Events.Settle(o.noted, o.Err == nil || errors.Is(o.command.Err, ErrIndeterminate))
+	if o.events != nil {
+		o.c.Events.Settle(o.events, o.Err == nil || errors.Is(o.command.Err, ErrIndeterminate))
 	}
 }

@@ -33,7 +33,7 @@ func TestPollSetReady(t *testing.T) {
 		want := func(n int) {
 			t.Helper()
 			if synctest.Wait(); settled != n {
-				t.Fatalf("%d were told, want %d", settled, n)
+				t.Fatalf("%d were notified, want %d", settled, n)
 			}
 		}
 		wait()

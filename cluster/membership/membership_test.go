@@ -114,7 +114,7 @@ func TestForeignNodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*Options)
 		member   []string // in a line of a member's log
-		stranger []string
+		outsider []string
 	}{
 		"another secret": {
 			func(o *Options) { o.Secret = []byte("wrong") },
@@ -150,8 +150,8 @@ func TestForeignNodes(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWires()
 				members := startMany(t, w, 2)
-				stranger := start(t, w, 3, c.change)
-				defer stop(append(members, stranger)...)
+				outsider := start(t, w, 3, c.change)
+				defer stop(append(members, outsider)...)
 				time.Sleep(time.Minute)
 				for _, n := range members {
 					if got := n.Records(); len(got) != 2 {
@@ -159,8 +159,8 @@ func TestForeignNodes(t *testing.T) {
 					}
 				}
 				for i := range 2 {
-					if got := stranger.record(i + 1); name != "a copy of a store" && got != (Record{}) {
-						t.Errorf("the stranger took %v", got)
+					if got := outsider.record(i + 1); name != "a copy of a store" && got != (Record{}) {
+						t.Errorf("the outsider took %v", got)
 					}
 				}
 				if !members[0].logged(c.member...) {
@@ -170,8 +170,8 @@ func TestForeignNodes(t *testing.T) {
 				if loggedAt := strings.Count(members[0].log.String(), "refused"); loggedAt > 3 {
 					t.Errorf("the member tells of it %d times in a minute", loggedAt)
 				}
-				if !stranger.logged(c.stranger...) {
-					t.Errorf("the stranger's log lacks %q:\n%s", c.stranger, &stranger.log)
+				if !outsider.logged(c.outsider...) {
+					t.Errorf("the outsider's log lacks %q:\n%s", c.outsider, &outsider.log)
 				}
 				if !together(members) {
 					t.Error("the members lost each other")

@@ -40,14 +40,14 @@ func TestForeignNodesAreLoggedOnce(t *testing.T) {
 		t.Errorf("after a minute: %q", got)
 	}
 	if s.intercept("memberlist: Failed to join 10.0.0.9:1: no installed keys could decrypt the message") {
-		t.Error("what this node was refused counts as a stranger")
+		t.Error("what this node was refused counts as an outsider")
 	}
 	for host := range 300 {
 		s.intercept(fmt.Sprintf(line, host, 1))
 	}
 	// one of the first two is logged again
 	if got := lines(&out); len(s.seen) > maxForeignNodes+1 || len(got) != maxForeignNodes {
-		t.Errorf("%d strangers are kept and %d logged", len(s.seen), len(got))
+		t.Errorf("%d outsiders are kept and %d logged", len(s.seen), len(got))
 	}
 }
 

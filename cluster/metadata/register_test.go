@@ -195,13 +195,13 @@ func TestSubscribers(t *testing.T) {
 	n := newNet(t, "a", "b")
 	must(t, n.nodes["a"].Set("user/alice", []byte("1")))
 	must(t, n.nodes["a"].Set("config/x", []byte("1")))
-	var told []string
+	var notified []string
 	n.nodes["b"].Subscribe("user/", func(changes []Change) {
 		line := ""
 		for _, c := range changes {
 			line += fmt.Sprintf("%s=%s %t;", c.Name, c.Value, c.Deleted)
 		}
-		told = append(told, line)
+		notified = append(notified, line)
 	})
 	must(t, n.nodes["a"].Set("config/x", []byte("2")))
 	must(t, n.nodes["b"].Set("user/bob", []byte("1")))
@@ -211,8 +211,8 @@ func TestSubscribers(t *testing.T) {
 	want := []string{
 		"user/alice=1 false;", "user/bob=1 false;", "user/alice= true;user/bob=2 false;user/carol=1 false;",
 	}
-	if !slices.Equal(told, want) {
-		t.Errorf("told %q, want %q", told, want)
+	if !slices.Equal(notified, want) {
+		t.Errorf("notified %q, want %q", notified, want)
 	}
 }
 

@@ -19,8 +19,8 @@ type Announcer struct {
 // Wants reports whether a class is enabled.
 func (a *Announcer) Wants(class EventClass) bool { return a.Classes()&class != 0 }
 
-// Happened publishes those of a command's events whose class is enabled.
-func (a *Announcer) Happened(list []Event) {
+// PublishEvents publishes those of a command's events whose class is enabled.
+func (a *Announcer) PublishEvents(list []Event) {
 	wanted := a.Classes()
 	for _, e := range list {
 		if e.Class&wanted == 0 {
@@ -42,7 +42,7 @@ func (a *Announcer) Ended(class EventClass, name string, keys []object.Key) {
 		return
 	}
 	for _, key := range keys {
-		a.Happened([]Event{{Class: class, Name: name, Key: key}})
+		a.PublishEvents([]Event{{Class: class, Name: name, Key: key}})
 	}
 }
 

@@ -31,7 +31,7 @@ func (t *term) runCommands(batch []*pending) error {
 		fail(batch, failureOf(next))
 		return err
 	}
-	t.s.Happened(run.events)
+	t.s.PublishEvents(run.events)
 	for i, p := range batch {
 		p.respond(responses[i])
 	}

@@ -24,8 +24,8 @@ type Options struct {
 	Runner   coordinator.Runner
 	// Fetch merges a peer's copy of a key into the store.
 	Fetch func(peer ring.NodeID, key object.Key, done func(error))
-	// Happened publishes the keyspace events of committed commands.
-	Happened func([]pubsub.Event)
+	// PublishEvents publishes the keyspace events of committed commands.
+	PublishEvents func([]pubsub.Event)
 	// ExpireCommand returns the command that removes an expired key, or some of its expired fields.
 	ExpireCommand func(object.Key) *coordinator.Command
 	// KeepsExpired reports whether expired keys must stay, as while a followed Redis may still extend them.

@@ -80,7 +80,7 @@ func (a *attempt) run() error {
 	if err := a.commit(); err != nil {
 		return err
 	}
-	a.s.Happened(a.events)
+	a.s.PublishEvents(a.events)
 	for _, txn := range a.txns {
 		if txn.OnCommit != nil {
 			txn.OnCommit()

@@ -181,7 +181,8 @@ func (w *world) start(n *node) {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	s, err := New(Options{
 		Self: idOf(n.index), Settings: func() coordinator.Settings { return settings }, Peers: p, Store: p,
-		Runner: toyRunner{}, Fetch: p.fetch, Happened: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
+		Runner: toyRunner{}, Fetch: p.fetch,
+		PublishEvents: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
 		KeepsExpired:  w.keepsExpired.Load,
 		ExpireCommand: func(key object.Key) *coordinator.Command { return step{swap, key, ""}.command() },
 	})

@@ -362,7 +362,7 @@ func TestUnauthenticatedClients(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		for i, conn := range clients {
 			if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
-				t.Fatalf("stranger %d: %v", i, err)
+				t.Fatalf("outsider %d: %v", i, err)
 			}
 		}
 	})

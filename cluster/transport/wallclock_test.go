@@ -53,11 +53,11 @@ func TestWallClocks(t *testing.T) {
 			}
 			// An unknown node's clock is checked, but does not count towards the median.
 			before := clocks.reference()
-			if clocks.check("stranger", now.UnixMilli()+seconds(1000)) == nil {
-				t.Error("a stranger is not refused")
+			if clocks.check("outsider", now.UnixMilli()+seconds(1000)) == nil {
+				t.Error("an outsider is not refused")
 			}
 			if clocks.reference() != before {
-				t.Error("a stranger's clock counts")
+				t.Error("an outsider's clock counts")
 			}
 		})
 	}

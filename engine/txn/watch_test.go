@@ -7,17 +7,17 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Of what has changed, a watcher is told of the keys that are watched at that time.
+// Of what has changed, a watcher is notified of the keys that are watched at that time.
 func TestKeys(t *testing.T) {
 	var w Watched
-	var told [][]object.Key
+	var notified [][]object.Key
 	a, b, c := object.Key{Name: "a"}, object.Key{Name: "b"}, object.Key{Name: "a", DB: 1}
 	change := func(keys ...object.Key) []object.Key {
 		return slices.DeleteFunc(keys, func(key object.Key) bool { return !w.Has(key) })
 	}
 	w.Add(a)
 	w.Notify(change(a)) // no callback is set
-	w.SetCallback(func(keys []object.Key) { told = append(told, slices.Clone(keys)) })
+	w.SetCallback(func(keys []object.Key) { notified = append(notified, slices.Clone(keys)) })
 	w.Add(b)
 	w.Add(b)
 	if got := change(c, b, a); !slices.Equal(got, []object.Key{b, a}) {
@@ -30,20 +30,20 @@ func TestKeys(t *testing.T) {
 	w.NotifyAll()
 	w.Remove(b)
 	w.NotifyAll()
-	if w.Has(b) || len(told) != 2 || !slices.Equal(told[0], []object.Key{b}) ||
-		!slices.Equal(told[1], []object.Key{b}) {
-		t.Errorf("told of %v", told)
+	if w.Has(b) || len(notified) != 2 || !slices.Equal(notified[0], []object.Key{b}) ||
+		!slices.Equal(notified[1], []object.Key{b}) {
+		t.Errorf("notified of %v", notified)
 	}
 }
 
-// An observer is told of everything, and of a store that was emptied.
+// An observer is notified of everything, and of a store that was emptied.
 func TestObserver(t *testing.T) {
 	var o Observer
 	o.Notify([]Observed{{}}) // no callback is set
-	var told []Observed
+	var notified []Observed
 	emptied := 0
 	o.SetCallback(func(changed []Observed, all bool) {
-		told = append(told, changed...)
+		notified = append(notified, changed...)
 		if all {
 			emptied++
 		}
@@ -56,7 +56,7 @@ func TestObserver(t *testing.T) {
 	o.Notify([]Observed{want})
 	o.Notify(nil)
 	o.NotifyAll()
-	if !o.On() || !slices.Equal(told, []Observed{want}) || emptied != 1 {
-		t.Errorf("told of %v, and %d times that the store was emptied", told, emptied)
+	if !o.On() || !slices.Equal(notified, []Observed{want}) || emptied != 1 {
+		t.Errorf("notified of %v, and %d times that the store was emptied", notified, emptied)
 	}
 }

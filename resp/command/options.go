@@ -53,8 +53,8 @@ type Cluster interface {
 	Leave(w *cluster.Waiter)
 	// WaitedKeys is the number of keys that clients of this node wait for.
 	WaitedKeys() int
-	// Happened publishes the keyspace events of a command whose keys had several coordinators.
-	Happened(list []pubsub.Event)
+	// PublishEvents publishes the keyspace events of a command whose keys had several coordinators.
+	PublishEvents(list []pubsub.Event)
 	// Channels manages subscriptions and publishes messages.
 	Channels() *pubsub.Service
 	// Changes notifies the handler of changed keys while it is subscribed. TracksWrites reports whether that covers

@@ -78,7 +78,7 @@ func TestTableIsAListOfReads(t *testing.T) {
 					got = append(got, c.ID)
 				}
 				if !slices.Equal(got, want) {
-					t.Fatalf("%q by %d is told to %v, want %v", name, author, got, want)
+					t.Fatalf("%q by %d is notified to %v, want %v", name, author, got, want)
 				}
 			},
 			"broadcast": func(t *rapid.T) {
@@ -86,11 +86,11 @@ func TestTableIsAListOfReads(t *testing.T) {
 				for _, name := range rapid.SliceOfN(key, 1, 6).Draw(t, "keys") {
 					changes = append(changes, trackedChange{Key: name})
 				}
-				told := map[string]bool{}
+				notified := map[string]bool{}
 				table.Broadcast(changes, func(prefix string, keys []trackedChange, to []*trackingClient) {
 					for i, k := range keys {
 						for _, c := range to {
-							told[fmt.Sprint(c.ID, prefix, "|", k.Key)] = true
+							notified[fmt.Sprint(c.ID, prefix, "|", k.Key)] = true
 						}
 						if i > 0 && keys[i-1].Key >= k.Key {
 							t.Fatalf("%v is out of order", keys)
@@ -107,8 +107,8 @@ func TestTableIsAListOfReads(t *testing.T) {
 						}
 					}
 				}
-				if !maps.Equal(told, want) {
-					t.Fatalf("told %v, want %v", told, want)
+				if !maps.Equal(notified, want) {
+					t.Fatalf("notified %v, want %v", notified, want)
 				}
 			},
 			"": func(t *rapid.T) {

@@ -222,7 +222,7 @@ func (p *pipeline) readSnapshot() flow {
 		return p.transact()
 	}
 	if len(emitted) > 0 {
-		p.h.Cluster.Happened(emitted)
+		p.h.Cluster.PublishEvents(emitted)
 	}
 	p.reply(command.MergeParts(spec, parts, p.s.Out.Proto), nil)
 	p.flushStats()

@@ -259,7 +259,7 @@ func (c *fakeCluster) recordEvents(commands []*cluster.Command) {
 	}
 }
 
-func (c *fakeCluster) Happened(list []pubsub.Event) {
+func (c *fakeCluster) PublishEvents(list []pubsub.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.told = append(c.told, list...)

@@ -40,15 +40,15 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 			"flushdb; incr d"}, // a slow script
 		{10_001, "incr a; select 1; incr a; flushall; incr a; select 0; incr b; flushdb; incr c"},
 	} {
-		for _, sole := range []bool{true, false} {
+		for _, standalone := range []bool{true, false} {
 			n := newKeyspace(t)
-			n.cluster.store.SetStandalone(sole)
+			n.cluster.store.SetStandalone(standalone)
 			lines := []string{"flushall", "select 1", "set a 5", "select 0", msetOf(c.keys), "watch a"}
 			lines = append(lines, strings.Split("multi; "+c.lines+"; exec", "; ")...)
 			lines = append(lines, "select 0", "dbsize", "mget a b c d", "select 1", "dbsize", "mget a b c d")
 			batch := batchOf(lines...)
 			if ours, theirs := n.replies(t, n.session(), batch), redis.doAll(batch); !reflect.DeepEqual(ours, theirs) {
-				t.Errorf("%d keys, sole %t, %s:\nours   %v\ntheirs %v", c.keys, sole, c.lines, ours, theirs)
+				t.Errorf("%d keys, standalone %t, %s:\nours   %v\ntheirs %v", c.keys, standalone, c.lines, ours, theirs)
 			}
 		}
 	}

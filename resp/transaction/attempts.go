@@ -142,7 +142,7 @@ func (a *runner) release() {
 
 // committed publishes the events, statistics and messages of the run that took effect.
 func (a *runner) committed() {
-	a.r.Handler.Cluster.Happened(a.fn.events)
+	a.r.Handler.Cluster.PublishEvents(a.fn.events)
 	a.r.Handler.Stats.AddCalls(a.scripting.calls...)
 	for _, f := range a.fn.afterCommit {
 		f()

@@ -111,8 +111,8 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	case s.record != nil:
 		before, replyStart := s.admission, len(w.Buf)
 		s.Do(w, spec, args)
-		noted := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before}
-		s.footprint.other += s.record.add(noted, w.Buf[replyStart:])
+		entry := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before}
+		s.footprint.other += s.record.add(entry, w.Buf[replyStart:])
 	default:
 		s.Do(w, spec, args)
 	}

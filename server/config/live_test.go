@@ -87,8 +87,8 @@ func TestGuard(t *testing.T) {
 func TestSet(t *testing.T) {
 	l := NewLive(Default(), "")
 	before := l.Config()
-	var told []Change
-	cancel := l.Subscribe(func(c Change) { told = append(told, c) })
+	var notified []Change
+	cancel := l.Subscribe(func(c Change) { notified = append(notified, c) })
 	pairs := []string{"MaxMemory", "10mb", "hz", "20", "timeout", "0", "client-output-buffer-limit", "normal 1 2 3"}
 	if err := l.Set(pairs...); err != nil {
 		t.Fatal(err)
@@ -96,19 +96,19 @@ func TestSet(t *testing.T) {
 	if c := l.Config(); c.MaxMemory != 10<<20 || c.ClientOutputBufferLimit.Normal.Hard != 1 {
 		t.Errorf("configuration is %v", c)
 	}
-	if len(told) != 1 || told[0].Config != l.Config() ||
-		!slices.Equal(told[0].Names, []string{"client-output-buffer-limit", "hz", "maxmemory"}) {
-		t.Errorf("subscribers were told %v", told)
+	if len(notified) != 1 || notified[0].Config != l.Config() ||
+		!slices.Equal(notified[0].Names, []string{"client-output-buffer-limit", "hz", "maxmemory"}) {
+		t.Errorf("subscribers were notified %v", notified)
 	}
 	if hz, _ := before.Inert("hz"); before.MaxMemory != 0 || hz != "10" {
 		t.Errorf("the snapshot of before is now %v", before)
 	}
-	if err := l.Set("timeout", "0"); err != nil || len(told) != 1 {
-		t.Errorf("setting the same value: %v, told %d times", err, len(told))
+	if err := l.Set("timeout", "0"); err != nil || len(notified) != 1 {
+		t.Errorf("setting the same value: %v, notified %d times", err, len(notified))
 	}
 	cancel()
-	if err := l.Set("timeout", "1"); err != nil || len(told) != 1 {
-		t.Errorf("after cancel: %v, told %d times", err, len(told))
+	if err := l.Set("timeout", "1"); err != nil || len(notified) != 1 {
+		t.Errorf("after cancel: %v, notified %d times", err, len(notified))
 	}
 }
 

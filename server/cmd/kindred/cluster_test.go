@@ -87,22 +87,22 @@ func TestAnotherSecret(t *testing.T) {
 	a := serveFile(t, "secret one\n")
 	b := serveFile(t, "secret one\n", joining(a)...)
 	awaitMembers(t, a, b)
-	stranger := serveFile(t, "secret another\n", joining(a)...)
+	outsider := serveFile(t, "secret another\n", joining(a)...)
 	await(t, "the member logs the refusal", func() bool {
 		return strings.Contains(problems(a), "a node was refused\" reason=\"another secret\" address=127.0.0.1")
 	})
-	await(t, "the stranger logs the refusal",
-		func() bool { return strings.Contains(problems(stranger), "no member answers") })
+	await(t, "the outsider logs the refusal",
+		func() bool { return strings.Contains(problems(outsider), "no member answers") })
 	for _, n := range []*node{a, b} {
 		if got := members(n.client()); got != 2 {
 			t.Errorf("there are %d members", got)
 		}
 	}
-	if got := members(stranger.client()); got != 0 {
-		t.Errorf("the stranger sees %d members", got)
+	if got := members(outsider.client()); got != 0 {
+		t.Errorf("the outsider sees %d members", got)
 	}
-	if got := status(t, stranger, "/readyz"); got != 503 {
-		t.Errorf("/readyz of the stranger is %d", got)
+	if got := status(t, outsider, "/readyz"); got != 503 {
+		t.Errorf("/readyz of the outsider is %d", got)
 	}
 	if times := strings.Count(problems(a), "was refused"); times != 1 || a.logged("ecrypt") {
 		t.Errorf("the refusal is logged %d times, or in memberlist's words:\n%s", times, a.log)

@@ -65,7 +65,7 @@ func (d *demonstration) state() (p struct {
 	return p
 }
 
-func (d *demonstration) told(text string) func() bool {
+func (d *demonstration) reported(text string) func() bool {
 	return func() bool {
 		for _, e := range d.state().Events {
 			if strings.Contains(e.Text, text) {
@@ -91,12 +91,12 @@ func TestDemo(t *testing.T) {
 	do := func(what string) { d.page.want(200, "{}", "demo/do", `{"node":"`+last.ID+`","what":"`+what+`"}`) }
 	do("cut")
 	d.page.want(409, "as it is now", "demo/do", `{"node":"`+last.ID+`","what":"pause"}`)
-	await(t, "both sides write", d.told("Both sides have written"))
-	await(t, "the lock holds", d.told("was refused the lock"))
-	await(t, "the cart is writable", d.told("The cart stays writable"))
+	await(t, "both sides write", d.reported("Both sides have written"))
+	await(t, "the lock holds", d.reported("was refused the lock"))
+	await(t, "the cart is writable", d.reported("The cart stays writable"))
 	do("back")
-	await(t, "the sides agree", d.told("still holds the lock, and the cart has milk and tea"))
-	await(t, "siblings", d.told("has two values"))
+	await(t, "the sides agree", d.reported("still holds the lock, and the cart has milk and tea"))
+	await(t, "siblings", d.reported("has two values"))
 	do("kill")
 	do("back")
 	await(t, "the node is repaired", func() bool { return strings.Count(events(d), "has rejoined and caught up") == 2 })
@@ -124,7 +124,7 @@ func TestDemoOfRegions(t *testing.T) {
 	do("back")
 	await(t, "they merge", func() bool { return seenAt(0) >= taken })
 	do("kill")
-	await(t, "the loss is told", d.told("asia was destroyed and removed"))
+	await(t, "the loss is reported", d.reported("asia was destroyed and removed"))
 	do("back")
 	await(t, "asia has its orders again", func() bool { return seenAt(2) >= taken })
 	d.signal(os.Interrupt)

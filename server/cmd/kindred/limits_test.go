@@ -98,21 +98,21 @@ func TestProtectedMode(t *testing.T) {
 	outward := outwardAddress(t)
 	n := serve(t, t.TempDir(), "--bind", "0.0.0.0")
 	address := net.JoinHostPort(outward, strconv.Itoa(n.port))
-	stranger := dial(t, address)
-	reply, err := stranger.r.reply()
+	remote := dial(t, address)
+	reply, err := remote.r.reply()
 	if !strings.HasPrefix(reply, "-DENIED ") || !strings.Contains(reply, "protected mode") {
 		t.Errorf("from another address it answers %q, %v", reply, err)
 	}
-	if reply, err := stranger.r.reply(); !errors.Is(err, io.EOF) {
+	if reply, err := remote.r.reply(); !errors.Is(err, io.EOF) {
 		t.Errorf("then comes %q, %v", reply, err)
 	}
 	own := n.client()
 	own.want("PONG", "PING")
 	own.want("OK", "CONFIG", "SET", "requirepass", "open-4e1c")
-	stranger = dial(t, address)
-	stranger.want("-NOAUTH Authentication required.", "PING")
-	stranger.want("OK", "AUTH", "open-4e1c")
-	stranger.want("PONG", "PING")
+	remote = dial(t, address)
+	remote.want("-NOAUTH Authentication required.", "PING")
+	remote.want("OK", "AUTH", "open-4e1c")
+	remote.want("PONG", "PING")
 }
 
 // outwardAddress is an address of this machine that is not loopback.
