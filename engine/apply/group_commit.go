@@ -114,6 +114,6 @@ func (g *commitGroup) prefetch(txns []*Txn) (n int) {
 		}
 	}
 	p.ReadCold(g.all.base.DB)
-	p.Warm(g.all.base.DB, txn.Mark{}, p.End(), true)
+	p.Warm(g.all.base.DB, txn.Mark{}, p.End())
 	return n
 }

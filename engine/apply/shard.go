@@ -145,7 +145,7 @@ func (sh *shard) runBatch(tasks []*Task) {
 	now := sh.all.base.Now().UnixMilli()
 	marks := sh.listKeys(tasks)
 	for part := range slices.Chunk(tasks, prefetchTasks) {
-		sh.runner.Prefetch().Warm(sh.all.base.DB, marks[0], marks[1], true)
+		sh.runner.Prefetch().Warm(sh.all.base.DB, marks[0], marks[1])
 		marks = marks[1:]
 		for _, t := range part {
 			if queued := sh.waitForSlowRun(t); !queued {

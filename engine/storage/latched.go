@@ -24,11 +24,14 @@ type Latched struct {
 // Latched returns the means to commit b under a latch that is kept.
 func (b *Batch) Latched() Latched { return Latched{batch: b} }
 
+// Covers reports whether a key's latch is held.
+func (l *Latched) Covers(key *Key) bool { return l.held&l.batch.db.latchOf(SlotOf(key.Group)) != 0 }
+
 // Get takes a key's latch if necessary, and returns its record, or false if that would mean waiting or reading the
 // disk. The value is valid until the next change. The tree is not pinned, and is valid while the latch is kept.
 func (l *Latched) Get(key *Key, r *Record) (ok bool) {
 	db, slot := l.batch.db, SlotOf(key.Group)
-	if l.held&db.latchOf(slot) == 0 {
+	if !l.Covers(key) {
 		l.acquire(db.latchOf(slot))
 	}
 	r.Value, ok = l.d.resident(l.d.partition(slot), key)

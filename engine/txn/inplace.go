@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -50,7 +51,11 @@ func (p *InPlace) Slot(i int) object.Slot { return storage.SlotOf(p.access.ahead
 func (p *InPlace) Begin(writes bool) {
 	access := &p.access
 	access.state = state{standalone: true, opts: Options{Now: access.base.Now().UnixMilli()}}
-	access.ahead.Warm(access.base.DB, Mark{}, access.ahead.End(), writes)
+	db, ahead := access.base.DB, &access.ahead
+	if keys := ahead.keys; slices.ContainsFunc(keys, func(k storage.Key) bool { return k.Hash != keys[0].Hash }) {
+		db.Prefetch(keys, writes)
+	}
+	ahead.elements.warm(db, &p.store.Latched, ahead.elements.all)
 }
 
 // Run runs and commits the function of the i-th key. If it may write, the caller holds that key's shard. Run reports

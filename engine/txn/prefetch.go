@@ -72,13 +72,13 @@ func (p *Prefetch) End() Mark { return Mark{len(p.keys), len(p.elements.all)} }
 // ReadCold reads the records that are on disk only.
 func (p *Prefetch) ReadCold(db *storage.DB) { p.cold.Fill(db, p.keys) }
 
-// Warm loads the keys between two marks into the CPU cache, for the functions that run next.
-func (p *Prefetch) Warm(db *storage.DB, from, to Mark, writes bool) {
+// Warm loads the keys between two marks into the CPU cache, for the writers that run next.
+func (p *Prefetch) Warm(db *storage.DB, from, to Mark) {
 	p.next = from.keys
 	if to.keys-from.keys > 1 {
-		db.Prefetch(p.keys[from.keys:to.keys], writes)
+		db.Prefetch(p.keys[from.keys:to.keys], true)
 	}
-	p.elements.warm(db, p.elements.all[from.elements:to.elements])
+	p.elements.warm(db, nil, p.elements.all[from.elements:to.elements])
 }
 
 // Read reads the records, for read-only functions. These see them, or newer ones.
@@ -89,7 +89,7 @@ func (p *Prefetch) Read(db *storage.DB) {
 	if db.HasCold() && slices.ContainsFunc(p.values, func(value []byte) bool { return value == nil }) {
 		p.ReadCold(db)
 	}
-	p.elements.warm(db, p.elements.all)
+	p.elements.warm(db, nil, p.elements.all)
 	_ = db.Flush() // the functions notice a failed store
 }
 

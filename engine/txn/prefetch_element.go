@@ -34,10 +34,11 @@ type element struct {
 // Prefetching pays from minElements on, for names up to maxElementName bytes.
 const minElements, maxElementName = 4, 128
 
-// warm loads the elements of large collections into the CPU cache.
-func (e *elements) warm(db *storage.DB, some []element) {
+// warm loads the elements of large collections into the CPU cache. It pins their trees, unless it is given a latch to
+// keep: a pin would make another thread that writes in place copy pages.
+func (e *elements) warm(db *storage.DB, latch *storage.Latched, some []element) {
 	if len(some) >= minElements {
-		e.findTrees(db, some)
+		e.findTrees(db, latch, some)
 		e.lookUp()
 	}
 }
@@ -53,16 +54,13 @@ func (e *elements) lookUp() {
 	e.objects.Clear()
 }
 
-func (e *elements) findTrees(db *storage.DB, some []element) {
+func (e *elements) findTrees(db *storage.DB, latch *storage.Latched, some []element) {
 	var s record.Stored
 	of := object.None
 	for i := range some {
 		el := &some[i]
 		if i == 0 || el.key != s.Key {
-			s, of = record.Stored{Key: el.key, Record: db.GetIfTree(&el.key, &e.bytes)}, object.None
-			if s.Tree != nil {
-				e.pinned = append(e.pinned, s.Tree)
-			}
+			s, of = record.Stored{Key: el.key, Record: e.treeOf(db, latch, &el.key)}, object.None
 			if err := s.Decode(db, &e.objects, nil); err == nil && s.Object != nil {
 				of = s.Object.Kind()
 			}
@@ -76,6 +74,23 @@ func (e *elements) findTrees(db *storage.DB, some []element) {
 			}
 		}
 	}
+}
+
+// treeOf returns a key's record if it has a tree, which stays valid until lookUp.
+func (e *elements) treeOf(db *storage.DB, latch *storage.Latched, key *storage.Key) (r storage.Record) {
+	if latch == nil {
+		if r = db.GetIfTree(key, &e.bytes); r.Tree != nil {
+			e.pinned = append(e.pinned, r.Tree)
+		}
+		return r
+	}
+	if !latch.Covers(key) {
+		e.lookUp()
+	}
+	if found := latch.Get(key, &r); !found || r.Tree == nil {
+		return storage.Record{}
+	}
+	return r
 }
 
 // room returns a buffer for a cell name of an element.
