@@ -106,7 +106,7 @@ func (f *fleet) beyondMemory() contest {
 	}
 	populate := func(s *system) error { return errors.Join(fill(s.port, keys, writeRandomKeys), s.settle(1)) }
 	c := contest{
-		title:       "Data larger than memory",
+		title: "Data larger than memory", once: true,
 		contestants: f.singleNodes("", 0, "--maxmemory", fmt.Sprint(maxmemoryMB, "mb")),
 		rounds: []round{{
 			rate("GET P1 /s", "get", 1, 100_000).after(populate), rate("GET P16 /s", "get", 16, 300_000),
@@ -140,7 +140,7 @@ func (f *fleet) restartTime() contest {
 		return took.Seconds(), err
 	}}
 	return contest{
-		title: "Restart after a crash", contestants: f.singleNodes("", 0),
+		title: "Restart after a crash", once: true, contestants: f.singleNodes("", 0),
 		rounds: []round{{restart.after(func(s *system) error { return fill(s.port, keys, writeKeys) })}},
 	}
 }

@@ -1,7 +1,7 @@
 // Command bench compares Kindred with Redis, Valkey and a Redis Cluster on the same machine.
 //
 // All systems run at the same time and are measured alternately, so that background noise affects them equally. Every
-// figure is the median of the repeats. The results go to figures.md and figures.svg in the output directory. NOTES.md,
+// figure is the median of the repeats. The results go to figures.md in the output directory. NOTES.md,
 // which is not generated, explains the figures and is appended to figures.md.
 //
 // With -brief it prints only the main tables, in ten minutes: see brief.go.
@@ -28,6 +28,8 @@ type settings struct {
 	types   bool
 	strings bool
 	costs   bool
+	// allRows adds the tables that types and strings select to the page.
+	allRows bool
 	// messages selects only the Pub/Sub table.
 	messages bool
 	// tls and parts select only the TLS table and the table of partial string operations.
@@ -58,6 +60,7 @@ func main() {
 	flag.StringVar(&s.only, "only", "", "measure only rows and faults whose name contains this")
 	flag.BoolVar(&s.types, "types", false, "measure only the table of data types")
 	flag.BoolVar(&s.strings, "strings", false, "measure only PING, SET and GET, and memory")
+	flag.BoolVar(&s.allRows, "rows", false, "also measure the rows of -strings and -types, which takes hours")
 	flag.BoolVar(&s.costs, "costs", false, "print only the CPU time of commands on small and large collections")
 	flag.BoolVar(&s.messages, "messages", false, "print only Pub/Sub throughput; -only filters the rows")
 	flag.BoolVar(&s.parts, "parts", false, "print only the latency of partial string operations, by string length")
@@ -155,19 +158,21 @@ func (f *fleet) measurePage() (err error) {
 		p.faults, err = f.measureFaults()
 		return errors.Join(err, report(f.settings, f.programs, p))
 	}
-	if err := f.start(); err != nil {
-		return err
-	}
-	p.results, err = f.measure()
-	if err != nil {
-		return err
-	}
 	// Report the results so far even if a later measurement fails.
 	var failed [6]error
-	if !f.types {
-		p.memory, failed[0] = f.measureMemory()
+	if f.allRows || f.types || f.strings || f.short || f.only != "" {
+		if err := f.start(); err != nil {
+			return err
+		}
+		p.results, err = f.measure()
+		if err != nil {
+			return err
+		}
+		if !f.types {
+			p.memory, failed[0] = f.measureMemory()
+		}
+		f.stop()
 	}
-	f.stop()
 	if !f.types && !f.strings {
 		p.faults, failed[1] = f.measureFaults()
 		p.recoveries, failed[2] = f.measureRecoveries()

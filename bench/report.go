@@ -17,38 +17,35 @@ const methodText = "Loads run `redis-benchmark -c 50 -d 100 -r 1000000`, with 10
 	"everysec`). Each measurement starts when no server has background work left, and the background\n" +
 	"work that it causes counts towards its CPU time.\n\n"
 
-// report writes figures.md and figures.svg.
+const introduction = "# Figures\n" +
+	"This page compares speed and memory use with Redis, Valkey, Kvrocks and etcd. The tables before\n" +
+	"[What bounds the figures](#what-bounds-the-figures) are from one run of `make bench`, on %s:\n%s\n%s\n" +
+	"Aims are in parentheses, and a figure that meets such an aim is bold. A ratio is the median over the\n" +
+	"repeats, so it can differ from the quotient of the medians above it. [The brief form](#the-brief-form)\n" +
+	"describes the loads.\n"
+
+// report writes figures.md and, if there are rows, figures.svg.
 func report(s settings, peers programs, p page) error {
-	own, external, types := tablesOf(p.results)
-	m := p.memory
 	if err := os.MkdirAll(s.out, 0o755); err != nil {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Figures\nWritten by `make bench` on %s.\n\n", time.Now().UTC().Format("2006-01-02"))
-	fmt.Fprintf(&b, "%s\n%s", machine(), peers.missingText())
-	fmt.Fprintf(&b, methodText, s.repeats)
-	b.WriteString("![ratios](figures.svg)\n\n")
-	reportRows(&b, own)
-	if len(external) > 0 {
-		b.WriteString("\nCompared with external servers (`-peer`), whose CPU time is not measured:\n\n")
-		reportRows(&b, external)
+	fmt.Fprintf(&b, introduction, time.Now().UTC().Format(time.DateOnly), machine(), peers.missingText())
+	b.WriteString(p.sections)
+	if len(p.results) > 0 {
+		own := reportAllRows(&b, s, peers, p)
+		if err := os.WriteFile(filepath.Join(s.out, "figures.svg"), []byte(plot(own)), 0o644); err != nil {
+			return err
+		}
 	}
-	b.WriteString(
-		"\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
-	reportRows(&b, types)
-	fmt.Fprintf(&b, "\n| memory | measured | target |\n|---|--:|--:|\n")
-	fmt.Fprintf(&b, "| %d idle connections, additional | %d MB | 250 MB |\n", m.connections, m.idle>>20)
-	fmt.Fprintf(&b, "| peak of the node in the rows above, no maxmemory | %d MB (%s %d) | – |\n",
-		m.peakKindred>>20, peers.servers[0].name, m.peakRedis>>20)
 	reportGrowth(&b, p.growth)
+	b.WriteString("\n## Failures and recovery")
 	reportFaults(&b, p.faults)
 	reportRecoveries(&b, p.recoveries)
-	b.WriteString("\n| component baseline | operations /s |\n|---|--:|\n")
+	b.WriteString("\n## Components\n\n| component baseline | operations /s |\n|---|--:|\n")
 	for _, l := range p.limits {
 		fmt.Fprintf(&b, "| %s | %.0f |\n", l.name, l.rate)
 	}
-	b.WriteString(p.sections)
 	if notes, err := os.ReadFile("bench/NOTES.md"); err == nil {
 		b.WriteString("\n")
 		b.Write(notes)
@@ -56,11 +53,28 @@ func report(s settings, peers programs, p page) error {
 	if err := os.WriteFile(filepath.Join(s.out, "figures.md"), []byte(b.String()), 0o644); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(s.out, "figures.svg"), []byte(plot(own)), 0o644); err != nil {
-		return err
-	}
 	fmt.Println("written:", filepath.Join(s.out, "figures.md"))
 	return nil
+}
+
+// reportAllRows writes the tables of rows, and returns those to plot.
+func reportAllRows(b *strings.Builder, s settings, peers programs, p page) []result {
+	own, external, types := tablesOf(p.results)
+	fmt.Fprintf(b, "\n## All commands\n"+methodText+"![ratios](figures.svg)\n\n", s.repeats)
+	reportRows(b, own)
+	if len(external) > 0 {
+		b.WriteString("\nCompared with external servers (`-peer`), whose CPU time is not measured:\n\n")
+		reportRows(b, external)
+	}
+	b.WriteString(
+		"\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
+	reportRows(b, types)
+	m := p.memory
+	fmt.Fprintf(b, "\n| memory | measured | target |\n|---|--:|--:|\n")
+	fmt.Fprintf(b, "| %d idle connections, additional | %d MB | 250 MB |\n", m.connections, m.idle>>20)
+	fmt.Fprintf(b, "| peak of the node in the rows above, no maxmemory | %d MB (%s %d) | – |\n",
+		m.peakKindred>>20, peers.servers[0].name, m.peakRedis>>20)
+	return own
 }
 
 // tablesOf splits the results into three tables: strings, comparisons with external servers, and data types.
@@ -100,8 +114,9 @@ func reportGrowth(w io.Writer, g growthResult) {
 	if len(g.rows) == 0 {
 		return
 	}
-	fmt.Fprint(w, "\nOne node compared with another that has a tenth of the clients, elements or keys. The target "+
-		"slowdown is at most 1.5.\n\n")
+	fmt.Fprint(w, "\n## Ten times the size\n"+
+		"One node compared with another that has a tenth of the clients, elements or keys.\n"+
+		"The target slowdown is at most 1.5.\n\n")
 	fmt.Fprint(w, "| full scale | /s | at a tenth | slowdown | CPU µs | at a tenth |\n|---|--:|--:|--:|--:|--:|\n")
 	for _, r := range g.rows {
 		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.1f | %.1f |\n",
