@@ -23,7 +23,9 @@ const (
 	unlinked    = 3 // the index of the cluster that is no region
 	regionNodes = 3
 	regionPort  = 7001
-	rounds      = 15
+	rounds      = 11
+	// restBetween lets the checkpoints and scans of one load end before the next.
+	restBetween = 3 * time.Second
 )
 
 // oneWayDelay returns the delay between two regions.
@@ -144,6 +146,7 @@ func (r *regions) measure() error {
 	var lags [unlinked][]time.Duration
 	lowest := math.Inf(1)
 	load := func(cluster int, p99s *[]time.Duration) error {
+		time.Sleep(restBetween)
 		began := time.Now()
 		latencies, err := r.write(cluster)
 		lowest = min(lowest, float64(len(latencies))/time.Since(began).Seconds())
