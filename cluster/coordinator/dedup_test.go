@@ -152,7 +152,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 		command := sampleCommand()
 		command.Quorum.W = 1
 		command.RequestID = sampleID.Next()
-		command.happened = found
+		command.tookEffect = found
 		done := make(chan struct{})
 		c.prepareUntil([]*Command{command}, func() { close(done) }, time.Now())
 		<-done
