@@ -40,25 +40,17 @@ func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	return n.router.Execute(batch, done)
 }
 
-// BeginStandalone returns the store if commands with this quorum need nothing else: no peer, region, journal or
-// consensus. Otherwise store is nil. A node that joins meanwhile gets their writes by bootstrap, and a journal that
-// starts waits for EndStandalone, which must follow in either case.
-func (n *Node) BeginStandalone(choice ring.Quorum) (store *engine.Store, phase uint32) {
-	c := n.coordinator
-	phase = c.InFlight.Begin()
-	if c.StandaloneRing() == nil || c.Journal.On() || n.regions.Routes() || n.serial.Possible(choice) {
-		return nil, phase
+// StandaloneStore returns the store if commands with this quorum need no peer, region or consensus, and otherwise nil.
+// The store itself stops running them in place before it serves a new peer or starts a journal.
+func (n *Node) StandaloneStore(choice ring.Quorum) *engine.Store {
+	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() || n.serial.Possible(choice) {
+		return nil
 	}
-	return n.store, phase
+	return n.store
 }
 
-// EndStandalone ends BeginStandalone. If commands have written in place, it first evicts to make up for them.
-func (n *Node) EndStandalone(phase uint32, wrote bool) {
-	if wrote {
-		n.sweeper.EvictInPlace()
-	}
-	n.coordinator.InFlight.End(phase)
-}
+// EvictInPlace makes up for what commands have written in place, if the store is full.
+func (n *Node) EvictInPlace() { n.sweeper.EvictInPlace() }
 
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.

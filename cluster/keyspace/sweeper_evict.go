@@ -159,7 +159,7 @@ func (w *Sweeper) Evicting() bool { return w.policy().Evicts && !w.exhausted.Loa
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
 func (w *Sweeper) evictSome(s *sample) bool {
 	standalone := len(w.peers.Ring().Nodes()) == 1 && !w.keyspace.coordinator.Journal.On()
-	keys, ok := w.choose(s, standalone)
+	keys, ok := w.choose(s, w.policy(), standalone)
 	if !ok {
 		return false
 	}
@@ -174,8 +174,8 @@ func (w *Sweeper) evictSome(s *sample) bool {
 }
 
 // choose takes a sample, and returns the keys to evict.
-func (w *Sweeper) choose(s *sample, standalone bool) (keys []object.Key, ok bool) {
-	policy, slots := w.policy(), w.keyspace.Assignment().Slots[w.peers.Self]
+func (w *Sweeper) choose(s *sample, policy Eviction, standalone bool) (keys []object.Key, ok bool) {
+	slots := w.keyspace.Assignment().Slots[w.peers.Self]
 	if slots == nil {
 		return nil, false
 	}

@@ -20,14 +20,18 @@ type writerEviction struct {
 	flush  engine.Flush
 }
 
-// EvictInPlace evicts from one sample if a standalone store is over its limit. It waits for no shard, and leaves
-// tombstones, keyspace events and any further samples to Evict.
+// EvictInPlace evicts from one sample if a standalone store is over its limit. Its caller may hold the store, so it
+// must not wait for a task, as a scan of the expiry index may. It leaves the volatile policies to Evict for that
+// reason, and also tombstones, keyspace events and further samples.
 func (w *Sweeper) EvictInPlace() {
-	e := &w.byWriters
-	if w.store.FreeMemory() >= 0 || !w.Evicting() || w.events.Wants(pubsub.EvictedEvents) || !e.TryLock() {
+	if w.store.FreeMemory() >= 0 {
 		return
 	}
-	keys, _ := w.choose(&e.sample, true)
+	e, policy := &w.byWriters, w.policy()
+	if policy.Volatile || !w.Evicting() || w.events.Wants(pubsub.EvictedEvents) || !e.TryLock() {
+		return
+	}
+	keys, _ := w.choose(&e.sample, policy, true)
 	if len(e.sample.tombstones) > 0 {
 		keys = nil
 	}

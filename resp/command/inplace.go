@@ -31,6 +31,7 @@ type Run struct {
 	store   *engine.Store
 	flush   engine.Flush
 	pending []Pending
+	writes  bool // one of them may
 	call    inPlaceCall
 }
 
@@ -48,6 +49,9 @@ func (r *Run) Len() int { return len(r.pending) }
 func (r *Run) Execute(rec *Recorder, rest func(Pending)) int {
 	h, out := rec.h, &rec.s.Out
 	start, ran := len(out.Buf), r.execute(h, rec.s)
+	if ran > 0 && r.writes {
+		h.Cluster.EvictInPlace()
+	}
 	for i := range r.pending[:ran] {
 		c := &r.pending[i]
 		rec.Meter(c.Spec, c.Args, c.replyEnd-start)
@@ -72,9 +76,7 @@ func (r *Run) Failed() bool { return r.flush.Err != nil }
 
 func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	settings, full := h.Settings(), h.MemoryFull() || h.DiskFull()
-	store, phase := h.Cluster.BeginStandalone(s.Quorum)
-	writes := false
-	defer func() { h.Cluster.EndStandalone(phase, writes && ran > 0) }()
+	store := h.Cluster.StandaloneStore(s.Quorum)
 	if store == nil || settings.Events != 0 {
 		return 0
 	}
@@ -88,7 +90,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	c, db := &r.call, h.Cluster.Databases().Stored(s.DB)
 	c.Call = Call{DB: db, Reply: s.Out, Settings: settings, Handler: h, Command: &c.command}
 	c.command.AtFirstPrimary = true
-	writes = r.begin(in, db)
+	r.begin(in, db)
 	var counted lookups
 	for ; ran < len(r.pending); ran++ {
 		p := &r.pending[ran]
@@ -99,7 +101,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 		if done := in.Run(ran, c, c.command.Mode&cluster.Write != 0, &r.flush); !done {
 			break
 		}
-		h.noteUse(c.Access, c.Key(1), p.Spec, true)
+		h.noteUse(c.Access, c.Key(1), p.Spec, c.command.Mode&cluster.NoTouch == 0)
 		s.Out.Buf, p.replyEnd, counted = c.Reply.Buf, len(c.Reply.Buf), c.lookups
 	}
 	counted.addTo(&h.Stats)
@@ -107,18 +109,18 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	return ran
 }
 
-// begin declares the keys and elements of the commands, and reports whether one may write.
-func (r *Run) begin(in *engine.InPlace, db uint8) (writes bool) {
+// begin declares the keys and elements of the commands.
+func (r *Run) begin(in *engine.InPlace, db uint8) {
+	r.writes = false
 	for i := range r.pending {
 		p := &r.pending[i]
-		writes = writes || p.Spec.Flags&WriteFlag != 0
+		r.writes = r.writes || p.Spec.Flags&WriteFlag != 0
 		in.Prefetch().Add(object.Key{DB: db, Name: mem.AsString(p.Args[1])})
 		if at := p.Spec.elementAt(p.Args); at > 0 {
 			in.Prefetch().AddElement(p.Args[at], p.Args[at-1])
 		}
 	}
-	in.Begin(writes)
-	return writes
+	in.Begin(r.writes)
 }
 
 // inPlaceCall is the current command of a Run, as an engine.Func.

@@ -31,9 +31,10 @@ type Cluster interface {
 	// node that has all keys, which Standalone reports.
 	ViewLocal(funcs iter.Seq[engine.Func]) bool
 	Standalone() bool
-	// BeginStandalone returns the store if commands may run on it in place until EndStandalone, and otherwise nil.
-	BeginStandalone(choice ring.Quorum) (store *engine.Store, phase uint32)
-	EndStandalone(phase uint32, wrote bool)
+	// StandaloneStore returns the store if commands may run on it in place, and otherwise nil.
+	StandaloneStore(choice ring.Quorum) *engine.Store
+	// EvictInPlace makes up for what they have written, if the store is full.
+	EvictInPlace()
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called
 	// once, later, from another goroutine.
 	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool

@@ -99,15 +99,6 @@ func (c *fakeCluster) SerialStatus() cluster.SerialStatus  { return cluster.Seri
 
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 
-func (c *fakeCluster) BeginStandalone(ring.Quorum) (*engine.Store, uint32) {
-	if c.tasksOnly {
-		return nil, 0
-	}
-	return c.store, 0
-}
-
-func (c *fakeCluster) EndStandalone(uint32, bool) {}
-
 func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 	return c.Standalone() && c.store.ViewAtOnce(funcs)
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -27,6 +28,15 @@ func standaloneOn(t *testing.T, fs disk.FS, inlineBytes int) *node {
 	n.cluster.store.SetStandalone(true)
 	return n
 }
+
+func (c *fakeCluster) StandaloneStore(ring.Quorum) *engine.Store {
+	if c.tasksOnly {
+		return nil
+	}
+	return c.store
+}
+
+func (c *fakeCluster) EvictInPlace() {}
 
 // takeTasks returns the commands that have not run in place since the last call.
 func (c *fakeCluster) takeTasks() []string {

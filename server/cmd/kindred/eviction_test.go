@@ -249,3 +249,18 @@ func TestEvictionInCluster(t *testing.T) {
 		}
 	}
 }
+
+// Values that are too large to be evicted in place must not outlive newer small ones.
+func TestLargeValuesAreEvictedToo(t *testing.T) {
+	t.Parallel()
+	c := serve(t, "", "--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru").client()
+	exists := []string{"EXISTS"}
+	for i := range 100 {
+		exists = append(exists, fmt.Sprint("large", i))
+		c.want("OK", "SET", fmt.Sprint("large", i), strings.Repeat("x", 10_000))
+	}
+	if errors := c.fill("small%d", 0, 40_000); len(errors) > 0 {
+		t.Fatal(errors[0])
+	}
+	c.want("0", exists...)
+}
