@@ -26,6 +26,7 @@ type memory struct {
 	share             *share
 	keptBytes         int // live between runs, as of the last scan
 	nextScanAtRenewal int
+	steps             int // of this run: see pace
 	scanID            uint32
 }
 
@@ -87,14 +88,28 @@ func (s *State) Allocated() int { return s.total }
 
 // charge accounts for n bytes that were just allocated, or for a small allocation that is about to happen.
 func (s *State) charge(n int) {
+	s.pace()
 	s.total += n
 	if s.total > s.check {
 		s.measure(0)
 	}
 }
 
+// A run yields after every yieldSteps, once it has taken quickSteps.
+const quickSteps, yieldSteps = 1 << 16, 1 << 9
+
+// pace is called for each value that is allocated, scanned or rehashed. A script with many values keeps the garbage
+// collector busy on the other processors, and clients would wait for the end of either's time slice.
+func (s *State) pace() {
+	s.steps++
+	if s.steps%yieldSteps == 0 && s.steps >= quickSteps {
+		runtime.Gosched()
+	}
+}
+
 // Reserve must be called before allocating n bytes at once. It aborts the script if they would exceed the limit.
 func (s *State) Reserve(n int) {
+	s.pace()
 	if s.total+n > s.check {
 		s.measure(n)
 	}
@@ -128,7 +143,7 @@ func (s *State) measure(wanted int) {
 // renewMemory resets the accounting for a new run. Kept values accumulate across runs, so a state that has any keeps
 // counting.
 func (s *State) renewMemory() {
-	s.outside, s.quota, s.quotaExceeded = 0, 0, false
+	s.outside, s.quota, s.quotaExceeded, s.steps = 0, 0, false, 0
 	switch {
 	case s.roots == nil:
 		s.nextScan = s.total + firstScan
@@ -154,6 +169,7 @@ func (s *State) held() int {
 		w.add(v)
 	}
 	for v, ok := w.next(); ok; v, ok = w.next() {
+		s.pace()
 		w.visit(v)
 	}
 	return w.bytes
@@ -190,6 +206,7 @@ func (w *scanner) once(p unsafe.Pointer, bytes int) {
 
 // add records a reachable value. Each is visited once.
 func (w *scanner) add(v Value) {
+	w.s.pace()
 	var mark *uint32
 	switch v.Kind() {
 	case KindString:

@@ -266,6 +266,7 @@ func (t *Table) rehash(s *State, key Value) {
 	var counts [maxArrayBits + 1]int // of keys in (2^(i-1), 2^i]
 	total := 0
 	for i, v := range t.arr {
+		s.pace()
 		if !v.IsNil() {
 			counts[bits.Len(uint(i))]++
 			total++
@@ -273,6 +274,7 @@ func (t *Table) rehash(s *State, key Value) {
 	}
 	integers := total
 	for i := range t.nodes {
+		s.pace()
 		if n := &t.nodes[i]; !n.val.IsNil() {
 			integers += countInteger(n.key, &counts)
 			total++
@@ -326,6 +328,7 @@ func (t *Table) resize(s *State, array, keys int) {
 		}
 	}
 	for i := len(old) - 1; i >= 0; i-- {
+		s.pace()
 		if n := &old[i]; !n.val.IsNil() {
 			t.set(s, n.key, n.hash, n.val)
 		}
