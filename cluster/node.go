@@ -116,8 +116,9 @@ type Node struct {
 	handover    *route.Handover    // decides when a node starts to coordinate
 	register    *metadata.Register // settings that all nodes share
 
-	journal journal.Journal // the latest writes, for other regions and continuous backups
-	regions *region.Service
+	journal        journal.Journal // the latest writes, for other regions and continuous backups
+	replicaJournal journal.Journal // the latest changes from other nodes, for continuous backups
+	regions        *region.Service
 
 	hints        *hints.Replayer       // hinted handoff
 	repair       *antientropy.Repairer // anti-entropy
@@ -198,7 +199,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.coordinator = coordinator.New(coordinator.Options{
 		Self: n.peers.Self, Store: o.Store, Peers: n.peers, Ring: n.peers.Ring, Runner: o.Runner,
 		Settings: o.Settings, Logger: o.Logger,
-		Journal:     &n.journal,
+		Journal: &n.journal, ReplicaJournal: &n.replicaJournal,
 		Incomplete:  n.peers.NeedsBootstrap,
 		Events:      pubsub.NewEventOrder(n.events.PublishEvents),
 		Coordinates: n.coordinates,

@@ -18,7 +18,7 @@ func (n *Node) newRegions(o *Options) (*region.Service, error) {
 	return region.New(region.Options{
 		Host: o.Regions, Store: o.Store, Peers: n.peers, Coordinator: n.coordinator, Register: n.register,
 		Journal: &n.journal, Execute: n.Execute, WithLocks: n.txns.WithLocks, ServeCopy: n.copies.Serve,
-		Unapplied: n.hasUnapplied, OldestMessage: n.oldestMessage, Logger: o.Logger,
+		Unapplied: n.hasUnapplied, OldestMessage: n.oldestMessage, Logger: o.Logger, ReplicaJournal: &n.replicaJournal,
 		Copy: func(ctx context.Context, from ring.NodeID, key object.Key) error {
 			return n.copies.Fetch(ctx, from, key, nil)
 		},

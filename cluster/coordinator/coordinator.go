@@ -94,8 +94,8 @@ type Options struct {
 	// CopyFrom fetches an object that is too large for one message from a peer, and CopyTo sends one. They must not
 	// block; done is called once, from any goroutine.
 	CopyFrom, CopyTo func(peer ring.NodeID, key object.Key, done func(error))
-	// Journal, if set, receives the writes that this node coordinates.
-	Journal *journal.Journal
+	// Journal, if set, receives the writes that this node coordinates, and ReplicaJournal those of others.
+	Journal, ReplicaJournal *journal.Journal
 	// Events, if set, publishes keyspace events in order.
 	Events *pubsub.EventOrder
 	Logger *slog.Logger

@@ -82,6 +82,9 @@ func (rep *replica) serveHint(request *transport.Request) error {
 				rep.refused(k.Err, k.key, k.object.Context)
 			}
 			reply[i] = k.status()
+			if reply[i] == replicaHas {
+				rep.ReplicaJournal.AddObject(k.key, k.object)
+			}
 			if reply[i] == replicaFull {
 				rep.stats.HintsDropped.Add(1)
 			}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -142,6 +143,7 @@ type incoming struct {
 	delta   *object.Delta
 	encoded []byte // the encoding of delta
 	gap     bool
+	journal *journal.Journal // may be nil
 	vote
 }
 
@@ -152,12 +154,24 @@ func (i *incoming) Run(access *engine.Access) {
 		return
 	}
 	if i.delta != nil {
-		i.gap = !access.Apply(i.key, i.delta, i.encoded)
+		i.applyDelta(access)
 	} else {
 		access.Merge(i.key, i.object)
+		i.journal.AddObject(i.key, i.object)
 	}
 	if !i.gap {
 		i.note(access)
+	}
+}
+
+func (i *incoming) applyDelta(access *engine.Access) {
+	var base *object.Object
+	if i.journal.On() {
+		base = access.Raw(i.key)
+	}
+	i.gap = !access.Apply(i.key, i.delta, i.encoded)
+	if !i.gap {
+		i.journal.AddDelta(i.key, base, i.delta, i.encoded)
 	}
 }
 
@@ -194,7 +208,7 @@ func (w *replicaWork) replicate(request *transport.Request) error {
 	for r.Len() > 0 {
 		w.changes = append(w.changes, incoming{})
 		in := &w.changes[len(w.changes)-1]
-		in.key = w.readKey(&r)
+		in.key, in.journal = w.readKey(&r), w.rep.ReplicaJournal
 		if err := readChange(&r, in, w.rooms.New()); err != nil {
 			w.changes = w.changes[:from]
 			return err

@@ -149,12 +149,7 @@ func (j *Journal) collect() {
 	j.added = make([]Record, 0, len(added)*5/4)
 	j.adding.Unlock()
 	for _, r := range added {
-		// The earliest time, because a write that builds on one of the changes has seen only that change's.
-		r.Time = r.Changes[0].newest()
-		for i := 1; i < len(r.Changes); i++ {
-			r.Time = min(r.Time, r.Changes[i].newest())
-		}
-		r.Time = max(r.Time, j.extent.Sealed+1)
+		r.Time = max(r.WriteTime(), j.extent.Sealed+1)
 		if r.Kind == Omitted {
 			r.Changes = nil
 		}

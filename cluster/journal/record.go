@@ -24,7 +24,7 @@ type Kind uint8
 const (
 	// Written is a write that this cluster has acknowledged.
 	Written Kind = iota
-	// Received is a write of another region.
+	// Received is a write of another region or, in a replica journal, of another node.
 	Received
 	// Omitted stands for a write whose outcome is unknown. It has no changes: only the stores can tell.
 	Omitted

@@ -51,6 +51,9 @@ func (s *Service) answer(q *question) (a *answer, err error) {
 	case opJournal:
 		s.seal()
 		a.body, a.UpTo, a.Journal = s.o.Journal.Read(q.Since, pageBytes)
+	case opReplicaJournal:
+		s.sealReplicaJournal()
+		a.body, a.UpTo, a.Journal = s.o.ReplicaJournal.Read(q.Since, pageBytes)
 	case opScan:
 		err = s.readSettled(a, func() error { return s.scanStore(q, a) })
 	case opFetch:

@@ -92,6 +92,9 @@ func (s *Service) merge(source string, body []byte) (gaps []int, err error) {
 				return nil, err
 			}
 		}
+		if s.o.ReplicaJournal.On() {
+			s.o.ReplicaJournal.Add(journal.Received, slices.Clone(r.Changes))
+		}
 		g.atomic = g.atomic || len(r.Changes) > 1
 		for _, c := range r.Changes {
 			m := journal.NewMerge(c)

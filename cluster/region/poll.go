@@ -37,6 +37,8 @@ const (
 	opSync     op = "sync"     // make all writes durable
 	opSave     op = "save"     // save Positions
 	opProgress op = "progress" // take note of Links
+
+	opReplicaJournal op = "replica-journal" // as opJournal
 )
 
 // question is a request to a node of this region.

@@ -33,12 +33,19 @@ type Batch struct {
 	Cause    string
 	// Readable is the coverage that a scan would have.
 	Readable Coverage
+	// Omitted says why the batch lacks writes of nodes that have answered, if it does.
+	Omitted string `json:"-"`
 }
 
 func (b *Batch) limit(c Coverage, format string, args ...any) {
 	if c < b.Coverage {
 		b.Coverage, b.Cause = c, fmt.Sprintf(format, args...)
 	}
+}
+
+func (b *Batch) omit(format string, args ...any) {
+	b.Omitted = fmt.Sprintf(format, args...)
+	b.limit(Partial, "%s", b.Omitted)
 }
 
 // ReadJournal merges the records that follow a time in the journals of all nodes. After 0 it returns only the head.
@@ -68,7 +75,7 @@ func (s *Service) ReadJournal(after causal.Time) (Batch, []journal.Record, error
 			switch {
 			case skipped || r.Time > b.UpTo.Time:
 			case r.Kind == journal.Omitted:
-				b.limit(Partial, "a write has missed its quorum")
+				b.omit("a write has missed its quorum")
 			default:
 				merged = append(merged, r)
 			}
@@ -83,14 +90,14 @@ func (s *Service) ReadJournal(after causal.Time) (Batch, []journal.Record, error
 func (p *poll) batch(after causal.Time) (b Batch, skipped bool) {
 	b = Batch{UpTo: Mark{Time: math.MaxUint64}, Head: math.MaxUint64, Coverage: Complete}
 	if after == 0 {
-		b.limit(Partial, "the link is new")
+		b.omit("the link is new")
 	}
 	for id, a := range p.answers {
 		b.UpTo.Time, b.Head = min(b.UpTo.Time, a.UpTo), min(b.Head, a.Journal.Sealed)
 		b.View += xxh3.HashStringSeed(string(id), uint64(a.Journal.Start))
 		if a.Journal.Dropped > after {
 			skipped = true
-			b.limit(Partial, "the region-backlog of its node %.8s was full", id)
+			b.omit("the region-backlog of its node %.8s was full", id)
 		}
 		if a.Journal.Start > after {
 			b.limit(Partial, "its node %.8s has started", id)

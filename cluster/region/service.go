@@ -56,7 +56,8 @@ type Options struct {
 	Peers       *peers.Peers
 	Coordinator *coordinator.Coordinator
 	Register    *metadata.Register
-	Journal     *journal.Journal
+	// Journal has the writes that this node coordinates, and ReplicaJournal those that it accepts from others.
+	Journal, ReplicaJournal *journal.Journal
 	// Execute runs commands in this region, as Node.Execute does.
 	Execute func(batch []*coordinator.Command, done func()) bool
 	// WithLocks calls f while it holds the locks of some keys.
@@ -115,6 +116,7 @@ func (s *Service) install() {
 	before := s.topology.Swap(t)
 	defer s.changed.notify()
 	s.o.Register.KeepTombstones(t.linked())
+	s.selectReplicaJournal(t.archived)
 	if !t.linked() && !t.archived {
 		s.o.Journal.Select(nil)
 		s.o.Peers.SetJournaled(false)
@@ -162,6 +164,7 @@ func (s *Service) whileJournaled(f func()) {
 
 // seal seals the journal up to now, unless a write takes long.
 func (s *Service) seal() {
+	s.sealReplicaJournal()
 	upTo := s.now()
 	if s.awaitWrites(s.timeout() / 4) {
 		s.o.Journal.Seal(upTo, s.o.Settings().Backlog)

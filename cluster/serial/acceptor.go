@@ -133,6 +133,9 @@ func (s *Service) answer(group ...*pendingVote) {
 		if votes[i].granted && p.phase != phaseConfirm {
 			votes[i].granted = s.registers.persist(p.slot) == nil
 		}
+		if votes[i].granted && p.phase == phaseAccept && s.ReplicaJournal.On() {
+			s.ReplicaJournal.AddProposals(p.entry.previous)
+		}
 		mustSync = mustSync || (p.phase == phasePrepare && !mutant.Breaks("promise-not-synced")) ||
 			(p.phase == phaseAccept && !mutant.Breaks("accept-not-synced"))
 	}

@@ -30,9 +30,10 @@ type Options struct {
 	ExpireCommand func(object.Key) *coordinator.Command
 	// KeepsExpired reports whether expired keys must stay, as while a followed Redis may still extend them.
 	KeepsExpired func() bool
-	// Journal, if set, receives the changes that this node commits as a leader.
-	Journal *journal.Journal
-	Logger  *slog.Logger
+	// Journal, if set, receives the changes that this node commits as a leader, and ReplicaJournal those that it
+	// applies as an acceptor.
+	Journal, ReplicaJournal *journal.Journal
+	Logger                  *slog.Logger
 }
 
 // Peers is what a Service needs of a peers.Peers.

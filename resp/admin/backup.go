@@ -35,6 +35,11 @@ func backupSpec() command.Spec {
 				Summary: "Turns the journal of all writes on or off, or reads it.", MayWait: backupJournal,
 			}),
 			sub(command.Spec{
+				Name: "replicated", Arity: 4, Usage: "<since> <from>", Complexity: "O(N) with the size of the writes",
+				Summary: "Reads the writes that replicas have accepted, in place of a lost journal.",
+				MayWait: backupReplicated,
+			}),
+			sub(command.Spec{
 				Name: "held", Arity: 3, Usage: "<moment>", Complexity: "O(N) where N is the number of slots and hints",
 				Summary: "Returns hashes of the contents of a snapshot.", MayWait: backupHeld,
 			}),

@@ -22,28 +22,33 @@ const (
 	// A segment is written when it has segmentBytes or covers segmentTime; without writes, after idleSegmentTime.
 	segmentBytes                 = 4 << 20
 	segmentTime, idleSegmentTime = time.Second, time.Minute
+	// replicaMargin is by how much a serial write can be earlier in a replica journal than in its leader's journal.
+	replicaMargin = time.Second
 )
 
-// journalReply is the reply to BACKUP JOURNAL.
+// journalReply is the reply to BACKUP JOURNAL or BACKUP REPLICATED.
 type journalReply struct {
-	UpTo    causal.Time `redis:"up-to"`
-	Head    causal.Time `redis:"head"`
-	View    int64       `redis:"view"`
-	Gap     string      `redis:"gap"`
-	Records []byte      `redis:"records"`
+	UpTo      causal.Time `redis:"up-to"`
+	Head      causal.Time `redis:"head"`
+	View      int64       `redis:"view"`
+	Gap       string      `redis:"gap"`
+	Omitted   string      `redis:"omitted"`
+	Databases int64       `redis:"databases"`
+	Records   []byte      `redis:"records"`
 }
 
-// archiver copies the cluster's journal to an archive. Where the journal has a gap it begins a new run, which needs a
-// new backup to start from.
+// archiver copies the cluster's journal to an archive. It takes the writes of a lost node from their replicas. Where
+// that leaves a gap it begins a new run, which needs a new backup to start from.
 type archiver struct {
 	*BackupCommand
 	to      archive.Archive
 	members []member
 	node    *client // nil without a connection
 
-	view    int64
-	segment archive.Segment // not yet written; its run is 0 within a gap
-	records []byte
+	view, databases int64           // of the latest reply
+	replicated      causal.Time     // how far the replica journals have been read in this view
+	segment         archive.Segment // not yet written; its run is 0 within a gap
+	records         []byte
 
 	backups   chan error // the result of the backup in progress; nil if there is none
 	backupRun uint64     // the run of the latest backup
@@ -133,24 +138,60 @@ func (a *archiver) read(ctx context.Context) error {
 
 // take adds a reply to the segment. After an error the same reply can be requested again.
 func (a *archiver) take(ctx context.Context, r *journalReply) error {
-	gap, covers := r.Gap != "" || r.View != a.view, a.segment.UpTo.Wall().Sub(a.segment.After.Time.Wall())
-	if gap || len(a.records) >= segmentBytes || covers >= idleSegmentTime ||
+	incomplete, covers := r.Gap != "" || r.View != a.view, a.segment.UpTo.Wall().Sub(a.segment.After.Time.Wall())
+	if incomplete || len(a.records) >= segmentBytes || covers >= idleSegmentTime ||
 		(covers >= segmentTime && len(a.records) > 0) {
 		if err := a.flush(ctx); err != nil {
 			return err
 		}
 	}
-	if !gap {
-		a.segment.After.Run = cmp.Or(a.segment.After.Run, rand.Uint64()|1)
-		a.segment.UpTo, a.records = r.UpTo, append(a.records, r.Records...)
-		return nil
+	if incomplete {
+		gap, err := a.complete(r)
+		if err != nil {
+			return err
+		}
+		a.view, a.databases = r.View, r.Databases
+		if gap != "" {
+			a.endRun(gap, r.Head)
+			return nil
+		}
 	}
+	a.segment.After.Run = cmp.Or(a.segment.After.Run, rand.Uint64()|1)
+	a.segment.UpTo, a.records = r.UpTo, append(a.records, r.Records...)
+	return nil
+}
+
+// complete adds to a reply the writes of the nodes that it lacks, from the replica journals. If that is not enough, it
+// returns why.
+func (a *archiver) complete(r *journalReply) (gap string, err error) {
+	if r.Omitted != "" || r.Databases != a.databases {
+		return cmp.Or(r.Omitted, "databases were swapped"), nil
+	}
+	from := causal.TimeAt(a.segment.UpTo.Milliseconds() - replicaMargin.Milliseconds())
+	if r.View == a.view {
+		from = max(from, a.replicated)
+	} else {
+		a.backupDue = time.Now() // a node can return with writes that no other has accepted
+	}
+	for head := causal.Time(math.MaxUint64); from < head; {
+		var page journalReply
+		err := a.node.scan(&page, "BACKUP", "REPLICATED", int64(a.segment.UpTo), int64(from))
+		if err != nil || page.Gap != "" {
+			return page.Gap, err
+		}
+		head, from, r.Records = min(head, page.Head), page.UpTo, append(r.Records, page.Records...)
+	}
+	a.replicated = from
+	return "", nil
+}
+
+// endRun leaves a gap up to a time.
+func (a *archiver) endRun(cause string, next causal.Time) {
 	if a.segment.After.Run != 0 {
 		fmt.Fprintf(os.Stderr, "the cluster's journal has a gap from %s until the next backup: %s\n",
-			timeText(a.segment.UpTo.Wall()), cmp.Or(r.Gap, "its nodes or databases have changed"))
+			timeText(a.segment.UpTo.Wall()), cause)
 	}
-	a.view, a.segment = r.View, archive.Segment{After: archive.JournalPosition{Time: r.Head}, UpTo: r.Head}
-	return nil
+	a.segment, a.replicated = archive.Segment{After: archive.JournalPosition{Time: next}, UpTo: next}, 0
 }
 
 func (a *archiver) flush(ctx context.Context) error {

@@ -37,6 +37,7 @@ func (r *restorer) loadReplay(from archive.Archive, until causal.Time) error {
 	eachChange := func(visit func(journal.Change) error) error {
 		for _, s := range chain {
 			records, err := from.Records(r.ctx, s)
+			journal.Sort(records) // those from replica journals are in no order
 			for i := 0; err == nil && i < len(records) && records[i].Time <= until; i++ {
 				for _, c := range records[i].Changes {
 					if records[i].Time > r.manifest.Journal.Time && r.selects(r.clientDB(c.Key), c.Key.Name) {
