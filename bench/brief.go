@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -17,6 +18,9 @@ type contest struct {
 	title       string
 	contestants []contestant
 	rounds      []round
+	// interleaved runs the servers side by side, and takes turns at each step. The speed of a shared machine changes
+	// within seconds, so rates are comparable only if they are measured in quick succession.
+	interleaved bool
 	once        bool   // the figures are not repeated
 	skipped     string // why the contest cannot be held
 }
@@ -94,6 +98,10 @@ func (f *fleet) hold(c contest) (string, error) {
 	if c.once {
 		repeats = 1
 	}
+	together := 1
+	if c.interleaved {
+		together = len(c.contestants)
+	}
 	var columns []column
 	scores := make([]score, len(c.contestants))
 	for _, r := range c.rounds {
@@ -105,11 +113,13 @@ func (f *fleet) hold(c contest) (string, error) {
 		for i := range scores {
 			scores[i] = score{c.contestants[i], append(scores[i].figures, make([][]float64, len(r))...)}
 		}
-		for turn := 0; turn < repeats*len(scores) && len(r) > 0; turn++ {
+		for repeat := 0; repeat < repeats && len(r) > 0; repeat++ {
 			// Each repeat begins with the next contestant, in case the machine slows down during the run.
-			s := scores[(turn+turn/len(scores))%len(scores)]
-			if err := f.takeTurn(s.contestant, r, s.figures[first:]); err != nil {
-				return "", fmt.Errorf("%s: %w", s.name, err)
+			order := slices.Concat(scores[repeat%len(scores):], scores[:repeat%len(scores)])
+			for group := range slices.Chunk(order, together) {
+				if err := f.runRound(group, r, first); err != nil {
+					return "", err
+				}
 			}
 		}
 	}
@@ -123,33 +133,56 @@ func (f *fleet) hold(c contest) (string, error) {
 	return b.String(), nil
 }
 
-// takeTurn runs a round on fresh servers, and appends each step's figure to its series.
-func (f *fleet) takeTurn(c contestant, r round, series [][]float64) (err error) {
+// runRound runs a round on fresh servers of some contestants, and appends each step's figures to their series, which
+// begin at an index.
+func (f *fleet) runRound(group []score, r round, first int) (err error) {
 	defer func() { err = errors.Join(err, f.clear()) }()
-	began := time.Now()
-	s, err := c.start()
-	if err != nil {
-		return err
-	}
-	progress := fmt.Sprintf("%-24s", c.name)
-	for i, step := range r {
-		figure, err := step.measure(s)
-		if err != nil {
-			return fmt.Errorf("%s: %w", step.name, err)
+	systems := make([]*system, len(group))
+	for i, c := range group {
+		if systems[i], err = c.start(); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		series[i] = append(series[i], figure)
-		progress += fmt.Sprintf(" %s %.*f,", step.name, step.digits, figure)
 	}
-	fmt.Fprintf(os.Stderr, "%s in %.1f s\n", progress, time.Since(began).Seconds())
+	for k, step := range r {
+		progress, measure := fmt.Sprintf("%-16s", step.name), step.measure
+		if len(group) > 1 {
+			measure = step.measureAndPause
+		}
+		for i, c := range group {
+			figure, err := measure(systems[i])
+			if err != nil {
+				return fmt.Errorf("%s: %s: %w", c.name, step.name, err)
+			}
+			c.figures[first+k] = append(c.figures[first+k], figure)
+			progress += fmt.Sprintf(" %s: %.*f", c.name, step.digits, figure)
+		}
+		fmt.Fprintln(os.Stderr, progress)
+	}
 	return nil
 }
 
+// measureAndPause keeps a system's deferred work out of the others' turns. A single server is stopped until its next
+// step. A cluster would take that for a failure, so it finishes the work instead.
+func (s step) measureAndPause(on *system) (float64, error) {
+	if len(on.processes) != 1 {
+		figure, err := s.measure(on)
+		return figure, errors.Join(err, on.settle(1))
+	}
+	server := on.processes[0].cmd.Process
+	resumed := server.Signal(syscall.SIGCONT)
+	figure, err := s.measure(on)
+	return figure, errors.Join(resumed, err, server.Signal(syscall.SIGSTOP))
+}
+
+// starter starts a build of Kindred on up to ten ports.
+type starter func(path string, port int) (*system, error)
+
 // kindreds returns the program under test as a contestant, and the one from -before.
-func (f *fleet) kindreds(suffix string, aim float64, start func(path string) (*system, error)) (all []contestant) {
-	for _, p := range []program{{"Kindred", f.settings.kindred}, {"before", f.before}} {
+func (f *fleet) kindreds(suffix string, aim float64, start starter) (all []contestant) {
+	for i, p := range []program{{"Kindred", f.settings.kindred}, {"before", f.before}} {
 		if p.path != "" {
-			all = append(all,
-				contestant{name: p.name + suffix, aim: aim, start: func() (*system, error) { return start(p.path) }})
+			at := func() (*system, error) { return start(p.path, f.base+110+10*i) }
+			all = append(all, contestant{name: p.name + suffix, aim: aim, start: at})
 		}
 	}
 	return all
@@ -157,12 +190,14 @@ func (f *fleet) kindreds(suffix string, aim float64, start func(path string) (*s
 
 // singleNodes is kindreds for one node with the given directives.
 func (f *fleet) singleNodes(suffix string, aim float64, more ...string) []contestant {
-	return f.kindreds(suffix, aim, func(path string) (*system, error) { return f.startNode(path, f.base+100, more...) })
+	return f.kindreds(suffix, aim, func(path string, port int) (*system, error) {
+		return f.startNode(path, port, more...)
+	})
 }
 
 // singleServer returns one Redis or Valkey as a peer.
 func (f *fleet) singleServer(p program, more ...string) contestant {
-	start := func() (*system, error) { return f.startServer(p, f.base, more...) }
+	start := func() (*system, error) { return f.startServer(p, f.base+slices.Index(f.servers, p), more...) }
 	return contestant{name: p.name, peer: true, start: start}
 }
 

@@ -18,8 +18,8 @@ import (
 )
 
 func (f *fleet) serialNodes() []contestant {
-	return f.kindreds("", 0, func(path string) (*system, error) {
-		return f.startNodes(path, f.base+110, 3, "--serial-keys", "lock:*")
+	return f.kindreds("", 0, func(path string, port int) (*system, error) {
+		return f.startNodes(path, port, 3, "--serial-keys", "lock:*")
 	})
 }
 

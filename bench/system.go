@@ -245,13 +245,13 @@ func (f *fleet) startKindred() (err error) {
 }
 
 func (f *fleet) startKindredThree() (err error) {
-	f.kindredThree, err = f.startClusterPorts(f.settings.kindred)
+	f.kindredThree, err = f.startClusterPorts(f.settings.kindred, f.base+110)
 	return err
 }
 
 // startClusterPorts starts three nodes for clients of the cluster protocol.
-func (f *fleet) startClusterPorts(path string) (*system, error) {
-	s, err := f.startNodes(path, f.base+110, 3)
+func (f *fleet) startClusterPorts(path string, port int) (*system, error) {
+	s, err := f.startNodes(path, port, 3)
 	if err != nil {
 		return s, err
 	}

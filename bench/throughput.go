@@ -40,7 +40,7 @@ func (f *fleet) oneNode() contest {
 		r = append(r, f.rate(table, fmt.Sprint("MULTI P", size.pipeline), scriptAim, multi),
 			f.rate(table, fmt.Sprint("EVALSHA P", size.pipeline), scriptAim, script).after(loadScripts))
 	}
-	c := contest{title: "One node", contestants: f.singleNodes("", 0), rounds: []round{r}}
+	c := contest{title: "One node", interleaved: true, contestants: f.singleNodes("", 0), rounds: []round{r}}
 	for _, p := range f.servers {
 		c.contestants = append(c.contestants, f.singleServer(p))
 	}
@@ -58,7 +58,7 @@ func (f *fleet) threeNodes() contest {
 	peer := contestant{name: f.servers[0].name + ", three masters", peer: true}
 	peer.start = func() (*system, error) { return f.startRedisNodes(f.base+10, 0) }
 	return contest{
-		title:       "Three nodes with cluster clients",
+		title: "Three nodes with cluster clients", interleaved: true,
 		contestants: append(f.kindreds("", 0, f.startClusterPorts), peer),
 		rounds: []round{{
 			f.clusterRate("set", 1, 150_000, 0.6), f.clusterRate("get", 1, 200_000, 0.75),
@@ -70,8 +70,10 @@ func (f *fleet) threeNodes() contest {
 // externalServers compares `port` of three nodes with the servers from -peer. The aims are those for Dynomite.
 func (f *fleet) externalServers() contest {
 	c := contest{
-		title:       "Three nodes against Dynomite",
-		contestants: f.kindreds("", 0, func(path string) (*system, error) { return f.startNodes(path, f.base+110, 3) }),
+		title: "Three nodes against Dynomite", interleaved: true,
+		contestants: f.kindreds("", 0, func(path string, port int) (*system, error) {
+			return f.startNodes(path, port, 3)
+		}),
 		rounds: []round{{
 			f.clusterRate("set", 1, 40_000, 1.3), f.clusterRate("get", 1, 40_000, 0),
 			f.clusterRate("set", 16, 80_000, 4), f.clusterRate("get", 16, 80_000, 0),
