@@ -273,9 +273,7 @@ func (w *Sweeper) addUsage(policy Eviction, all []candidate) {
 	for i := 0; table != nil && i < len(all); i++ {
 		switch c := &all[i]; policy.By {
 		case LeastRecent:
-			if idle, known := table.Idle(c.key, now); known {
-				c.score = max(c.score, float64(now-idle.Milliseconds()))
-			}
+			c.score = -float64(table.age(c.key, int64(c.score), now))
 		case LeastFrequent:
 			// Among equally used keys, the one written earlier is evicted first.
 			c.score = float64(table.Uses(c.key, now)) + c.score/math.MaxInt64

@@ -1,6 +1,10 @@
 package keyspace
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kindredkv/kindred/engine/object"
+)
 
 // A write is refused for lack of memory only when nothing can be evicted, which is unknown before the first sample.
 func TestEvictingBeforeTheFirstLook(t *testing.T) {
@@ -12,6 +16,27 @@ func TestEvictingBeforeTheFirstLook(t *testing.T) {
 		w.exhausted.Store(true)
 		if w.Evicting() {
 			t.Error("the store is evicting what it does not have")
+		}
+	}
+}
+
+func TestUnusedKeysAgeFaster(t *testing.T) {
+	const written, now = 1_000_005, 1_001_005
+	for _, c := range []struct {
+		name       string
+		used, want int64
+	}{
+		{"never used", 0, 2000},
+		{"an earlier key with its entry was used", written - 500, 2000},
+		{"overwritten", written, 1000},
+		{"read", written + 600, 400},
+	} {
+		table, key := NewUsageTable(Recency, 1, 0), object.Key{Name: "key"}
+		if c.used != 0 {
+			table.Touch(key, c.used)
+		}
+		if got := table.age(key, written, now); got != c.want {
+			t.Errorf("%s: got %d ms, want %d", c.name, got, c.want)
 		}
 	}
 }

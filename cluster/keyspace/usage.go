@@ -127,6 +127,16 @@ func (t *UsageTable) Idle(key object.Key, now int64) (idle time.Duration, known 
 	return time.Duration(ticks) * usageTick, true
 }
 
+// age returns the milliseconds since a key's last access or write, by which LRU evicts. They count double for a key
+// that has not been used since it was created, as in a segmented LRU: most such keys never will be.
+func (t *UsageTable) age(key object.Key, written, now int64) int64 {
+	sinceWrite := now - written
+	if idle, known := t.Idle(key, now); known && (idle-usageTick).Milliseconds() <= sinceWrite {
+		return min(idle.Milliseconds(), sinceWrite)
+	}
+	return 2 * sinceWrite
+}
+
 // Uses returns the logarithmic count of the key's uses, 0 to 255. A key that was never seen has the initial count, as
 // in Redis.
 func (t *UsageTable) Uses(key object.Key, now int64) uint8 {
