@@ -52,8 +52,9 @@ type load struct {
 	pipeline int
 	requests int
 	clients  int
-	random   int      // range of __rand_int__; 0 means a million
-	options  []string // extra arguments for redis-benchmark
+	random   int           // range of __rand_int__; 0 means a million
+	interval time.Duration // between the pipelines of one client of an exchange; 0 means no pause
+	options  []string      // extra arguments for redis-benchmark
 }
 
 func (l load) name() string {

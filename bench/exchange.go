@@ -80,7 +80,9 @@ func (x *exchange) run(l load, address string) (o outcome, err error) {
 			}
 			defer c.Close()
 			<-begin
+			first := time.Now().Add(l.interval * time.Duration(i) / time.Duration(l.clients))
 			for j := 0; j < each && failed[i] == nil; j++ {
+				time.Sleep(time.Until(first.Add(time.Duration(j) * l.interval)))
 				start := time.Now()
 				failed[i] = x.send(c, pipelines[j%prepared], l.pipeline)
 				took[i] = append(took[i], time.Since(start))

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // The aims for one node, as ratios to the fastest peer.
@@ -40,6 +41,7 @@ func (f *fleet) oneNode() contest {
 		r = append(r, f.rate(table, fmt.Sprint("MULTI P", size.pipeline), scriptAim, multi),
 			f.rate(table, fmt.Sprint("EVALSHA P", size.pipeline), scriptAim, script).after(loadScripts))
 	}
+	r = append(r, f.halfLoadLatency())
 	c := contest{title: "One node", interleaved: true, contestants: f.singleNodes("", 0), rounds: []round{r}}
 	for _, p := range f.servers {
 		c.contestants = append(c.contestants, f.singleServer(p))
@@ -59,7 +61,7 @@ func (f *fleet) threeNodes() contest {
 	peer.start = func() (*system, error) { return f.startRedisNodes(f.base+10, 0) }
 	return contest{
 		title: "Three nodes with cluster clients", interleaved: true,
-		contestants: append(f.kindreds("", 0, f.startClusterPorts), peer),
+		contestants: append(f.kindreds("", 0, f.steady(f.startClusterPorts)), peer),
 		rounds: []round{{
 			f.clusterRate("set", 1, 150_000, 0.6), f.clusterRate("get", 1, 200_000, 0.75),
 			f.clusterRate("set", 16, 800_000, 0.45), f.clusterRate("get", 16, 1_600_000, 0.7),
@@ -71,9 +73,9 @@ func (f *fleet) threeNodes() contest {
 func (f *fleet) externalServers() contest {
 	c := contest{
 		title: "Three nodes against Dynomite", interleaved: true,
-		contestants: f.kindreds("", 0, func(path string, port int) (*system, error) {
+		contestants: f.kindreds("", 0, f.steady(func(path string, port int) (*system, error) {
 			return f.startNodes(path, port, 3)
-		}),
+		})),
 		rounds: []round{{
 			f.clusterRate("set", 1, 40_000, 1.3), f.clusterRate("get", 1, 40_000, 0),
 			f.clusterRate("set", 16, 80_000, 4), f.clusterRate("get", 16, 80_000, 0),
@@ -87,4 +89,29 @@ func (f *fleet) externalServers() contest {
 		c.skipped = "start Dynomite and pass `-peer Dynomite=HOST:PORT`"
 	}
 	return c
+}
+
+// halfLoadLatency measures the p99.9 of a SET and a GET, at half of the rate that the server has just reached.
+func (f *fleet) halfLoadLatency() step {
+	pair := &exchange{commands: []string{"SET key:__rand_int__ " + value, "GET key:__rand_int__"}, lines: 3}
+	c := column{table: "at half load", name: "p99.9, ms", digits: 2, smaller: true, aim: 1}
+	return step{c, func(s *system) (float64, error) {
+		l := load{exchange: pair, pipeline: 1, clients: 50, requests: f.scale(20_000)}
+		full, err := l.run(s, s.port, false)
+		if err != nil {
+			return 0, err
+		}
+		l.requests, l.interval = 3*l.requests, time.Duration(2*float64(l.clients)/full.rate*float64(time.Second))
+		half, err := l.run(s, s.port, false)
+		return half.p999, err
+	}}
+}
+
+// steady waits out the ten seconds after nodes have connected, in which every write reads first.
+func (f *fleet) steady(start starter) starter {
+	return func(path string, port int) (*system, error) {
+		s, err := start(path, port)
+		time.Sleep(10 * time.Second / time.Duration(f.part))
+		return s, err
+	}
 }
