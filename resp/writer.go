@@ -33,7 +33,7 @@ func (w *Writer) Int(n int64) { w.Buf = redcon.AppendInt(w.Buf, n) }
 // Bulk appends a string of any bytes. A nil slice is the empty string, not Null.
 func (w *Writer) Bulk(b []byte) {
 	if len(b) < longBulk {
-		w.Buf = redcon.AppendBulk(w.Buf, b)
+		w.Buf = append(append(appendBulkHead(w.Buf, len(b)), b...), '\r', '\n')
 		return
 	}
 	w.BulkHead(len(b))
@@ -49,7 +49,7 @@ func (w *Writer) BulkHead(n int) { w.prefix('$', n) }
 // BulkString is Bulk for a string.
 func (w *Writer) BulkString(s string) {
 	if len(s) < longBulk {
-		w.Buf = redcon.AppendBulkString(w.Buf, s)
+		w.Buf = append(append(appendBulkHead(w.Buf, len(s)), s...), '\r', '\n')
 		return
 	}
 	w.BulkHead(len(s))
@@ -164,4 +164,17 @@ func (w *Writer) header(kind byte, n, flat int) {
 func (w *Writer) prefix(kind byte, n int) {
 	w.Buf = strconv.AppendInt(append(w.Buf, kind), int64(n), 10)
 	w.Buf = append(w.Buf, '\r', '\n')
+}
+
+// appendBulkHead formats short lengths itself, because strconv took a tenth of the time of a reply with many elements.
+func appendBulkHead(b []byte, n int) []byte {
+	switch {
+	case n < 10:
+		return append(b, '$', byte('0'+n), '\r', '\n')
+	case n < 100:
+		return append(b, '$', byte('0'+n/10), byte('0'+n%10), '\r', '\n')
+	case n < 1000:
+		return append(b, '$', byte('0'+n/100), byte('0'+n/10%10), byte('0'+n%10), '\r', '\n')
+	}
+	return append(strconv.AppendInt(append(b, '$'), int64(n), 10), '\r', '\n')
 }

@@ -1,8 +1,10 @@
 package resp
 
 import (
+	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -81,4 +83,15 @@ func TestAppendDoubleReadsBack(t *testing.T) {
 			t.Fatalf("%g as %s reads back as %g", f, text, back)
 		}
 	})
+}
+
+func TestBulkOfEachShortLength(t *testing.T) {
+	for n := range 1100 {
+		w, text := Writer{}, strings.Repeat("x", n)
+		w.BulkString(text)
+		w.Bulk([]byte(text))
+		if want := fmt.Sprintf("$%d\r\n%s\r\n", n, text); string(w.Buf) != want+want {
+			t.Fatalf("%d bytes: got %.20q", n, w.Buf)
+		}
+	}
 }

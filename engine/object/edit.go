@@ -355,10 +355,11 @@ func (e *Edit) arranged(out []Cell) []Cell {
 
 // cells returns the cells after the edit.
 func (e *Edit) cells() ([]Cell, *Outline) {
+	if e.cleared || (len(e.base.Cells) == 0 && e.base.Outline == nil) {
+		return e.arranged(live(append(e.arena.Cells(len(e.changed)), e.changed...))), nil
+	}
 	changed := e.sorted()
 	switch {
-	case e.cleared:
-		return live(changed), nil
 	case e.base.Outline == nil:
 		return live(appendMerged(e.arena.Cells(len(e.base.Cells)+len(changed)), e.base.Cells, changed)), nil
 	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InTree() }):

@@ -27,7 +27,7 @@ func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {
 func (e *Edit) touchedSince() []Cell {
 	slices.Sort(e.since)
 	e.since = slices.Compact(e.since)
-	touched := make([]Cell, len(e.since))
+	touched := e.arena.Cells(len(e.since))[:len(e.since)]
 	for i, at := range e.since {
 		touched[i] = e.changed[at]
 	}

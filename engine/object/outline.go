@@ -263,6 +263,10 @@ func (k *Outline) Known(kind Kind) *KindCount {
 // Each visits the tree's cells starting at a name, with Changed applied.
 func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
 	next, _ := findCell(k.Changed, from)
+	if next == len(k.Changed) {
+		k.Tree.Each(from, visit)
+		return
+	}
 	stopped := false
 	changesBefore := func(name CellName, all bool) {
 		for ; next < len(k.Changed) && !stopped && (all || k.Changed[next].Name < name); next++ {
@@ -306,6 +310,10 @@ func (k *Outline) Back(before CellName, visit func(*Cell) bool) {
 func (o *Object) From(name CellName) iter.Seq[*Cell] {
 	return func(yield func(*Cell) bool) {
 		next, _ := o.find(name)
+		if o.Outline != nil && next == len(o.Cells) {
+			o.Outline.Each(name, yield)
+			return
+		}
 		stopped := false
 		if o.Outline != nil {
 			o.Outline.Each(name, func(c *Cell) bool {

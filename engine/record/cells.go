@@ -113,15 +113,15 @@ func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version
 		return append(versions, causal.Version{}) // the reader is stopped
 	}
 	for r := wire.NewReader(value); r.Len() > 0; {
-		head := r.Uvarint()
-		v := causal.Version{Dot: causal.Dot{Actor: c.actors[head/2]}}
+		versions = append(versions, causal.Version{})
+		head, v := r.Uvarint(), &versions[len(versions)-1]
+		v.Dot.Actor = c.actors[head/2]
 		v.Dot.Time = v.Dot.Birth + causal.Time(r.Uvarint())
 		if head%2 == 1 {
 			v.Payload = r.Bytes()
 		} else {
 			v.Payload = r.Rest()
 		}
-		versions = append(versions, v)
 	}
 	return versions
 }

@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
@@ -37,8 +38,11 @@ func (b *ScriptBatch) Start(scratch *command.Scratch, done func(error)) (complet
 	keys := scratch.Keys.Take(2 * len(b.Requests))[:0]
 	readOnly := true
 	for i := range b.Requests {
-		r := &b.Requests[i]
+		r, known := &b.Requests[i], len(keys)
 		keys, readOnly = appendNamedKeys(r, keys, &scratch.Names), readOnly && r.Spec().ChangesNothing()
+		if slices.Equal(keys[:known], keys[known:]) { // as for the scripts of one queue
+			keys = keys[:known]
+		}
 	}
 	if !readOnly {
 		first.Handler.NoteWrite()
