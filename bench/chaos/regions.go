@@ -23,7 +23,8 @@ const (
 	unlinked    = 3 // the index of the cluster that is no region
 	regionNodes = 3
 	regionPort  = 7001
-	rounds      = 11
+	rounds      = 31 // the p99 of one round varies severalfold
+	lagRounds   = 8
 	// restBetween lets the checkpoints and scans of one load end before the next.
 	restBetween = 3 * time.Second
 )
@@ -153,7 +154,7 @@ func (r *regions) measure() error {
 		*p99s = append(*p99s, quantile(latencies, 0.99))
 		return err
 	}
-	for range rounds / 2 {
+	for range lagRounds {
 		probed := make(chan error)
 		go func() { probed <- r.probeLag(&lags) }()
 		if err := errors.Join(load(0, new([]time.Duration)), <-probed); err != nil {
