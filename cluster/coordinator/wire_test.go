@@ -127,7 +127,7 @@ func decodeRun(b []byte) ([]*Command, error) {
 
 // decodeReplicate reads the changes of a replicate request.
 func decodeReplicate(b []byte) ([]incoming, error) {
-	w := &replicaWork{rep: &replica{}}
+	w := &replicaWork{rep: &replica{Options: &Options{}}}
 	if err := w.replicate(&transport.Request{Payload: b}); err != nil {
 		return nil, err
 	}

@@ -93,6 +93,12 @@ func TestRestoreToAnyTime(t *testing.T) {
 		restored.want("OK", "FLUSHALL")
 	}
 	wantText(t, target.cli(0, "restore", folder).out, ": 0 keys written")
+	wantDamageNoticed(t, target, folder)
+}
+
+// wantDamageNoticed verifies a sound archive, and then truncates its journal.
+func wantDamageNoticed(t *testing.T, target *node, folder string) {
+	t.Helper()
 	target.cli(0, "backup", folder, "--verify")
 	segments, _ := filepath.Glob(filepath.Join(folder, "journal", "*"))
 	for _, name := range segments {
