@@ -63,7 +63,7 @@ func (f *fleet) measureMessages(w io.Writer) error {
 			}
 			ratios = append(ratios, got[0].rate/got[1].rate)
 		}
-		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.2f | %.2f |\n",
+		fmt.Fprintf(w, "| %s | %.0f | %.0f | %.2f | %.2f | %.2f |\n",
 			name, median(rates[0]), median(rates[1]), median(ratios), median(costs[0]), median(costs[1]))
 	}
 	return nil

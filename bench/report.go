@@ -104,7 +104,7 @@ func reportRows(b *strings.Builder, results []result) {
 		if r.target > 0 {
 			target = fmt.Sprintf("%.2f", r.target)
 		}
-		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %s | %s | %s |\n",
+		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | %.2f | %s | %.1f | %s | %s | %s |\n",
 			r.name, r.kindred.rate, r.against.name,
 			r.peer.rate, r.ratio, target, r.kindred.cpu, cpu, latencies(r.kindred), latencies(r.peer))
 	}
@@ -119,7 +119,7 @@ func reportGrowth(w io.Writer, g growthResult) {
 		"The target slowdown is at most 1.5.\n\n")
 	fmt.Fprint(w, "| full scale | /s | at a tenth | slowdown | CPU µs | at a tenth |\n|---|--:|--:|--:|--:|--:|\n")
 	for _, r := range g.rows {
-		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.1f | %.1f |\n",
+		fmt.Fprintf(w, "| %s | %.0f | %.0f | %.2f | %.1f | %.1f |\n",
 			r.name, r.kindred.rate, r.peer.rate, 1/r.ratio, r.kindred.cpu, r.peer.cpu)
 	}
 	if g.start > 0 {

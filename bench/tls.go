@@ -65,7 +65,7 @@ func (f *fleet) measureTLS(w io.Writer) error {
 			}
 			ratios = append(ratios, got[0].rate/got[1].rate)
 		}
-		fmt.Fprintf(w, "| %s P%d | %.0f | %.0f | **%.2f** |\n",
+		fmt.Fprintf(w, "| %s P%d | %.0f | %.0f | %.2f |\n",
 			strings.ToUpper(l.test), l.pipeline, median(rates[0]), median(rates[1]), median(ratios))
 	}
 	return nil
