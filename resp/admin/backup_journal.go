@@ -11,8 +11,8 @@ import (
 // BACKUP JOURNAL after → {up-to, head, view, gap, omitted, databases, records}
 //
 // The records are all acknowledged writes after a time and up to up-to, provided that gap is empty and view is that of
-// the previous reply. After 0, only the head is returned. Otherwise BACKUP REPLICATED may have the missing ones,
-// unless omitted names a cause or databases has changed.
+// the previous reply. If not, BACKUP REPLICATED may have the missing ones, unless omitted names a cause or databases
+// has changed. After 0, only the head is returned.
 func backupJournal(r *command.Request) {
 	regions := r.Handler.Cluster.Regions()
 	if r.Is(2, "on") || r.Is(2, "off") {

@@ -58,7 +58,8 @@ func regionRows() []Directive {
 		mutable(row("region-backlog", "64mb", memory(0, math.MaxInt64),
 			func(c *Config) *int64 { return &c.Region.Backlog },
 			"Memory for this node's latest writes, while regions are linked or a continuous backup runs. A region "+
-				"that falls further behind catches up by a scan.")),
+				"that falls further behind catches up by a scan. A continuous backup takes as much again for "+
+				"the writes of other nodes.")),
 		mutable(row("region-flush", "no", yesNo(), func(c *Config) *bool { return &c.Region.Flush },
 			"Allows FLUSHALL and FLUSHDB while regions are linked. They delete shared keys in all regions.")),
 	}
