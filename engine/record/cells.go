@@ -112,16 +112,22 @@ func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version
 	if len(value) > storage.MaxPacked && c.limit != nil && !c.limit.MayReadLargeCell() {
 		return append(versions, causal.Version{}) // the reader is stopped
 	}
-	for r := wire.NewReader(value); r.Len() > 0; {
+	for len(value) > 0 {
 		versions = append(versions, causal.Version{})
-		head, v := r.Uvarint(), &versions[len(versions)-1]
-		v.Dot.Actor = c.actors[head/2]
-		v.Dot.Time = v.Dot.Birth + causal.Time(r.Uvarint())
-		if head%2 == 1 {
-			v.Payload = r.Bytes()
-		} else {
-			v.Payload = r.Rest()
+		v, head, n := &versions[len(versions)-1], uint64(value[0]), 1
+		if head >= 0x80 {
+			head, n = binary.Uvarint(value)
 		}
+		age, m := wire.LongUvarint(value[n:])
+		actor := &c.actors[head/2]
+		v.Dot.Actor, v.Dot.Time = *actor, actor.Birth+causal.Time(age)
+		if head%2 == 0 {
+			v.Payload = value[n+m:]
+			break
+		}
+		r := wire.NewReader(value[n+m:])
+		v.Payload = r.Bytes()
+		value = r.Rest()
 	}
 	return versions
 }

@@ -2,7 +2,10 @@
 // length-prefixed byte strings. ParseInt reads the decimal integers of the Redis protocol.
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // Key is a database number and a key name. It is an alias of an unnamed struct, so it is assignable to and from
 // object.Key, which this package is below.
@@ -170,4 +173,21 @@ func AppendBool(b []byte, v bool) []byte {
 		return append(b, 1)
 	}
 	return append(b, 0)
+}
+
+// LongUvarint is binary.Uvarint for numbers that usually take several bytes, which it decodes without a loop.
+func LongUvarint(b []byte) (value uint64, size int) {
+	if len(b) < 8 {
+		return binary.Uvarint(b)
+	}
+	x := binary.LittleEndian.Uint64(b)
+	ends := ^x & 0x8080808080808080
+	if ends == 0 {
+		return binary.Uvarint(b)
+	}
+	x &= ends ^ (ends - 1)
+	x = x&0x007f007f007f007f | x&0x7f007f007f007f00>>1
+	x = x&0x00003fff00003fff | x&0x3fff00003fff0000>>2
+	x = x&0x000000000fffffff | x&0x0fffffff00000000>>4
+	return x, bits.TrailingZeros64(ends)/8 + 1
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -115,6 +116,21 @@ func FuzzReader(f *testing.F) {
 			if r.Failed() && r.Len() != 0 || !r.Failed() && !advanced {
 				t.Fatalf("from %+v to %+v", before, r)
 			}
+		}
+	})
+}
+
+func FuzzLongUvarint(f *testing.F) {
+	for shift := range 65 {
+		for _, after := range []string{"", "\x00", "\xff\xff\xff\xff\xff\xff\xff\xff", "\x7f\x80\x7f\x80\x7f\x80\x7f"} {
+			f.Add(append(binary.AppendUvarint(nil, 0xd3a59c6bf1e2874d>>shift), after...))
+			f.Add(append(binary.AppendUvarint(nil, math.MaxUint64>>shift), after...))
+		}
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		value, size := LongUvarint(b)
+		if want, wantSize := binary.Uvarint(b); value != want || size != wantSize {
+			t.Errorf("%x: %d in %d bytes, want %d in %d", b, value, size, want, wantSize)
 		}
 	})
 }
