@@ -63,7 +63,7 @@ func Open(o Options, load func(*DB) error) (*DB, error) {
 	}
 	db.cacheBytes.Store(o.CacheBytes)
 	db.sequence.Store(1)
-	db.meta.entries = map[string][]byte{}
+	db.meta.entries = map[string]*[]byte{}
 	db.checkpoints.init()
 	if o.Dir == "" {
 		db.data.Store(db.newDataset(0))

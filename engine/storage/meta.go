@@ -12,16 +12,32 @@ import (
 
 // metadata is small named values that survive Clear. All are in memory, and every checkpoint writes them.
 type metadata struct {
-	mu      sync.Mutex // guards entries; held from logging a change until it is applied
-	entries map[string][]byte
+	mu      sync.Mutex         // guards the fields below; held from logging a change until it is applied
+	entries map[string]*[]byte // values are overwritten in place, since each serial write changes one
+	buf     [usualMeta]byte
 }
+
+const (
+	// usualMeta is the size up to which a change allocates nothing.
+	usualMeta = 1024
+	// maxMetaSlack bounds the unused memory of a small value.
+	maxMetaSlack = 256
+)
 
 // userPrefix separates the entries of other packages from those of identity.go.
 const userPrefix = "x-"
 
 // Set implements Entries.
 func (m *metadata) Set(name string, value []byte) {
-	m.entries[strings.Clone(name)] = append([]byte{}, value...)
+	e := m.entries[name]
+	if e == nil {
+		e = new([]byte)
+		m.entries[strings.Clone(name)] = e
+	}
+	if *e == nil || cap(*e) > 2*len(value)+maxMetaSlack {
+		*e = []byte{}
+	}
+	*e = append((*e)[:0], value...)
 }
 
 // Delete implements Entries.
@@ -30,18 +46,30 @@ func (m *metadata) Delete(name string) { delete(m.entries, name) }
 func (m *metadata) get(name string) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Clone(m.entries[name])
+	if e := m.entries[name]; e != nil {
+		return slices.Clone(*e)
+	}
+	return nil
 }
 
-func (m *metadata) all() map[string][]byte {
+// withPrefix returns copies of the entries whose names have a prefix.
+func (m *metadata) withPrefix(prefix string) map[string][]byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return maps.Clone(m.entries)
+	found := map[string][]byte{}
+	for name, e := range m.entries {
+		if strings.HasPrefix(name, prefix) {
+			found[name] = slices.Clone(*e)
+		}
+	}
+	return found
 }
 
 func (m *metadata) encode() (b []byte) {
-	for name, value := range m.all() {
-		b = appendSet(b, name, value)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, e := range m.entries {
+		b = appendSet(b, name, *e)
 	}
 	return b
 }
@@ -50,20 +78,19 @@ func (m *metadata) encode() (b []byte) {
 func (db *DB) commitMeta(entries []byte) error { return cmp.Or(db.logMeta(entries), db.Sync()) }
 
 func (db *DB) logMeta(entries []byte) error {
-	ops := wire.AppendBytes([]byte{opMeta}, entries)
 	db.meta.mu.Lock()
+	defer db.meta.mu.Unlock()
+	ops := wire.AppendBytes(append(db.meta.buf[:0], opMeta), entries)
 	if db.log != nil {
 		db.log.Append(ops)
 	}
-	err := db.apply(ops, nil, 0)
-	db.meta.mu.Unlock()
-	return err
+	return db.apply(ops, nil, 0)
 }
 
 // WriteMeta stores a metadata entry. It is on disk after the next sync.
 func (db *DB) WriteMeta(name string, value []byte) error {
 	defer signal(db.written)
-	return db.logMeta(appendSet(nil, userPrefix+name, value))
+	return db.logMeta(appendSet(make([]byte, 0, usualMeta), userPrefix+name, value))
 }
 
 // LoadMeta returns a metadata entry, or nil if there is none.
@@ -84,12 +111,9 @@ func (db *DB) ChangeMeta(keep map[string][]byte, remove []string) error {
 
 // EachMeta visits the metadata entries with a prefix in name order, and stops at the first error from visit.
 func (db *DB) EachMeta(prefix string, visit func(name string, value []byte) error) error {
-	all := db.meta.all()
+	all := db.meta.withPrefix(userPrefix + prefix)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if !strings.HasPrefix(name, userPrefix+prefix) {
-			continue
-		}
-		if err := visit(name[len(userPrefix):], slices.Clone(all[name])); err != nil {
+		if err := visit(name[len(userPrefix):], all[name]); err != nil {
 			return err
 		}
 	}
