@@ -18,8 +18,8 @@ func (n *Node) newSerial(o *Options) (*serial.Service, error) {
 	return serial.New(serial.Options{
 		Peers: n.peers, Store: o.Store, Runner: o.Runner, PublishEvents: n.events.PublishEvents, Logger: o.Logger,
 		Self: n.peers.Self, Settings: o.Settings, ExpireCommand: keyspace.ExpireCommand, Journal: &n.journal,
-		ReplicaJournal: &n.replicaJournal,
-		KeepsExpired:   func() bool { return n.sweeper.KeepsExpired() },
+		ReplicaJournal: &n.replicaJournal, Batching: n.coordinator,
+		KeepsExpired: func() bool { return n.sweeper.KeepsExpired() },
 		Fetch: func(peer ring.NodeID, key object.Key, done func(error)) {
 			n.coordinator.Pull(peer, key, func(err error) {
 				if errors.Is(err, engine.ErrTooLarge) {

@@ -13,6 +13,15 @@ type Proposal = txn.Proposal
 // change the keys for which inScope is true. Proposals of a key share an actor, so the caller must apply one only if
 // its function saw every proposal of the key that was applied anywhere before.
 func (s *Store) Propose(fn Func, inScope func(object.Key) bool) ([]Proposal, error) {
+	return s.propose(fn, inScope, false)
+}
+
+// TryPropose is Propose for a caller that must not block. It fails if the function is expensive, or would have to wait.
+func (s *Store) TryPropose(fn Func, inScope func(object.Key) bool) ([]Proposal, error) {
+	return s.propose(fn, inScope, true)
+}
+
+func (s *Store) propose(fn Func, inScope func(object.Key) bool, mayStop bool) ([]Proposal, error) {
 	r, reused := s.proposers.Get().(*txn.Runner)
 	if !reused {
 		r = txn.NewRunner(&s.base)
@@ -20,6 +29,7 @@ func (s *Store) Propose(fn Func, inScope func(object.Key) bool) ([]Proposal, err
 	defer s.proposers.Put(r)
 	defer r.End()
 	opts := txn.Options{Now: s.Now().UnixMilli(), Scope: &proposalScope{has: inScope}, Transaction: true, Propose: true}
+	opts.MayRestart = mayStop
 	if err := r.Run(fn, opts); err != nil {
 		return nil, err
 	}

@@ -35,8 +35,8 @@ func (r register) decide(q *voteRequest) (register, bool) {
 func (s *Service) castVote(p *pendingVote) {
 	switch {
 	case p.phase == phaseConfirm && len(p.keys) == 0:
-		p.respond(s.decide(p))
-	case p.phase == phaseConfirm || p.size > largeEntry:
+		p.respond(s.decide(p, time.Now()))
+	case p.phase == phaseConfirm || p.entry.size() > largeEntry:
 		s.start(func() { s.voteSlowly(p) })
 	default:
 		if first := s.votes.add(p); first {
@@ -45,41 +45,43 @@ func (s *Service) castVote(p *pendingVote) {
 	}
 }
 
-// largeEntry is the size above which an entry would delay the other votes of a group.
-const largeEntry = 256 << 10
-
 // pendingVote is a request at an acceptor.
 type pendingVote struct {
-	*voteRequest
-	size     int
+	voteRequest
+	atLeader bool
 	viewID   uint64
 	deadline time.Time
 	respond  func(vote)
-
-	task engine.Task // see Run
 }
 
 // voteInGroups decides the queued requests in order. Those that arrive during one sync share the next.
 func (s *Service) voteInGroups() {
-	for group := s.votes.take(false); len(group) > 0; group = s.votes.take(false) {
-		var tasks []*engine.Task
-		for _, p := range group {
-			if p.needsStore() && time.Now().Before(p.deadline) {
-				p.task.Slot, p.task.Func = p.slot, p
-				tasks = append(tasks, &p.task)
-			}
-		}
-		s.do(tasks...)
-		ready := group[:0]
-		for _, p := range group {
-			if p.task.Err == nil {
-				ready = append(ready, p)
-			} else {
-				s.start(func() { s.voteSlowly(p) })
-			}
-		}
-		s.answer(ready...)
+	for group := s.votes.take(nil); len(group) > 0; group = s.votes.take(group) {
+		s.answer(s.prepareStore(group)...)
 	}
+}
+
+// prepareStore runs a group in the store, and returns the requests for which that is now ready. The others get workers.
+func (s *Service) prepareStore(group []*pendingVote) (ready []*pendingVote) {
+	s.voteTasks = slices.Grow(s.voteTasks[:0], len(group))[:len(group)]
+	defer clear(s.voteTasks)
+	tasks, now := make([]*engine.Task, 0, len(group)), time.Now()
+	for i, p := range group {
+		if task := &s.voteTasks[i]; p.needsStore() && now.Before(p.deadline) {
+			task.Slot, task.Func = p.slot, p
+			tasks = append(tasks, task)
+		}
+	}
+	s.do(tasks...)
+	ready = group[:0]
+	for i, p := range group {
+		if s.voteTasks[i].Err == nil {
+			ready = append(ready, p)
+		} else {
+			s.start(func() { s.voteSlowly(p) })
+		}
+	}
+	return ready
 }
 
 func (p *pendingVote) needsStore() bool {
@@ -93,6 +95,8 @@ func (p *pendingVote) predecessor() []engine.Proposal {
 		return nil
 	case mutant.Breaks("acceptor-applies-at-once"):
 		return slices.Concat(p.entry.previous, p.entry.changes)
+	case p.atLeader: // it has applied them before it proposed the entry
+		return nil
 	}
 	return p.entry.previous
 }
@@ -100,8 +104,7 @@ func (p *pendingVote) predecessor() []engine.Proposal {
 // Run applies the predecessor's changes, and checks that the store could apply the entry's own. It fails if something
 // must be fetched first.
 func (p *pendingVote) Run(access *engine.Access) {
-	requireApplicable(access, p.predecessor())
-	committed{changes: p.predecessor()}.Run(access)
+	checked{committed{changes: p.predecessor()}}.Run(access)
 	requireApplicable(access, p.entry.uncommitted())
 }
 
@@ -127,8 +130,8 @@ func (s *Service) answer(group ...*pendingVote) {
 	votes, mustSync := make([]vote, len(group)), false
 	for i, p := range group {
 		challenges := p.phase == phasePrepare && s.incumbent(p.slot, s.view.Load().nodes[p.ballot.store]) != ""
-		if !challenges && time.Now().Before(p.deadline) {
-			votes[i] = s.describeStore(p, s.decide(p))
+		if now := time.Now(); !challenges && now.Before(p.deadline) {
+			votes[i] = s.describeStore(p, s.decide(p, now))
 		}
 		if votes[i].granted && p.phase != phaseConfirm {
 			votes[i].granted = s.registers.persist(p.slot) == nil
@@ -144,6 +147,8 @@ func (s *Service) answer(group ...*pendingVote) {
 			clear(votes)
 		}
 	}
+	s.Batching.Hold()
+	defer s.Batching.Release()
 	for i, p := range group {
 		p.respond(votes[i])
 	}
@@ -151,29 +156,29 @@ func (s *Service) answer(group ...*pendingVote) {
 
 // decide applies a request to the register in memory. The view is checked under the lock, so that no vote of an
 // earlier view follows a copy of the registers.
-func (s *Service) decide(q *pendingVote) vote {
+func (s *Service) decide(q *pendingVote, now time.Time) vote {
 	v := vote{voter: voter{s.Self, s.Peers.NeedsBootstrap()}}
 	s.registers.mu.Lock()
 	defer s.registers.mu.Unlock()
 	a := s.registers.of(q.slot)
-	after, granted := a.decide(q.voteRequest)
+	after, granted := a.decide(&q.voteRequest)
 	v.promised = a.promised
 	if !granted || !s.hasView(q.viewID) {
 		return v
 	}
 	if after != a.register {
-		s.registers.set(row{q.slot, after})
+		s.registers.set(row{q.slot, after}, now)
 	}
 	if q.phase == phasePrepare {
 		v.accepted = a.accepted
 	}
-	v.granted, a.heard = true, time.Now()
+	v.granted, a.heard = true, now
 	return v
 }
 
 // describeStore adds to a vote what the leader needs to know of the store.
 func (s *Service) describeStore(p *pendingVote, v vote) vote {
-	if p.phase != phaseAccept {
+	if p.describesStore() {
 		v.root = s.root(p.slot)
 	}
 	for _, key := range p.keys {

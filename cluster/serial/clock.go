@@ -38,3 +38,10 @@ func (c *clockCheck) offset(e *entry) int64 {
 func (c *clockCheck) jumped(offset int64) bool {
 	return offset > c.accepted.Load()+maxJump.Milliseconds()
 }
+
+// accept notes the offset of an entry that a quorum has accepted.
+func (c *clockCheck) accept(offset int64) {
+	if offset > 0 {
+		c.accepted.Store(offset)
+	}
+}

@@ -21,48 +21,64 @@ func (s *Service) Matches(key object.Key) bool { return s.view.Load().matches(ke
 // batchWindow is how many slots of one batch run at a time, so that a long pipeline does not crowd out other clients.
 const batchWindow = 64
 
-// Execute runs at least one command serially, those of each slot in order. It calls done once, later, from another
-// goroutine.
+// Execute runs at least one command serially, those of each slot in order. It does not block, and calls done once,
+// but not from within this call.
 func (s *Service) Execute(batch []*coordinator.Command, done func()) {
-	var jobs []*job
-	var finished atomic.Int64
+	jobs := jobsOf(batch)
+	var finished, left atomic.Int64
+	left.Store(int64(len(jobs)) + 1)
 	ended := func() {
-		switch n := int(finished.Add(1)); {
-		case n == len(jobs):
+		if next := int(finished.Add(1)) + batchWindow - 1; next < len(jobs) {
+			s.schedule(jobs[next])
+		}
+		if left.Add(-1) == 0 {
 			done()
-		case n+batchWindow <= len(jobs):
-			s.schedule(jobs[n+batchWindow-1])
 		}
 	}
-	bySlot := map[object.Slot]*job{}
-	for _, c := range batch {
-		j := bySlot[c.Slot]
-		if j == nil {
-			j = &job{slots: []object.Slot{c.Slot}, done: ended}
-			jobs, bySlot[c.Slot] = append(jobs, j), j
-		}
-		j.commands = append(j.commands, c)
+	for _, j := range jobs {
+		j.done = ended
 	}
 	for _, j := range jobs[:min(len(jobs), batchWindow)] {
 		s.schedule(j)
 	}
+	if left.Add(-1) == 0 {
+		s.resume(done)
+	}
 }
 
-// sendCommands has the leader run the commands of a group, as one request.
-func (s *Service) sendCommands(group []*job) error {
+// jobsOf returns a job for each slot of a batch.
+func jobsOf(batch []*coordinator.Command) (jobs []*job) {
+	bySlot := map[object.Slot]*job{}
+	for _, c := range batch {
+		j := bySlot[c.Slot]
+		if j == nil {
+			j = &job{slots: []object.Slot{c.Slot}}
+			jobs, bySlot[c.Slot] = append(jobs, j), j
+		}
+		j.commands = append(j.commands, c)
+	}
+	return jobs
+}
+
+// sendCommands has the leader run the commands of a group, as one request, and then ends the group.
+func (s *Service) sendCommands(group []*job) {
 	id, err := s.newID()
 	if err != nil {
-		return err
+		s.refuseGroup(group, err)
+		return
 	}
-	q := request{op: opRun, slot: group[0].slots[0], id: id}
-	for _, j := range group {
+	q := request{op: opRun, slot: group[0].slots[0], id: id, commands: slices.Clip(group[0].commands)}
+	for _, j := range group[1:] {
 		q.commands = append(q.commands, j.commands...)
 	}
-	r, _, err := s.send(q)
-	if err != nil {
-		return err
+	s.deliver(q, func(d *delivery) { s.endGroup(group, d.readOutcomes()) })
+}
+
+func (d *delivery) readOutcomes() error {
+	if d.err != nil {
+		return d.err
 	}
-	if err := coordinator.ReadOutcomes(r.payload, q.commands); err != nil {
+	if err := coordinator.ReadOutcomes(d.response.payload, d.commands); err != nil {
 		return coordinator.ErrIndeterminate // the session has not kept the replies
 	}
 	return nil

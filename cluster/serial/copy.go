@@ -18,10 +18,8 @@ func (s *Service) CopyFrom(id ring.NodeID, slots *engine.SlotSet) error {
 	if s.Peers.SpeaksOnlyBelow(string(id), transport.VersionSerial) {
 		return nil // it has never voted
 	}
-	answers := make(chan response, 1)
 	payload := appendList(nil, slices.Collect(slots.All()), appendSlot)
-	s.call(s.view.Load(), id, kindCopy, payload, func(r response) { answers <- r })
-	r := <-answers
+	r := await(func(done func(response)) { s.call(s.view.Load(), id, kindCopy, payload, done) })
 	if r.status != statusOK {
 		return peers.ErrNotYet
 	}

@@ -58,7 +58,7 @@ type decision struct {
 type session struct {
 	id    requestID
 	reply []byte    // empty if it was too long to keep
-	since time.Time // when this process learned of it
+	since time.Time // when this process learned of a long reply
 }
 
 const (
@@ -120,17 +120,30 @@ func (e *entry) record(id requestID, reply []byte) {
 		reply = nil
 	}
 	others := slices.DeleteFunc(slices.Clone(e.sessions), func(s session) bool { return s.id.store == id.store })
-	e.sessions = append(others, session{id, reply, time.Now()})
+	e.sessions = append(others, newSession(id, reply))
 }
 
-// trim drops the sessions of stores that have left the view, and long replies from before a time.
-func (e *entry) trim(v *view, before time.Time) {
-	e.sessions = slices.DeleteFunc(slices.Clone(e.sessions), func(s session) bool { return v.nodes[s.id.store] == "" })
+// trim drops the sessions of stores that have left the view, and long replies beyond an age.
+func (e *entry) trim(v *view, age time.Duration) {
+	left := func(s session) bool { return v.nodes[s.id.store] == "" }
+	expired := func(s session) bool { return len(s.reply) > shortReply && time.Since(s.since) > age }
+	if !slices.ContainsFunc(e.sessions, left) && !slices.ContainsFunc(e.sessions, expired) {
+		return
+	}
+	e.sessions = slices.DeleteFunc(slices.Clone(e.sessions), left)
 	for i := range e.sessions {
-		if s := &e.sessions[i]; len(s.reply) > shortReply && s.since.Before(before) {
-			s.reply = nil
+		if expired(e.sessions[i]) {
+			e.sessions[i].reply = nil
 		}
 	}
+}
+
+func newSession(id requestID, reply []byte) session {
+	s := session{id: id, reply: reply}
+	if len(reply) > shortReply {
+		s.since = time.Now()
+	}
+	return s
 }
 
 // decided reports whether the entry records that a transaction has committed.

@@ -10,17 +10,20 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// leader serves the requests for one slot, one round at a time. It has a goroutine only while there are requests.
+// leader serves the requests for one slot, one batch at a time. It has no goroutine: whoever brings a request, or the
+// last vote of a round, takes the next step. Only steps that may block get a worker.
 type leader struct {
 	s        *Service
 	slot     object.Slot
-	wake     chan struct{}
-	checking atomic.Bool // see checkHolder
 	arrived  mailbox[*pending]
+	events   atomic.Int32 // see advance
+	busy     atomic.Bool  // a takeover or a batch is under way, and owns the fields below
+	watched  atomic.Bool  // the watchdog is going to call check
+	checking atomic.Bool  // see checkHolder
 
-	// Owned by the goroutine.
-	queue []*pending
-	term  *term // nil unless this node leads
+	queue   []*pending
+	term    *term     // nil unless this node leads
+	blocked time.Time // since when all requests have waited for a transaction, or zero
 }
 
 // pending is a request at a leader.
@@ -44,12 +47,12 @@ func (s *Service) submit(payload []byte, deadline time.Time, respond func(respon
 	}
 	if to := s.incumbent(q.slot, s.Self); to != "" && !q.relayed {
 		q.relayed = true
-		s.start(func() { respond(s.ask(to, kindRequest, appendRequest(nil, q))) })
+		s.resume(func() { s.ask(to, kindRequest, appendRequest(nil, q), respond) })
 		return nil
 	}
 	l, ok := s.leaders.Load(q.slot)
 	if !ok {
-		l, _ = s.leaders.LoadOrStore(q.slot, &leader{s: s, slot: q.slot, wake: make(chan struct{}, 1)})
+		l, _ = s.leaders.LoadOrStore(q.slot, &leader{s: s, slot: q.slot})
 	}
 	// A request that waits too long is refused while its origin still listens.
 	l.(*leader).add(&pending{q, deadline.Add(-s.timeout() / 4), respond})
@@ -57,77 +60,110 @@ func (s *Service) submit(payload []byte, deadline time.Time, respond func(respon
 }
 
 func (l *leader) add(p *pending) {
-	if first := l.arrived.add(p); first {
-		l.s.start(l.run)
-	} else {
-		signal(l.wake)
-	}
+	l.arrived.add(p)
+	l.advance()
 }
 
-func (l *leader) run() {
-	for l.receive() {
-		if why := l.lead(); why != statusOK {
-			fail(l.queue, why)
-			l.queue = nil
-			continue
-		}
-		batch := l.take()
-		if len(batch) == 0 {
-			l.wait()
-			continue
-		}
-		if batch[0].op == opSettle && l.term.lock != nil { // an abandoned lock would keep the term from being renewed
-			l.checkHolder()
-		}
-		if err := l.term.serve(batch); err != nil {
-			l.term = nil
+// advance takes a step after an event. If a step is running, even further up this stack, its caller takes another.
+func (l *leader) advance() {
+	for more := l.events.Add(1) == 1; more; more = l.events.Add(-1) > 0 {
+		if !l.busy.Load() {
+			l.step()
 		}
 	}
 }
 
-// receive adds new requests to the queue. If that stays empty it reports false, and the goroutine must end.
-func (l *leader) receive() bool {
-	busy := len(l.queue) > 0
-	arrived := l.arrived.take(busy)
-	if !busy && len(arrived) == 0 {
-		return false
+// step starts a takeover or a batch, if there is a request.
+func (l *leader) step() {
+	l.queue = l.arrived.moveTo(l.queue)
+	if len(l.queue) == 0 {
+		return
 	}
-	l.queue = append(l.queue, arrived...)
-	return true
+	if entered := l.s.enter(); !entered {
+		l.refuse(statusNotDone)
+		return
+	}
+	l.busy.Store(true)
+	v := l.s.view.Load()
+	switch why := l.s.mayLead(v, l.slot); {
+	case why != statusOK:
+		l.refuse(why)
+		l.end(nil)
+	case l.leads(v):
+		l.serve()
+	default:
+		l.s.resume(func() { l.takeOver(v) })
+	}
 }
 
-// lead makes sure that this node has a term, as far as it knows.
-func (l *leader) lead() status {
-	s, v := l.s, l.s.view.Load()
-	switch {
-	case s.Peers.Context().Err() != nil, s.Peers.NeedsBootstrap(), s.direct.Load() > 0,
-		!slices.Contains(v.table.Primaries(l.slot), s.Self):
-		return statusNotDone
-	case !s.hasMajority(v, l.slot):
-		return statusNoMajority
-	}
-	promised := s.registers.get(l.slot).promised
-	above := promised.counter
-	if t := l.term; t != nil {
-		// A failed challenger's promise excludes its acceptor, so the term is renewed once that costs no lock.
-		if t.view.id == v.id && t.ballot.compare(promised) >= 0 && (!t.outbid() || t.lock != nil) {
-			return statusOK
-		}
-		above = max(above, t.ballot.counter, t.rival.Load())
-	}
-	if s.Store.Standalone() {
-		above = ballot{counter: above}.reopened().counter
-	}
-	t, err := s.takeOver(v, l.slot, above)
+// end ends what step has started. An error also ends the term.
+func (l *leader) end(err error) {
 	if err != nil {
 		l.term = nil
-		if errors.Is(err, errSlotClosed) {
-			return statusClosed
-		}
-		return statusNotDone
 	}
-	l.term = t
+	l.busy.Store(false)
+	l.s.leave()
+	l.advance()
+}
+
+func (l *leader) refuse(why status) {
+	fail(l.queue, why)
+	l.queue = nil
+}
+
+func (s *Service) mayLead(v *view, slot object.Slot) status {
+	switch {
+	case s.stopping(), s.Peers.NeedsBootstrap(), s.direct.Load() > 0, !slices.Contains(v.table.Primaries(slot), s.Self):
+		return statusNotDone
+	case !s.hasMajority(v, slot):
+		return statusNoMajority
+	}
 	return statusOK
+}
+
+// leads reports whether this node has a term, as far as it knows. A failed challenger's promise excludes its acceptor,
+// so a term is renewed once that costs no lock.
+func (l *leader) leads(v *view) bool {
+	t := l.term
+	return t != nil && t.view.id == v.id && t.ballot.compare(l.s.registers.get(l.slot).promised) >= 0 &&
+		(!t.outbid() || t.lock != nil)
+}
+
+// takeOver begins a term and serves a batch in it. It blocks.
+func (l *leader) takeOver(v *view) {
+	above := l.s.registers.get(l.slot).promised.counter
+	if t := l.term; t != nil {
+		above = max(above, t.ballot.counter, t.rival.Load())
+	}
+	if l.s.Store.Standalone() {
+		above = ballot{counter: above}.reopened().counter
+	}
+	t, err := l.s.takeOver(v, l.slot, above)
+	switch {
+	case err == nil:
+		l.term = t
+		l.serve()
+		return
+	case errors.Is(err, errSlotClosed):
+		l.refuse(statusClosed)
+	default:
+		l.refuse(statusNotDone)
+	}
+	l.end(err)
+}
+
+// serve starts the next batch.
+func (l *leader) serve() {
+	batch := l.take()
+	if len(batch) == 0 {
+		l.wait()
+		return
+	}
+	l.blocked = time.Time{}
+	if batch[0].op == opSettle && l.term.lock != nil { // an abandoned lock would keep the term from being renewed
+		l.checkHolder()
+	}
+	l.term.serve(batch, l.end)
 }
 
 // take removes the first request that need not wait for a transaction, together with those that can share its round.
@@ -159,19 +195,31 @@ func (t *term) blocks(id requestID) bool {
 	return (t.entry.intent != nil && !mutant.Breaks("intent-does-not-block")) || (t.lock != nil && t.lock.txn != id)
 }
 
-// wait waits for a request that releases the slot.
+// wait ends a step that has found nothing to serve. The next follows with a request, or after a tick.
 func (l *leader) wait() {
-	if len(l.queue) == 0 {
-		return
-	}
-	timer := time.NewTimer(l.s.tick())
-	defer timer.Stop()
-	select {
-	case <-l.wake:
-	case <-timer.C:
+	switch {
+	case len(l.queue) == 0:
+		l.blocked = time.Time{}
+	case l.blocked.IsZero():
+		l.blocked = time.Now()
+	case time.Since(l.blocked) >= l.s.tick():
+		l.blocked = time.Now()
 		l.checkHolder()
-	case <-l.s.Peers.Context().Done():
 	}
+	l.busy.Store(false)
+	l.s.leave()
+	if before := l.watched.Swap(true); !before {
+		l.s.watchdog.watch(l)
+	}
+	if !l.arrived.empty() {
+		l.advance()
+	}
+}
+
+func (l *leader) check() bool {
+	l.watched.Store(false)
+	l.advance()
+	return false
 }
 
 // checkHolder releases the slot, in the background, if the transaction that holds it has failed.

@@ -13,29 +13,54 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// runCommands runs the commands of several origins, and commits their changes as one entry.
-func (t *term) runCommands(batch []*pending) error {
-	run := &commandRun{s: t.s}
+// runCommands runs the commands of several origins, and commits their changes as one entry. They run on a worker if
+// their keys must be read from a quorum, or the store finds them expensive.
+func (t *term) runCommands(batch []*pending, done func(error)) {
+	run, size := &commandRun{term: t, batch: batch, done: done}, 0
 	for _, p := range batch {
 		if t.entry.sessionOf(p.id.store).id.number < p.id.number {
-			run.commands = append(run.commands, p.commands...)
+			run.commands, size = append(run.commands, p.commands...), size+p.size()
 		}
 	}
-	changes, err := run.propose(t)
-	if err != nil {
-		fail(batch, statusNotDone)
-		return err
+	for _, c := range run.commands {
+		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, true
+		for key := range c.Keys {
+			run.keys = append(run.keys, key)
+		}
 	}
-	next, responses := t.entry.withResults(batch, changes)
-	if err := t.finish(next); err != nil {
-		fail(batch, failureOf(next))
-		return err
+	run.keys = distinct(run.keys)
+	if size <= largeEntry && t.owns(run.keys) {
+		if changes, err := t.s.Store.TryPropose(run, t.inScope); err == nil && sizeOf(changes) <= maxChanges {
+			run.commit(changes)
+			return
+		}
 	}
-	t.s.PublishEvents(run.events)
-	for i, p := range batch {
-		p.respond(responses[i])
-	}
-	return nil
+	t.s.resume(func() {
+		if changes, err := run.runSlowly(); err != nil {
+			fail(batch, statusNotDone)
+			done(err)
+		} else {
+			run.commit(changes)
+		}
+	})
+}
+
+func (t *term) inScope(key object.Key) bool { return key.Slot() == t.slot }
+
+// commit commits the changes of the commands, and answers their requests.
+func (r *commandRun) commit(changes []engine.Proposal) {
+	next, responses := r.entry.withResults(r.batch, changes)
+	r.finish(next, func(err error) {
+		defer r.done(err)
+		if err != nil {
+			fail(r.batch, failureOf(next))
+			return
+		}
+		r.s.PublishEvents(r.events)
+		for i, p := range r.batch {
+			p.respond(responses[i])
+		}
+	})
 }
 
 // failureOf returns the status of requests after finish has failed for an entry, which may be nil.
@@ -74,25 +99,22 @@ func (e *entry) withResults(batch []*pending, changes []engine.Proposal) (*entry
 
 // commandRun is the txn function that runs commands in order.
 type commandRun struct {
-	s        *Service
+	*term
+	batch    []*pending
+	done     func(error)
 	commands []*coordinator.Command
 	keys     []object.Key
 	refused  *coordinator.Command // the one that failed the latest run
 	events   []pubsub.Event
 }
 
-// propose returns the changes of the commands. One that the store refuses gets that error, and the others run again.
-func (r *commandRun) propose(t *term) ([]engine.Proposal, error) {
-	for _, c := range r.commands {
-		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, true
-		r.keys = slices.AppendSeq(r.keys, c.Keys)
-	}
-	r.keys = distinct(r.keys)
-	if err := t.refresh(r.keys); err != nil {
+// runSlowly returns the changes of the commands. One that the store refuses gets that error, and the others run again.
+func (r *commandRun) runSlowly() ([]engine.Proposal, error) {
+	if err := r.refresh(r.keys); err != nil {
 		return nil, err
 	}
 	for {
-		changes, err := r.s.Store.Propose(r, func(key object.Key) bool { return key.Slot() == t.slot })
+		changes, err := r.s.Store.Propose(r, r.inScope)
 		if key, found := oversized(changes); found {
 			r.refused, err = r.largestWriteOf(key), errTooLarge
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -16,36 +17,47 @@ type lock struct {
 	token lockToken
 }
 
-// serve serves and answers a batch of opRun, or one other request.
-func (t *term) serve(batch []*pending) error {
+// serve serves and answers a batch of opRun, or one other request, and then calls done. It does not block.
+func (t *term) serve(batch []*pending, done func(error)) {
 	switch p := batch[0]; p.op {
 	case opRun:
-		return t.runCommands(batch)
+		t.runCommands(batch, done)
 	case opLock, opTryLock:
-		r, err := t.grantLock(p.request)
-		p.respond(r)
-		return err
+		grant := func() {
+			r, err := t.grantLock(p.request)
+			p.respond(r)
+			done(err)
+		}
+		if len(p.keys)*smallObject <= largeEntry && t.isReplica(p.id.store) && t.owns(p.keys) {
+			grant()
+		} else {
+			t.s.resume(grant)
+		}
 	case opUnlock:
 		t.release(p.token)
 		p.respond(response{})
+		done(nil)
 	case opForget: // the next entry makes it durable
 		e := *t.entry
 		e.decisions = slices.DeleteFunc(slices.Clone(e.decisions), func(d decision) bool { return d.txn == p.id })
 		t.entry = &e
 		p.respond(response{})
+		done(nil)
 	default:
 		next, outcome := t.transition(p.request)
-		if p.op == opOutcome && mutant.Breaks("outcome-not-confirmed") {
+		answer := func(err error) {
+			if err != nil {
+				outcome = statusUnknown
+			}
 			p.respond(response{status: outcome})
-			return nil
+			done(err)
 		}
-		if err := t.finish(next); err != nil {
-			fail(batch, statusUnknown)
-			return err
+		if p.op == opOutcome && mutant.Breaks("outcome-not-confirmed") {
+			answer(nil)
+		} else {
+			t.finish(next, answer)
 		}
-		p.respond(response{status: outcome})
 	}
-	return nil
 }
 
 // transition decides a step of two-phase commit, without I/O. It returns the entry to commit, if any, and the outcome
@@ -132,7 +144,7 @@ func (t *term) grantLock(q *request) (response, error) {
 	}
 	t.grants++
 	g := grant{token: lockToken{t.ballot, t.grants}}
-	isReplica := slices.Contains(t.view.acceptors(t.slot), t.view.nodes[q.id.store])
+	isReplica := t.isReplica(q.id.store)
 	for _, key := range q.keys {
 		v, err := t.s.versionOf(key, isReplica)
 		if errors.Is(err, engine.ErrTooLarge) {
@@ -144,6 +156,10 @@ func (t *term) grantLock(q *request) (response, error) {
 	}
 	t.lock = &lock{q.id, g.token}
 	return response{payload: appendGrant(nil, g)}, nil
+}
+
+func (t *term) isReplica(store causal.Node) bool {
+	return slices.Contains(t.view.acceptors(t.slot), t.view.nodes[store])
 }
 
 // smallObject is the size up to which a grant has the whole object even for a replica, which saves it a fetch.

@@ -57,9 +57,8 @@ func (s *Service) AcceptLoss() error {
 		if id == s.Self {
 			continue
 		}
-		answers := make(chan response, 1)
-		s.call(s.view.Load(), id, kindReopen, nil, func(r response) { answers <- r })
-		if r := <-answers; r.status != statusOK {
+		r := await(func(done func(response)) { s.call(s.view.Load(), id, kindReopen, nil, done) })
+		if r.status != statusOK {
 			err = fmt.Errorf("node %s did not respond, so its slots may still be closed", id)
 		}
 	}

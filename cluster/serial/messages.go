@@ -110,6 +110,9 @@ type voteRequest struct {
 	keys   []object.Key
 }
 
+// describesStore reports whether the votes on a request say what their stores hold.
+func (q *voteRequest) describesStore() bool { return q.phase == phasePrepare || len(q.keys) > 0 }
+
 // vote is an acceptor's answer.
 type vote struct {
 	voter    // the node is not sent

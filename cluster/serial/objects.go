@@ -65,13 +65,14 @@ func (s *Service) fetch(from ring.NodeID, key object.Key) error {
 	if !s.responsive(from) {
 		return errBehind
 	}
-	ended := make(chan error, 2)
-	defer time.AfterFunc(s.timeout(), func() { ended <- errBehind }).Stop()
-	s.Fetch(from, key, func(err error) { ended <- err })
-	if err, ok := await(s, from, time.Now(), ended); ok {
-		return err
+	ended := make(chan response, 1)
+	end := s.expect(from, time.Now(), func(r response) { ended <- r })
+	defer time.AfterFunc(s.timeout(), func() { end(response{status: statusUnknown}) }).Stop()
+	s.Fetch(from, key, func(err error) { end(response{status: okIf(err == nil)}) })
+	if r := <-ended; r.status != statusOK {
+		return errBehind
 	}
-	return errBehind
+	return nil
 }
 
 // makeApplicable makes sure that the store can apply changes: their times are not too far ahead, and it has the
@@ -133,12 +134,43 @@ func (s *Service) apply(slot object.Slot, leader ring.NodeID, changes []engine.P
 		return err
 	}
 	task := &engine.Task{Slot: slot, Func: committed{changes, leader == s.Self}}
-	task.Large = slices.ContainsFunc(changes, func(p engine.Proposal) bool { return len(p.Encoding) > largeEntry })
+	task.Large = sizeOf(changes) > largeEntry
 	s.do(task)
 	if task.Err == nil && leader == s.Self && s.Journal.On() {
 		s.Journal.AddProposals(changes)
 	}
 	return task.Err
+}
+
+// applyLater is apply at the leader. It does not block, so the changes of many slots share a commit.
+func (s *Service) applyLater(slot object.Slot, changes []engine.Proposal, done func(error)) {
+	if len(changes) == 0 {
+		done(nil)
+		return
+	}
+	task := &engine.Task{Slot: slot, Func: checked{committed{changes, true}}, Large: sizeOf(changes) > largeEntry}
+	ran := func() {
+		if task.Err != nil {
+			s.resume(func() { done(s.apply(slot, s.Self, changes)) })
+			return
+		}
+		if s.Journal.On() {
+			s.Journal.AddProposals(changes)
+		}
+		done(nil)
+	}
+	if finished := s.Store.Do([]*engine.Task{task}, ran); finished {
+		ran()
+	}
+}
+
+// checked is committed, but fails if something must be fetched first.
+type checked struct{ committed }
+
+// Run implements engine.Func.
+func (c checked) Run(access *engine.Access) {
+	requireApplicable(access, c.changes)
+	c.committed.Run(access)
 }
 
 // do is the blocking form of Store.Do.

@@ -22,6 +22,11 @@ type Options struct {
 	Peers    Peers
 	Store    Store
 	Runner   coordinator.Runner
+	// Batching lets the messages and commits between Hold and Release share writes.
+	Batching interface {
+		Hold()
+		Release()
+	}
 	// Fetch merges a peer's copy of a key into the store.
 	Fetch func(peer ring.NodeID, key object.Key, done func(error))
 	// PublishEvents publishes the keyspace events of committed commands.
@@ -64,6 +69,7 @@ type Store interface {
 	Timestamp() (causal.Time, error)
 
 	Propose(fn engine.Func, inScope func(object.Key) bool) ([]engine.Proposal, error)
+	TryPropose(fn engine.Func, inScope func(object.Key) bool) ([]engine.Proposal, error)
 	Do(tasks []*engine.Task, done func()) bool
 	Peek(object.Key) (*object.Object, error)
 	WholeEncoding(object.Key) ([]byte, error)

@@ -2,6 +2,7 @@ package serial
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -66,39 +67,50 @@ func dueAfter(payload []byte) time.Time { return time.Now().Add(transport.Transf
 
 // mayAnswer reports whether it is worth waiting for a node whose answer is due from some time on.
 func (s *Service) mayAnswer(id ring.NodeID, due time.Time) bool {
-	return time.Until(due) > s.tick() || s.responsive(id)
+	return s.responsive(id) || time.Until(due) > s.tick()
 }
 
-// await waits for a node's answer. It reports false if the node fails first, or this one stops.
-func await[T any](s *Service, from ring.NodeID, due time.Time, answers <-chan T) (answer T, ok bool) {
-	ticker := time.NewTicker(s.tick())
-	defer ticker.Stop()
-	for {
-		select {
-		case answer = <-answers:
-			return answer, true
-		case <-s.Peers.Context().Done():
-			return answer, false
-		case <-ticker.C:
-		}
-		s.probe(from, due)
-		if !s.mayAnswer(from, due) && len(answers) == 0 {
-			return answer, false
-		}
+// overdue reports whether an answer has taken long enough for a check on its sender.
+func (s *Service) overdue(due time.Time) bool { return time.Since(due) >= s.tick()/2 }
+
+// expectation is the wait for one node's answer.
+type expectation struct {
+	s     *Service
+	from  ring.NodeID
+	due   time.Time
+	ended atomic.Bool
+	done  func(response)
+}
+
+// expect returns a function that passes its first response on to done. If the node fails before, or this one stops,
+// done gets statusUnknown instead.
+func (s *Service) expect(from ring.NodeID, due time.Time, done func(response)) func(response) {
+	e := &expectation{s: s, from: from, due: due, done: done}
+	s.watchdog.watch(e)
+	return e.end
+}
+
+func (e *expectation) end(r response) {
+	if before := e.ended.Swap(true); !before {
+		e.done(r)
 	}
 }
 
-// ask is the blocking form of call.
-func (s *Service) ask(to ring.NodeID, kind uint8, payload []byte) response {
-	answers := make(chan response, 1)
-	s.call(s.view.Load(), to, kind, payload, func(r response) { answers <- r })
-	return s.awaitResponse(to, dueAfter(payload), answers)
+func (e *expectation) check() bool {
+	switch {
+	case e.ended.Load():
+	case e.s.stopping():
+		e.end(response{status: statusUnknown})
+	case e.s.overdue(e.due):
+		e.s.probe(e.from, e.due)
+		if !e.s.responsive(e.from) {
+			e.end(response{status: statusUnknown})
+		}
+	}
+	return !e.ended.Load()
 }
 
-func (s *Service) awaitResponse(from ring.NodeID, due time.Time, answers <-chan response) response {
-	r, ok := await(s, from, due, answers)
-	if !ok {
-		r.status = statusUnknown
-	}
-	return r
+// ask is call, but does not wait for a peer that has stopped answering.
+func (s *Service) ask(to ring.NodeID, kind uint8, payload []byte, done func(response)) {
+	s.call(s.view.Load(), to, kind, payload, s.expect(to, dueAfter(payload), done))
 }

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
-	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -28,9 +26,6 @@ type term struct {
 	// grants counts the locks granted.
 	grants uint64
 }
-
-// errNoQuorum means that a round has failed.
-var errNoQuorum = errors.New("too few acceptors have voted")
 
 // takeOver makes this node the leader of a slot, with a counter above the given one.
 func (s *Service) takeOver(v *view, slot object.Slot, above uint64) (*term, error) {
@@ -63,7 +58,7 @@ func (s *Service) takeOver(v *view, slot object.Slot, above uint64) (*term, erro
 	if err := s.apply(slot, s.Self, found.previous); err != nil {
 		return nil, err
 	}
-	return t, t.propose(&found)
+	return t, await(func(done func(error)) { t.propose(&found, done) })
 }
 
 // outbid reports whether an acceptor will not vote in this term.
@@ -71,7 +66,7 @@ func (t *term) outbid() bool { return t.rival.Load() >= t.ballot.counter }
 
 func (t *term) prepare(above uint64) ([]vote, error) {
 	t.ballot = ballot{above + 1, t.s.Store.Node()}
-	return t.round(&voteRequest{phase: phasePrepare})
+	return t.vote(voteRequest{phase: phasePrepare})
 }
 
 // compareRoots sets current if a quorum of stores holds just what the local one does.
@@ -93,7 +88,7 @@ func (t *term) refresh(keys []object.Key) error {
 	if len(keys) == 0 || t.owns(keys) {
 		return nil
 	}
-	votes, err := t.round(&voteRequest{phase: phaseConfirm, keys: keys})
+	votes, err := t.vote(voteRequest{phase: phaseConfirm, keys: keys})
 	if err != nil {
 		return err
 	}
@@ -109,142 +104,44 @@ func (t *term) refresh(keys []object.Key) error {
 	return nil
 }
 
-// propose commits an entry, and applies its changes.
-func (t *term) propose(e *entry) error {
+// propose commits an entry, and applies its changes. It does not block.
+func (t *term) propose(e *entry, done func(error)) {
 	e.ballot, e.seq = t.ballot, t.entry.seq+1
-	e.trim(t.view, time.Now().Add(-2*t.s.timeout()))
+	e.trim(t.view, 2*t.s.timeout())
 	if mutant.Breaks("applies-before-majority") {
-		_ = t.s.apply(t.slot, t.s.Self, e.changes)
+		t.s.applyLater(t.slot, e.changes, func(error) {})
 	}
-	if _, err := t.round(&voteRequest{phase: phaseAccept, entry: e}); err != nil {
-		return err
-	}
-	t.entry = e
-	return t.s.apply(t.slot, t.s.Self, e.changes)
+	t.startRound(voteRequest{phase: phaseAccept, entry: e}, func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		t.entry = e
+		t.s.applyLater(t.slot, e.changes, done)
+	})
 }
 
 // finish makes the results of a request valid. It commits next or, if that is nil, confirms that the latest entry still
-// is the latest.
-func (t *term) finish(next *entry) error {
-	if next == nil && (t.entry.ballot == t.ballot || mutant.Breaks("no-rewrite")) {
-		if mutant.Breaks("read-not-confirmed") {
-			return nil
-		}
-		_, err := t.round(&voteRequest{phase: phaseConfirm})
-		return err
-	}
-	if next == nil { // a minority may hold another proposal, which a later leader would prefer to an older ballot's
-		next = t.entry.next()
-	}
-	if err := t.propose(next); err != nil {
-		return err
-	}
-	if len(next.changes) == 0 || t.owns(slices.Collect(committed{changes: next.changes}.Keys)) {
-		return nil
-	}
-	return t.propose(next.next()) // ordinary reads and compareRoots see only what is in the stores
-}
-
-// round sends a request to all acceptors, and returns the votes of a quorum.
-func (t *term) round(q *voteRequest) ([]vote, error) {
-	s, acceptors := t.s, t.view.acceptors(t.slot)
-	q.slot, q.ballot = t.slot, t.ballot
-	s.counters.rounds.Add(1)
-	payload := appendVoteRequest(make([]byte, 0, usualSize), q)
-	due := dueAfter(payload)
-	deadline := due.Add(s.timeout())
-	answers := make(chan vote, len(acceptors))
-	receive := func(v vote) {
-		if v.promised.compare(q.ballot) > 0 {
-			t.rival.Store(v.promised.counter)
-		}
-		answers <- v
-	}
-	for _, id := range acceptors {
-		if id != s.Self {
-			s.call(t.view, id, kindVote, payload, func(r response) { receive(voteOf(id, q, r)) })
-		}
-	}
-	own := func(v vote) {
-		v.node = s.Self
-		receive(v)
-	}
-	pending := &pendingVote{voteRequest: q, size: len(payload), viewID: t.view.id, deadline: deadline, respond: own}
-	offset := s.clock.offset(q.entry)
-	if !s.clock.jumped(offset) || mutant.Breaks("votes-first-after-jump") {
-		s.castVote(pending)
-		pending = nil
-	}
-	votes, err := t.collect(q.phase, slices.Clone(acceptors), answers, due, pending)
-	if err == nil && offset > 0 {
-		s.clock.accepted.Store(offset)
-	}
-	return votes, err
-}
-
-// voteOf decodes an acceptor's response. Any failure is a vote that is not granted.
-func voteOf(id ring.NodeID, q *voteRequest, r response) vote {
-	v, err := decode(r.payload, readVote)
-	v.node = id
-	v.granted = v.granted && err == nil && r.status == statusOK && len(v.contexts) == len(q.keys) &&
-		(q.phase != phasePrepare || v.accepted != nil)
-	return v
-}
-
-// collect waits until the votes are a quorum, or the responsive acceptors can no longer make them one. It casts the
-// withheld vote, if any, when only that is missing.
-func (t *term) collect(
-	p phase, awaited []ring.NodeID, answers <-chan vote, due time.Time, withheld *pendingVote,
-) ([]vote, error) {
-	ticker := time.NewTicker(t.s.tick())
-	defer ticker.Stop()
-	longest := t.s.timeout() + transport.TransferTime(2*maxChanges) // calls without progress time out sooner
-	votes, voters := make([]vote, 0, len(awaited)), make([]voter, 0, len(awaited))
-	for {
-		if withheld != nil && t.view.isQuorum(t.slot, append(voters, voter{node: t.s.Self})) {
-			t.s.castVote(withheld)
-			withheld = nil
-		}
-		if t.view.isQuorum(t.slot, voters) {
-			break
-		}
-		if len(votes) > 0 && (p == phasePrepare && mutant.Breaks("leads-without-majority") ||
-			p == phaseAccept && mutant.Breaks("replies-before-majority")) {
-			break
-		}
-		hopeless := !t.s.mayReachQuorum(t.view, t.slot, voters, awaited, due) || time.Since(due) > longest
-		if hopeless && len(answers) == 0 {
-			return nil, errNoQuorum
-		}
-		select {
-		case v := <-answers:
-			awaited = slices.DeleteFunc(awaited, func(id ring.NodeID) bool { return id == v.node })
-			if v.granted {
-				votes, voters = append(votes, v), append(voters, v.voter)
+// is the latest. It does not block.
+func (t *term) finish(next *entry, done func(error)) {
+	notOwned := func(p engine.Proposal) bool { return !t.owns([]object.Key{p.Key}) }
+	switch {
+	case next == nil && t.entry.ballot != t.ballot && !mutant.Breaks("no-rewrite"):
+		// A minority may hold another proposal, which a later leader would prefer to an older ballot's.
+		t.propose(t.entry.next(), done)
+	case next == nil && mutant.Breaks("read-not-confirmed"):
+		done(nil)
+	case next == nil:
+		t.startRound(voteRequest{phase: phaseConfirm}, done)
+	case slices.ContainsFunc(next.changes, notOwned):
+		t.propose(next, func(err error) {
+			if err != nil {
+				done(err)
+			} else {
+				t.propose(next.next(), done) // ordinary reads and compareRoots see only what is in the stores
 			}
-		case <-ticker.C:
-			for _, id := range awaited {
-				t.s.probe(id, due)
-			}
-		case <-t.s.Peers.Context().Done():
-			return nil, errNoQuorum
-		}
+		})
+	default:
+		t.propose(next, done)
 	}
-	return votes, nil
-}
-
-// mayReachQuorum reports whether voters and those others that may still answer are a quorum.
-func (s *Service) mayReachQuorum(v *view, slot object.Slot, voters []voter, others []ring.NodeID, due time.Time) bool {
-	all := append(make([]voter, 0, 8), voters...)
-	for _, id := range others {
-		if s.mayAnswer(id, due) {
-			all = append(all, voter{id, s.Peers.IsBootstrapping(id)})
-		}
-	}
-	return v.isQuorum(slot, all)
-}
-
-// hasMajority reports whether the responsive acceptors of a slot are a quorum.
-func (s *Service) hasMajority(v *view, slot object.Slot) bool {
-	return s.mayReachQuorum(v, slot, nil, v.acceptors(slot), time.Time{})
 }

@@ -53,7 +53,7 @@ func (s *Service) resting() (due []row) {
 		case slices.Contains(v.acceptors(slot), s.Self):
 			due = append(due, row{slot, a.register})
 		case !v.table.Changing():
-			s.registers.set(row{slot, register{a.promised, noEntry}})
+			s.registers.set(row{slot, register{a.promised, noEntry}}, time.Now())
 			s.start(func() { _ = s.registers.persist(slot) }) // an error stops the node
 		}
 	}
@@ -102,7 +102,10 @@ func (s *Service) isRunning(txn requestID) bool {
 		_, running := s.running.Load(txn)
 		return running
 	}
-	return s.responsive(origin) && s.ask(origin, kindRunning, appendID(nil, txn)).status == statusOK
+	if !s.responsive(origin) {
+		return false
+	}
+	return await(func(done func(response)) { s.ask(origin, kindRunning, appendID(nil, txn), done) }).status == statusOK
 }
 
 func (s *Service) serveRunning(payload []byte, respond func(response)) error {

@@ -2,6 +2,7 @@ package serial
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -18,7 +19,8 @@ type registers struct {
 	store Store
 	wake  chan struct{} // signalled when a slot becomes busy
 
-	persisting sync.Mutex // orders the writes to the store
+	persisting sync.Mutex // orders the writes to the store, and guards buf
+	buf        []byte
 
 	mu    sync.Mutex // guards the fields below
 	slots map[object.Slot]*acceptor
@@ -28,6 +30,8 @@ type registers struct {
 // acceptor is this node's state of one slot.
 type acceptor struct {
 	register
+	name    string // in the store
+	busy    bool
 	written time.Time // when the register last changed
 	heard   time.Time // when the holder of the promise last had a vote granted
 }
@@ -43,7 +47,7 @@ func (all *registers) load(store Store) error {
 		if err != nil {
 			return fmt.Errorf("%w: register %s cannot be decoded", engine.ErrBroken, name)
 		}
-		all.set(r)
+		all.set(r, time.Now())
 		return nil
 	})
 }
@@ -52,7 +56,7 @@ func (all *registers) load(store Store) error {
 func (all *registers) of(slot object.Slot) *acceptor {
 	a := all.slots[slot]
 	if a == nil {
-		a = &acceptor{register: register{accepted: noEntry}}
+		a = &acceptor{register: register{accepted: noEntry}, name: metaPrefix + strconv.Itoa(int(slot))}
 		all.slots[slot] = a
 	}
 	return a
@@ -69,15 +73,16 @@ func (all *registers) get(slot object.Slot) acceptor {
 }
 
 // set changes a register in memory. mu must be held.
-func (all *registers) set(r row) {
-	a := all.of(r.slot)
-	a.register, a.written = r.register, time.Now()
-	if r.accepted.idle() {
+func (all *registers) set(r row, now time.Time) {
+	a, busy := all.of(r.slot), !r.accepted.idle()
+	switch {
+	case busy && !a.busy:
+		all.busy[r.slot] = a
+		signal(all.wake)
+	case !busy && a.busy:
 		delete(all.busy, r.slot)
-		return
 	}
-	all.busy[r.slot] = a
-	signal(all.wake)
+	a.register, a.busy, a.written = r.register, busy, now
 }
 
 // persist appends a slot's current register to the store's log, without syncing that. A large one takes a while, so mu
@@ -85,14 +90,18 @@ func (all *registers) set(r row) {
 func (all *registers) persist(slot object.Slot) error {
 	all.persisting.Lock()
 	defer all.persisting.Unlock()
-	r := row{slot, all.get(slot).register}
-	return all.store.WriteMeta(metaPrefix+strconv.Itoa(int(slot)), appendRow(make([]byte, 0, usualSize), r))
+	a := all.get(slot)
+	b := appendRow(slices.Grow(all.buf, entryOverhead+a.accepted.size()), row{slot, a.register})
+	if cap(b) <= largeEntry {
+		all.buf = b[:0]
+	}
+	return all.store.WriteMeta(a.name, b)
 }
 
 // merge adds another acceptor's votes to a register.
 func (all *registers) merge(theirs row) error {
 	all.mu.Lock()
-	all.set(row{theirs.slot, all.of(theirs.slot).join(theirs.register)})
+	all.set(row{theirs.slot, all.of(theirs.slot).join(theirs.register)}, time.Now())
 	all.mu.Unlock()
 	return all.persist(theirs.slot)
 }

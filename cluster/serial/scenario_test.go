@@ -4,10 +4,12 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -25,6 +27,7 @@ func TestScenarios(t *testing.T) {
 		"expiry can be suspended":                      expirySuspended,
 		"a batch may have more slots than run at once": longBatch,
 		"a write above the limit is refused alone":     oversizedWrite,
+		"a blocked slot delays no other":               blockedSlot,
 		"a command takes one round":                    oneRound,
 		"a clock far ahead does not block a slot":      clockFarAhead,
 		"a leader keeps no entry from the future":      clockJumps,
@@ -54,7 +57,7 @@ func (s script) id(origin int) requestID {
 
 func (s script) try(leader int, q request) response {
 	time.Sleep(2 * silentTicks * settings.HedgeDelay) // until there is no incumbent
-	return s.service(leader).attempt(idOf(leader), &q)
+	return await(func(done func(response)) { s.service(leader).attempt(idOf(leader), &q, done) })
 }
 
 func (s script) want(leader int, q request, want status) response {
@@ -292,4 +295,42 @@ func oversizedWrite(s script) {
 	}
 	s.wantReply(0, getA, "x")
 	s.wantReply(0, step{get, padded, ""}, "")
+}
+
+// blockedSlot has a command wait for a transaction whose origin is gone.
+func blockedSlot(s script) {
+	s.wantReply(0, step{get, keyB, ""}, "")
+	commit := s.lock(0)
+	s.service(0).running.Store(commit.id, true)
+	q, answers := s.command(3, setA), make(chan response, 1)
+	s.service(0).attempt(idOf(0), &q, func(r response) { answers <- r })
+	s.wantReply(0, step{swap, keyB, "y"}, "")
+	if len(answers) > 0 {
+		s.t.Fatal("a command has passed the lock")
+	}
+	s.service(0).running.Delete(commit.id)
+	if r := <-answers; r.status != statusOK {
+		s.t.Errorf("after the transaction has ended, the status is %d", r.status)
+	}
+	s.want(0, commit, statusConflict)
+}
+
+// TestSoleAcceptor has every round end within the call that starts it, or with this node's own vote.
+func TestSoleAcceptor(t *testing.T) {
+	onFakeTime(t, func(t *testing.T, all [machines]*machine) {
+		h := &history{w: newWorld(t, all, 1, tableOf(1, 0, ring.Member, ring.Member))}
+		var clients sync.WaitGroup
+		for range 4 {
+			clients.Go(func() {
+				for range 50 {
+					h.doRandom(keys[:], 2)
+				}
+			})
+		}
+		clients.Wait()
+		if len(h.ops) != 200 || h.unknown.Load() > 0 {
+			t.Errorf("%d of 200 were recorded, and %d are in doubt", len(h.ops), h.unknown.Load())
+		}
+		h.finish("one replica")
+	})
 }

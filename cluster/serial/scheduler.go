@@ -50,8 +50,24 @@ func (j *job) joins(group []*job) bool {
 // scheduler orders an origin's jobs, so that it has one request per slot in flight. Jobs that wait for the same slots
 // then run as a group. A job enters all its queues at once, so there is no deadlock.
 type scheduler struct {
-	mu     sync.Mutex // guards queues, and behind of their jobs
-	queues map[object.Slot][]*job
+	mu      sync.Mutex // guards the fields below, and behind of the jobs
+	queues  map[object.Slot][]*job
+	ready   []*job // first in all their queues, but not yet running
+	running int    // groups
+}
+
+// maxRunning bounds an origin's running groups. Under overload the others wait here, where that costs nothing, instead
+// of timing out in doubt.
+const maxRunning = 1024
+
+// admit counts a job that is first in all its queues as running, or reports false and keeps it. mu must be held.
+func (q *scheduler) admit(j *job) bool {
+	if q.running == maxRunning {
+		q.ready = append(q.ready, j)
+		return false
+	}
+	q.running++
+	return true
 }
 
 // add queues a job, and reports whether it can start.
@@ -67,7 +83,10 @@ func (q *scheduler) add(j *job) bool {
 		}
 		q.queues[slot] = append(q.queues[slot], j)
 	}
-	return j.behind == 0
+	if j.behind > 0 {
+		return false
+	}
+	return q.admit(j)
 }
 
 // group returns a job that can start, with those that directly follow it in all its queues and can join it.
@@ -99,8 +118,12 @@ func (q *scheduler) remove(group []*job) (ready []*job) {
 		q.queues[slot] = rest
 		rest[0].behind--
 		if rest[0].behind == 0 {
-			ready = append(ready, rest[0])
+			q.ready = append(q.ready, rest[0])
 		}
+	}
+	for q.running--; q.running < maxRunning && len(q.ready) > 0; q.running++ {
+		ready = append(ready, q.ready[0])
+		q.ready[0], q.ready = nil, q.ready[1:]
 	}
 	return ready
 }
@@ -120,27 +143,23 @@ func (s *Service) schedule(j *job) {
 }
 
 func (s *Service) startGroup(first *job) {
-	if started := s.start(func() { s.runGroup(first) }); !started {
-		go s.endGroup([]*job{first}, coordinator.ErrClosed)
-	}
-}
-
-// maxRunning bounds an origin's running groups. Under overload the others wait here, where that costs nothing, instead
-// of timing out in doubt.
-const maxRunning = 256
-
-func (s *Service) runGroup(first *job) {
-	s.admitted <- struct{}{}
-	defer func() { <-s.admitted }()
-	switch group := s.scheduler.group(first); {
+	switch {
 	case time.Since(first.arrived) > 2*s.timeout():
-		s.endGroup(group[:1], errBusy)
-	case first.txn != nil:
-		s.endGroup(group, s.runTxns(group))
+		s.refuseGroup([]*job{first}, errBusy)
+	case first.txn == nil:
+		s.sendCommands(s.scheduler.group(first))
 	default:
-		s.endGroup(group, s.sendCommands(group))
+		run := func() {
+			group := s.scheduler.group(first)
+			s.endGroup(group, s.runTxns(group))
+		}
+		if started := s.start(run); !started {
+			s.refuseGroup([]*job{first}, coordinator.ErrClosed)
+		}
 	}
 }
+
+func (s *Service) refuseGroup(group []*job, err error) { s.resume(func() { s.endGroup(group, err) }) }
 
 func (s *Service) endGroup(group []*job, err error) {
 	for _, next := range s.scheduler.remove(group) {

@@ -21,48 +21,100 @@ var (
 // majorityTicks is for how many hedge delays a request waits for connections to a majority, before it is refused.
 const majorityTicks = 10
 
-// send sends a request to the slot's primaries in turn, until one gives a final response or the timeout has passed. It
-// fails with coordinator.ErrNoQuorum if the request may take effect.
-func (s *Service) send(q request) (response, ring.NodeID, error) {
+// delivery sends a request to the slot's primaries in turn, until one gives a final response or the timeout has passed.
+// Its methods do not block.
+type delivery struct {
+	s *Service
+	request
+	done func(*delivery)
+
+	began    time.Time
+	attempts int
+	tried    []ring.NodeID
+
+	// The outcome. err is coordinator.ErrNoQuorum if there is no response, but the request may take effect.
+	leader   ring.NodeID
+	response response
+	err      error
+}
+
+// deliver starts a delivery. It may call done before it returns.
+func (s *Service) deliver(q request, done func(*delivery)) {
+	d := &delivery{s: s, request: q, done: done, began: time.Now(), err: errNoMajority}
 	if !s.Peers.AllSpeak(transport.VersionSerial) {
-		return response{}, "", errOldNodes
+		d.fail(errOldNodes)
+		return
 	}
-	began, failure := time.Now(), errNoMajority
-	var tried []ring.NodeID
-	for attempt := 0; time.Since(began) < s.timeout() && s.Peers.Context().Err() == nil; attempt++ {
-		to := s.Peers.FirstOf(s.view.Load().table.Primaries(q.slot), tried, silentTicks*s.tick())
-		if to == "" || !s.responsive(to) {
-			if !q.retry && time.Since(began) > majorityTicks*s.tick() && s.cutOff(q.slot) {
-				failure = errNoMajority
-				break
-			}
-			tried = nil
-			s.backOff(attempt)
-			continue
-		}
-		r := s.attempt(to, &q)
-		switch r.status {
-		case statusNoMajority:
-			failure = errNoMajority
-		case statusClosed:
-			if !q.retry {
-				return response{}, "", errSlotClosed
-			}
-		case statusNotDone:
-			failure = errBusy
-		case statusUnknown:
-			q.retry = q.mayTakeEffect()
-		default:
-			return r, to, nil
-		}
-		if attempt > 0 || r.status == statusNoMajority { // a deposed leader gets a second chance, to take over again
-			tried = append(tried, to)
-		}
+	d.next()
+}
+
+// send is the blocking form of deliver.
+func (s *Service) send(q request) (response, ring.NodeID, error) {
+	d := await(func(done func(*delivery)) { s.deliver(q, done) })
+	return d.response, d.leader, d.err
+}
+
+// next makes the next attempt.
+func (d *delivery) next() {
+	s, waited := d.s, time.Since(d.began)
+	if waited >= s.timeout() || s.stopping() {
+		d.fail(d.err)
+		return
 	}
-	if q.retry {
-		failure = coordinator.ErrNoQuorum
+	d.attempts++
+	d.leader = s.Peers.FirstOf(s.view.Load().table.Primaries(d.slot), d.tried, silentTicks*s.tick())
+	switch found := d.leader != "" && s.responsive(d.leader); {
+	case found && d.size() > largeEntry:
+		s.resume(func() { s.attempt(d.leader, &d.request, d.answered) })
+	case found:
+		s.attempt(d.leader, &d.request, d.answered)
+	case !d.retry && waited > majorityTicks*s.tick() && s.cutOff(d.slot):
+		d.fail(errNoMajority)
+	default:
+		d.tried = nil
+		time.AfterFunc(s.backoff(d.attempts), d.next)
 	}
-	return response{}, "", failure
+}
+
+func (d *delivery) answered(r response) {
+	switch r.status {
+	case statusNoMajority:
+		d.err = errNoMajority
+	case statusClosed:
+		if !d.retry {
+			d.fail(errSlotClosed)
+			return
+		}
+	case statusNotDone:
+		d.err = errBusy
+	case statusUnknown:
+		d.retry = d.mayTakeEffect()
+	default:
+		d.succeed(r)
+		return
+	}
+	if d.attempts > 1 || r.status == statusNoMajority { // a deposed leader gets a second chance, to take over again
+		d.tried = append(d.tried, d.leader)
+	}
+	d.next()
+}
+
+func (d *delivery) succeed(r response) {
+	d.response, d.err = r, nil
+	if len(r.payload) > largeEntry {
+		d.s.resume(func() { d.done(d) })
+	} else {
+		d.done(d)
+	}
+}
+
+// fail ends the delivery on another goroutine. The requests behind it may fail at once too, and would all nest.
+func (d *delivery) fail(err error) {
+	d.err = err
+	if d.retry {
+		d.err = coordinator.ErrNoQuorum
+	}
+	d.s.resume(func() { d.done(d) })
 }
 
 // cutOff reports whether this node is connected to no majority of a slot's primaries. Nodes that are only unresponsive
@@ -83,24 +135,25 @@ func (q *request) mayTakeEffect() bool {
 }
 
 // attempt sends a request to one node. This node gets an encoding too, so that a leader never uses a client's memory.
-func (s *Service) attempt(to ring.NodeID, q *request) response {
-	payload := appendRequest(make([]byte, 0, usualSize), q)
+func (s *Service) attempt(to ring.NodeID, q *request, done func(response)) {
+	payload := appendRequest(make([]byte, 0, requestOverhead+q.size()), q)
 	if to != s.Self {
-		return s.ask(to, kindRequest, payload)
+		s.ask(to, kindRequest, payload, done)
+	} else if err := s.submit(payload, dueAfter(payload).Add(s.timeout()), done); err != nil {
+		done(response{status: statusNotDone})
 	}
-	answers := make(chan response, 1)
-	if err := s.submit(payload, dueAfter(payload).Add(s.timeout()), func(r response) { answers <- r }); err != nil {
-		return response{status: statusNotDone}
-	}
-	return s.awaitResponse(to, dueAfter(payload), answers)
 }
 
-// backOff sleeps for a random time that grows with the attempts, up to a tick.
-func (s *Service) backOff(attempt int) {
-	s.Peers.Sleep(rand.N(s.tick() * time.Duration(min(attempt+1, 10)) / 10))
+// backoff returns a random pause that grows with the attempts, up to a tick.
+func (s *Service) backoff(attempts int) time.Duration {
+	return rand.N(s.tick() * time.Duration(min(attempts, 10)) / 10)
 }
 
 func (s *Service) newID() (requestID, error) {
+	if entered := s.enter(); !entered {
+		return requestID{}, coordinator.ErrClosed
+	}
+	defer s.leave()
 	number, err := s.Store.Timestamp()
 	if err != nil {
 		return requestID{}, coordinator.ErrClosed

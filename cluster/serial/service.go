@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
@@ -17,13 +18,14 @@ type Service struct {
 	view      atomic.Pointer[view]
 	registers registers
 	votes     mailbox[*pendingVote]
-	leaders   sync.Map // object.Slot to *leader
+	voteTasks []engine.Task // owned by the consumer of votes
+	leaders   sync.Map      // object.Slot to *leader
 	scheduler scheduler
-	running   sync.Map      // the requestIDs of this node's transactions
-	direct    atomic.Int64  // see Standalone
-	writing   atomic.Int64  // see Quiet
-	admitted  chan struct{} // a semaphore of maxRunning
-	suspected sync.Map      // ring.NodeID to the time.Time of the latest call of Peers.Suspect
+	running   sync.Map     // the requestIDs of this node's transactions
+	direct    atomic.Int64 // see Standalone
+	writing   atomic.Int64 // see Quiet
+	watchdog  watchdog
+	suspected sync.Map // ring.NodeID to the time.Time of the latest call of Peers.Suspect
 	counters  counters
 	clock     clockCheck
 	workers
@@ -31,8 +33,8 @@ type Service struct {
 
 // New loads the registers from the store and returns a Service. Update must be called before it is used.
 func New(o Options) (*Service, error) {
-	s := &Service{Options: o, admitted: make(chan struct{}, maxRunning), workers: workers{handoff: make(chan func())}}
-	s.clock.started = time.Now()
+	s := &Service{Options: o, workers: workers{handoff: make(chan func())}}
+	s.clock.started, s.watchdog.tick = time.Now(), s.tick
 	return s, s.registers.load(o.Store)
 }
 
@@ -75,8 +77,8 @@ func (s *Service) dispatch(r *transport.Request, deadline time.Time, respond fun
 	q, err := decode(r.Payload, readVoteRequest)
 	if err == nil {
 		s.castVote(&pendingVote{
-			voteRequest: q, size: len(r.Payload), viewID: r.RingVersion, deadline: deadline,
-			respond: func(v vote) { respond(response{payload: appendVote(nil, v)}) },
+			voteRequest: *q, viewID: r.RingVersion, deadline: deadline,
+			respond: func(v vote) { respond(response{payload: appendVote(make([]byte, 0, voteSize), v)}) },
 		})
 	}
 	return err
@@ -90,3 +92,5 @@ func (s *Service) timeout() time.Duration { return s.Settings().Timeout }
 
 // tick is the interval at which a waiting node checks on the nodes that it waits for.
 func (s *Service) tick() time.Duration { return s.Settings().HedgeDelay }
+
+func (s *Service) stopping() bool { return s.Peers.Context().Err() != nil }

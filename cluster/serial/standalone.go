@@ -13,7 +13,7 @@ func (s *Service) Standalone(run func(done func()) bool, done func(error)) bool 
 		return false
 	}
 	return s.start(func() {
-		for s.Store.Standalone() && s.registers.countBusy() > 0 && s.Peers.Context().Err() == nil {
+		for s.Store.Standalone() && s.registers.countBusy() > 0 && !s.stopping() {
 			s.Peers.Sleep(s.tick())
 		}
 		done(s.runDirectly(run))
@@ -23,7 +23,7 @@ func (s *Service) Standalone(run func(done func()) bool, done func(error)) bool 
 func (s *Service) runDirectly(run func(done func()) bool) error {
 	s.direct.Add(1)
 	defer s.direct.Add(-1)
-	if !s.Store.Standalone() || s.Peers.Context().Err() != nil {
+	if !s.Store.Standalone() || s.stopping() {
 		return errBusy
 	}
 	ran := make(chan struct{})

@@ -44,7 +44,7 @@ func (s *Service) runTxns(group []*job) error {
 		if err := a.run(); !errors.Is(err, errConflict) {
 			return err
 		}
-		s.backOff(try)
+		s.Peers.Sleep(s.backoff(try + 1))
 	}
 	return errBusy
 }

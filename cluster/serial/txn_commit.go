@@ -140,7 +140,7 @@ func (a *attempt) commit() error {
 // applyIntents completes a committed transaction. If that fails, recovery repeats it.
 func (s *Service) applyIntents(home object.Slot, d decision) {
 	if err := s.stepAll(opApply, d.txn, d.slots); err == nil {
-		s.start(func() { _ = s.step(request{op: opForget, slot: home, id: d.txn}) })
+		s.deliver(request{op: opForget, slot: home, id: d.txn}, func(*delivery) {})
 	}
 }
 

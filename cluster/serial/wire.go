@@ -2,7 +2,6 @@ package serial
 
 import (
 	"encoding/binary"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine"
@@ -32,7 +31,11 @@ func appendList[T any](b []byte, list []T, item func([]byte, T) []byte) []byte {
 }
 
 func readList[T any](r *wire.Reader, item func(*wire.Reader) T) (list []T) {
-	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
+	n := r.Uvarint()
+	if n > 0 {
+		list = make([]T, 0, min(n, 16))
+	}
+	for ; n > 0 && !r.Failed(); n-- {
 		list = append(list, item(r))
 	}
 	return list
@@ -116,7 +119,7 @@ func appendSession(b []byte, s session) []byte { return wire.AppendBytes(appendI
 
 // readSession copies the reply, which may outlive the rest of a large entry.
 func readSession(r *wire.Reader) session {
-	return session{readID(r), append([]byte(nil), r.Bytes()...), time.Now()}
+	return newSession(readID(r), append([]byte(nil), r.Bytes()...))
 }
 
 func appendEntry(b []byte, e *entry) []byte {
@@ -141,8 +144,11 @@ type row struct {
 	register
 }
 
-// usualSize is the initial capacity of an encoding.
-const usualSize = 512
+// What the encodings of a request and of an entry usually take beyond their size.
+const requestOverhead, entryOverhead = 80, 192
+
+// voteSize is the usual size of an encoded vote.
+const voteSize = 24
 
 func appendRow(b []byte, v row) []byte {
 	return appendEntry(appendBallot(appendSlot(b, v.slot), v.promised), v.accepted)

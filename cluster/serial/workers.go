@@ -36,6 +36,33 @@ func (w *workers) start(f func()) bool {
 	return true
 }
 
+// resume is start for work that must run even after stop, because somebody waits for it. If it uses the store, it must
+// be between enter and leave.
+func (w *workers) resume(f func()) {
+	if started := w.start(f); !started {
+		go f()
+	}
+}
+
+// enter makes stop wait for a call of leave. After stop, it reports false instead.
+func (w *workers) enter() bool {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if !w.stopped {
+		w.all.Add(1)
+	}
+	return !w.stopped
+}
+
+func (w *workers) leave() { w.all.Done() }
+
+// await starts an operation, and blocks until it has a result.
+func await[T any](start func(done func(T))) T {
+	result := make(chan T, 1)
+	start(func(v T) { result <- v })
+	return <-result
+}
+
 // next waits for another function. It returns nil if the goroutine is to end.
 func (w *workers) next() func() {
 	defer w.idle.Add(-1)
@@ -71,10 +98,27 @@ func (m *mailbox[T]) add(item T) (first bool) {
 	return first
 }
 
-// take empties the queue. If it was empty, the consumer must end, unless it is busy with earlier items.
-func (m *mailbox[T]) take(busy bool) (items []T) {
+// take empties the queue, which continues in the memory of an earlier result. If it was empty, the consumer must end.
+func (m *mailbox[T]) take(used []T) (items []T) {
+	clear(used)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	items, m.items, m.active = m.items, nil, busy || len(m.items) > 0
+	items, m.items, m.active = m.items, used[:0], len(m.items) > 0
 	return items
+}
+
+func (m *mailbox[T]) empty() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.items) == 0
+}
+
+// moveTo empties the queue into a list, for a consumer that is told of every item.
+func (m *mailbox[T]) moveTo(list []T) []T {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	list = append(list, m.items...)
+	clear(m.items)
+	m.items = m.items[:0]
+	return list
 }

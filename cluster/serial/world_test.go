@@ -181,7 +181,7 @@ func (w *world) start(n *node) {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	s, err := New(Options{
 		Self: idOf(n.index), Settings: func() coordinator.Settings { return settings }, Peers: p, Store: p,
-		Runner: toyRunner{}, Fetch: p.fetch,
+		Runner: toyRunner{}, Fetch: p.fetch, Batching: p,
 		PublishEvents: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
 		KeepsExpired:  w.keepsExpired.Load,
 		ExpireCommand: func(key object.Key) *coordinator.Command { return step{swap, key, ""}.command() },
@@ -237,7 +237,7 @@ func (p *process) EachMeta(_ string, visit func(string, []byte) error) error {
 }
 
 func (p *process) WriteMeta(name string, value []byte) error {
-	p.w.locked(func() { p.meta[name] = value })
+	p.w.locked(func() { p.meta[name] = slices.Clone(value) })
 	return nil
 }
 

@@ -88,7 +88,7 @@ func (access *Access) isLong(o *object.Object) bool {
 		}
 	}
 	limit := access.base.LongBytes
-	return size > limit && (o.Text() == nil || o.Text().ToWrite() > limit)
+	return size > limit && (o.Text() == nil || access.opts.Propose || o.Text().ToWrite() > limit)
 }
 
 // put adds an entry to the writer's batch, and returns its record.
