@@ -47,6 +47,7 @@ type hashTable struct {
 	slabs   []slab
 	bytes   int64
 	unsaved int
+	recent  positions
 }
 
 // newTable returns an empty table.
@@ -75,8 +76,7 @@ func (t *hashTable) record(e indexEntry) (tableKey, []byte) {
 // search returns where a key's entry is or belongs, and its value, which is nil if there is no record.
 func (t *hashTable) search(x *index, key *tableKey) (s *segment, i int, value []byte) {
 	tag := tagOf(key.Hash)
-	s = x.segment(tag)
-	for i = s.seek(tag); i < len(s.entries) && s.entries[i].tag() == tag; i++ {
+	for s, i = t.recent.seek(x, tag); i < len(s.entries) && s.entries[i].tag() == tag; i++ {
 		found, value := parseCell(t.cell(s.entries[i]))
 		if found == key.Key {
 			return s, i, value
@@ -227,7 +227,7 @@ const MaxPrefetch = 32
 func (t *hashTable) Prefetch(keys []tableKey, writes bool) {
 	var (
 		indexes  [MaxPrefetch]*index
-		segments [MaxPrefetch]*segment
+		segments [MaxPrefetch]int
 		tags     [MaxPrefetch]uint32
 		n        int
 	)
@@ -244,13 +244,16 @@ func (t *hashTable) Prefetch(keys []tableKey, writes bool) {
 		}
 	}
 	for i, x := range indexes[:n] {
-		s := x.segment(tags[i])
+		segments[i] = x.find(tags[i])
+		s := &x.segments[segments[i]]
 		at := s.guess(tags[i])
-		segments[i] = s
 		mem.PrefetchSlice(s.entries[max(at-6, 0):min(at+7, len(s.entries))])
 	}
-	for i, s := range segments[:n] {
-		if at := s.seek(tags[i]); at < len(s.entries) && s.entries[at].tag() == tags[i] {
+	for i, x := range indexes[:n] {
+		s := &x.segments[segments[i]]
+		at := s.seek(tags[i])
+		t.recent.set(tags[i], segments[i], at)
+		if at < len(s.entries) && s.entries[at].tag() == tags[i] {
 			t.prefetchCell(s.entries[at])
 		} else if writes {
 			mem.PrefetchSlice(s.entries[at:]) // an insertion moves them

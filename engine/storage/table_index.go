@@ -48,8 +48,10 @@ func (s *segment) guess(tag uint32) int {
 }
 
 // seek returns the index of the first entry whose tag is not below tag.
-func (s *segment) seek(tag uint32) int {
-	i := s.guess(tag)
+func (s *segment) seek(tag uint32) int { return s.seekFrom(s.guess(tag), tag) }
+
+// seekFrom is seek from any index up to the length.
+func (s *segment) seekFrom(i int, tag uint32) int {
 	for i > 0 && s.entries[i-1].tag() >= tag {
 		i--
 	}
@@ -110,17 +112,13 @@ func (all *indexes) create(g Group) *index {
 	return all.of(g)
 }
 
-// find returns the number of the segment that covers a tag.
-func (x *index) find(tag uint32) int {
-	low, high := 0, len(x.segments)-1
-	for low < high {
-		if middle := (low + high) / 2; x.segments[middle].high <= tag {
-			low = middle + 1
-		} else {
-			high = middle
-		}
+// find returns the number of the segment that covers a tag. The search has no branches, which hashes would mispredict.
+func (x *index) find(tag uint32) (i int) {
+	for n := len(x.segments); n > 1; n -= n / 2 {
+		above := (int64(tag) - int64(x.segments[i+n/2].low)) >> 63
+		i += n / 2 &^ int(above)
 	}
-	return low
+	return i
 }
 
 func (x *index) segment(tag uint32) *segment { return &x.segments[x.find(tag)] }
@@ -137,4 +135,28 @@ func (x *index) split(tag uint32) {
 	x.segments = slices.Insert(x.segments, i+1, segment{slices.Clone(s.entries[at:]), middle, s.high})
 	x.segments[i] = segment{slices.Clone(s.entries[:at]), s.low, middle}
 	x.first[0].entries = nil
+}
+
+// positions remembers where tags were last found. A write looks its key up three times: to prefetch, read and replace
+// the record. A position is only where the next search starts, so it may be outdated, or of another index.
+type positions [256]position
+
+type position struct{ tag, segment, entry uint32 }
+
+func (all *positions) set(tag uint32, segment, entry int) {
+	all[uint8(tag)] = position{tag, uint32(segment), uint32(entry)}
+}
+
+// seek returns the segment that covers a tag, and the result of its seek.
+func (all *positions) seek(x *index, tag uint32) (*segment, int) {
+	if p := &all[uint8(tag)]; p.tag == tag && p.segment < uint32(len(x.segments)) {
+		if s := &x.segments[p.segment]; s.low <= tag && tag < s.high {
+			return s, s.seekFrom(min(int(p.entry), len(s.entries)), tag)
+		}
+	}
+	number := x.find(tag)
+	s := &x.segments[number]
+	i := s.seek(tag)
+	all.set(tag, number, i)
+	return s, i
 }

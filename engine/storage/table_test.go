@@ -3,6 +3,7 @@ package storage
 import (
 	"fmt"
 	"math/rand/v2"
+	"sort"
 	"strings"
 	"testing"
 
@@ -81,4 +82,23 @@ func TestOnlySavedAndUnusedRecordsAreEvicted(t *testing.T) {
 	sweep(idle)
 	sweep(read)
 	sweep()
+}
+
+// TestOutdatedPositions checks that a remembered position never changes the result of a search.
+func TestOutdatedPositions(t *testing.T) {
+	rng, x := rand.New(rand.NewPCG(1, 2)), new(indexes).create(0)
+	var recent positions
+	for range 20 * maxSegment {
+		tag := rng.Uint32N(tags)
+		recent.set(tag, x.find(tag)+rng.IntN(3)-1, rng.IntN(2*maxSegment))
+		s, i := recent.seek(x, tag)
+		want := sort.Search(len(s.entries), func(i int) bool { return s.entries[i].tag() >= tag })
+		if tag < s.low || tag >= s.high || i != want {
+			t.Fatalf("tag %d: entry %d of [%d, %d), want %d", tag, i, s.low, s.high, want)
+		}
+		s.insert(i, indexEntry(tag)<<tagShift)
+		if len(s.entries) >= maxSegment {
+			x.split(tag)
+		}
+	}
 }
