@@ -40,6 +40,8 @@ type round []step
 type step struct {
 	column
 	measure func(*system) (float64, error)
+	// bursts, if above 1, is how often the contestants take turns at measure, which then returns a rate.
+	bursts int
 }
 
 // contests are the sections that -sections selects from.
@@ -144,21 +146,51 @@ func (f *fleet) runRound(group []score, r round, first int) (err error) {
 		}
 	}
 	for k, step := range r {
-		progress, measure := fmt.Sprintf("%-16s", step.name), step.measure
-		if len(group) > 1 {
-			measure = step.measureAndPause
+		figures, err := step.inTurns(systems)
+		if err != nil {
+			return err
 		}
+		progress := fmt.Sprintf("%-16s", step.name)
 		for i, c := range group {
-			figure, err := measure(systems[i])
-			if err != nil {
-				return fmt.Errorf("%s: %s: %w", c.name, step.name, err)
-			}
-			c.figures[first+k] = append(c.figures[first+k], figure)
-			progress += fmt.Sprintf(" %s: %.*f", c.name, step.digits, figure)
+			c.figures[first+k] = append(c.figures[first+k], figures[i])
+			progress += fmt.Sprintf(" %s: %.*f", c.name, step.digits, figures[i])
 		}
 		fmt.Fprintln(os.Stderr, progress)
 	}
 	return nil
+}
+
+// inTurns returns the figure of each system.
+func (s step) inTurns(systems []*system) (figures []float64, err error) {
+	measure, samples := s.measure, make([][]float64, len(systems))
+	if len(systems) > 1 {
+		measure = s.measureAndPause
+	}
+	for range max(s.bursts, 1) {
+		for i, on := range systems {
+			figure, err := measure(on)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %s: %w", on.name, s.name, err)
+			}
+			samples[i] = append(samples[i], figure)
+		}
+	}
+	for _, bursts := range samples {
+		figures = append(figures, overall(bursts))
+	}
+	return figures, nil
+}
+
+// overall returns the rate over several bursts of equal size. Unlike a median, it includes those that met a checkpoint.
+func overall(rates []float64) float64 {
+	if len(rates) == 1 {
+		return rates[0]
+	}
+	seconds := 0.0
+	for _, rate := range rates {
+		seconds += 1 / rate
+	}
+	return float64(len(rates)) / seconds
 }
 
 // measureAndPause keeps a system's deferred work out of the others' turns. A single server is stopped until its next
@@ -205,15 +237,25 @@ func (f *fleet) singleServer(p program, more ...string) contestant {
 func (f *fleet) rate(table, name string, aim float64, l load) step {
 	// redis-benchmark reports no rate for a run of less than a millisecond.
 	l.clients, l.requests = 50, max(f.scale(l.requests), 250*l.pipeline)
-	return step{column{table: table, name: name, aim: aim}, func(s *system) (float64, error) {
+	return step{column: column{table: table, name: name, aim: aim}, measure: func(s *system) (float64, error) {
 		o, err := l.run(s, s.port, s.cluster)
 		return o.rate, err
 	}}
 }
 
+// rateInBursts is rate with the requests divided over several turns, so that a slow second of the machine affects all
+// contestants alike.
+func (f *fleet) rateInBursts(table, name string, aim float64, l load) step {
+	bursts := max(1, 5/f.part)
+	l.requests /= bursts
+	s := f.rate(table, name, aim, l)
+	s.bursts = bursts
+	return s
+}
+
 // after returns the step with a preparation.
 func (s step) after(prepare func(*system) error) step {
-	return step{s.column, func(on *system) (float64, error) {
+	return step{column: s.column, bursts: s.bursts, measure: func(on *system) (float64, error) {
 		if err := prepare(on); err != nil {
 			return 0, err
 		}

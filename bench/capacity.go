@@ -20,7 +20,7 @@ const maxmemoryMB = 64
 // resident returns a step that waits, and then reads a line of the process's status in MB.
 func (f *fleet) resident(c column, line string, wait time.Duration) step {
 	c.smaller = true
-	return step{c, func(s *system) (float64, error) {
+	return step{column: c, measure: func(s *system) (float64, error) {
 		time.Sleep(wait / time.Duration(f.part))
 		size, err := s.memory(line)
 		return float64(size) / (1 << 20), err
@@ -59,7 +59,8 @@ func (f *fleet) residentSize() contest {
 func (f *fleet) evictingCache() contest {
 	table := fmt.Sprintf("`maxmemory %dmb`, `allkeys-lru`", maxmemoryMB)
 	limit := []string{"--maxmemory", fmt.Sprint(maxmemoryMB, "mb"), "--maxmemory-policy", "allkeys-lru"}
-	hits := step{column{table: table, name: "Zipf hits, %", digits: 1, aim: 1}, func(s *system) (float64, error) {
+	zipf := column{table: table, name: "Zipf hits, %", digits: 1, aim: 1}
+	hits := step{column: zipf, measure: func(s *system) (float64, error) {
 		return zipfHits(s.port, f.scale(3_000_000))
 	}}
 	writes := load{test: "set", pipeline: 16, requests: 600_000, random: 100_000_000}
@@ -135,7 +136,7 @@ func (f *fleet) restartTime() contest {
 		table: fmt.Sprint(keys, " keys"), name: "seconds to the first reply", digits: 2, smaller: true, absolute: true,
 		aim: 3,
 	}
-	restart := step{c, func(s *system) (float64, error) {
+	restart := step{column: c, measure: func(s *system) (float64, error) {
 		took, err := f.crashAndStart(s, keys)
 		return took.Seconds(), err
 	}}

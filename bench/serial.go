@@ -25,7 +25,7 @@ func (f *fleet) serialNodes() []contestant {
 
 // serialLocks compares locks on serial keys with etcd's. Both sync every write on a majority of three nodes.
 func (f *fleet) serialLocks() contest {
-	c := contest{title: "Serial locks"}
+	c := contest{title: "Serial locks", interleaved: true}
 	if len(f.etcd) == 0 {
 		c.skipped = "etcd is missing"
 		return c
@@ -58,7 +58,7 @@ func (f *fleet) startEtcd() (*system, error) {
 
 func (f *fleet) lockRate(name string, aim float64, clients int, how string) step {
 	measure := func(s *system) (float64, error) {
-		args := []string{"-clients", strconv.Itoa(clients), "-for", fmt.Sprint(f.scale(5000), "ms"), how}
+		args := []string{"-clients", strconv.Itoa(clients), "-for", fmt.Sprint(f.scale(1000), "ms"), how}
 		if s.name == "etcd" {
 			args[len(args)-1] = "etcd"
 		}
@@ -73,14 +73,15 @@ func (f *fleet) lockRate(name string, aim float64, clients int, how string) step
 		}
 		return strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
 	}
-	return step{column{table: "locks taken and released per second", name: name, aim: aim}, measure}
+	c := column{table: "locks taken and released per second", name: name, aim: aim}
+	return step{column: c, measure: measure, bursts: 4}
 }
 
 // serialFailover measures how long the clients of two nodes wait when the third fails.
 func (f *fleet) serialFailover() contest {
 	fault := func(name string, aim float64, signal syscall.Signal) round {
 		c := column{table: "longest command, ms", name: name, smaller: true, absolute: true, aim: aim}
-		return round{{c, func(s *system) (float64, error) { return longestSerialCommand(s, signal) }}}
+		return round{{column: c, measure: func(s *system) (float64, error) { return longestSerialCommand(s, signal) }}}
 	}
 	return contest{title: "Failover of serial keys", contestants: f.serialNodes(), rounds: []round{
 		fault("no fault", 0, 0), fault("kill -9", 100, syscall.SIGKILL), fault("SIGSTOP", 250, syscall.SIGSTOP),

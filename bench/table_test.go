@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -84,5 +85,12 @@ func TestFindPrograms(t *testing.T) {
 	t.Setenv("KINDRED_REDIS8", filepath.Join(dir, "absent"))
 	if _, err := findPrograms(); err == nil {
 		t.Error("no error for a variable that names no program")
+	}
+}
+
+func TestOverallRate(t *testing.T) {
+	// 600 requests take 1, 1 and 4 seconds.
+	if got := overall([]float64{600, 600, 150}); math.Abs(got-300) > 1e-9 {
+		t.Errorf("the rate is %v, want 300", got)
 	}
 }

@@ -19,7 +19,7 @@ var pipelinedAims = map[string]float64{
 // oneNode runs redis-benchmark's tests in its order. GET finds only what SET has written, so most GETs miss.
 func (f *fleet) oneNode() contest {
 	var r round
-	for _, size := range []load{{pipeline: 16, requests: 300_000}, {pipeline: 1, requests: 30_000}} {
+	for _, size := range []load{{pipeline: 16, requests: 300_000}, {pipeline: 1, requests: 40_000}} {
 		table := fmt.Sprintf("requests /s, P%d", size.pipeline)
 		for _, test := range strings.Fields("set get incr lpush lpop sadd hset zadd zpopmin") {
 			l, aim := size, pipelinedAims[test]
@@ -30,7 +30,7 @@ func (f *fleet) oneNode() contest {
 			if test == "zpopmin" {
 				l.requests = l.requests * 4 / 5 // ZADD repeats some members, and the set must not run empty
 			}
-			r = append(r, f.rate(table, strings.ToUpper(test), aim, l))
+			r = append(r, f.rateInBursts(table, strings.ToUpper(test), aim, l))
 		}
 	}
 	const table = "transactions and scripts /s"
@@ -38,8 +38,8 @@ func (f *fleet) oneNode() contest {
 		multi, script := size, size
 		multi.exchange = transaction
 		script.command, script.requests = evalSHA(swap, "swap:__rand_int__"), 2*size.requests
-		r = append(r, f.rate(table, fmt.Sprint("MULTI P", size.pipeline), scriptAim, multi),
-			f.rate(table, fmt.Sprint("EVALSHA P", size.pipeline), scriptAim, script).after(loadScripts))
+		r = append(r, f.rateInBursts(table, fmt.Sprint("MULTI P", size.pipeline), scriptAim, multi),
+			f.rateInBursts(table, fmt.Sprint("EVALSHA P", size.pipeline), scriptAim, script).after(loadScripts))
 	}
 	r = append(r, f.halfLoadLatency())
 	c := contest{title: "One node", interleaved: true, contestants: f.singleNodes("", 0), rounds: []round{r}}
@@ -95,7 +95,7 @@ func (f *fleet) externalServers() contest {
 func (f *fleet) halfLoadLatency() step {
 	pair := &exchange{commands: []string{"SET key:__rand_int__ " + value, "GET key:__rand_int__"}, lines: 3}
 	c := column{table: "at half load", name: "p99.9, ms", digits: 2, smaller: true, aim: 1}
-	return step{c, func(s *system) (float64, error) {
+	return step{column: c, measure: func(s *system) (float64, error) {
 		l := load{exchange: pair, pipeline: 1, clients: 50, requests: f.scale(20_000)}
 		full, err := l.run(s, s.port, false)
 		if err != nil {
