@@ -129,6 +129,14 @@ func (m *listModel) check(o *object.Object) {
 	if i != len(m.values) {
 		m.t.Fatalf("%d elements from %d on, want %d", i-from, from, len(m.values)-from)
 	}
+	want, got := m.values[from:rapid.IntRange(from, len(m.values)).Draw(m.t, "to")], []string{}
+	kind.EachValue(o, int64(from), int64(len(want)), func(value []byte) bool {
+		got = append(got, string(value))
+		return true
+	})
+	if !slices.Equal(got, want) {
+		m.t.Fatalf("the values from %d on are %q, want %q", from, got, want)
+	}
 	m.sortKey(o, rapid.IntRange(0, len(m.values)-1).Draw(m.t, "index"))
 	if _, ok := kind.ItemAt(o, int64(len(m.values))); ok {
 		m.t.Fatal("an element behind the last")

@@ -161,7 +161,10 @@ func (t *Tree) ascend(n *node, from string, visit func(string, []byte) bool) boo
 		}
 		return true
 	}
-	for _, c := range p.children[p.childFor(from):] {
+	for i, c := range p.children[p.childFor(from):] {
+		if next := c.page.Load(); i > 0 && next != nil { // the scan is long, and entries are not stored in order
+			mem.PrefetchSlice(next.data[:min(len(next.data), maxBytes)])
+		}
 		if !t.ascend(c.node, from, visit) {
 			return false
 		}

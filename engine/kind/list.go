@@ -76,6 +76,23 @@ func ItemsFrom(o *object.Object, index int64) iter.Seq[Item] {
 	return Items(o, Left, it.SortKey)
 }
 
+// EachValue visits the values of n elements of a list from an index on, until visit returns false. They must exist.
+func EachValue(o *object.Object, index, n int64, visit func([]byte) bool) {
+	first, ok := ItemAt(o, index)
+	switch {
+	case !ok || n <= 0:
+	case o.Outline != nil && len(o.Outline.Changed) == 0 && !o.HasInlineElements():
+		o.Outline.Tree.EachValue(first.cell.Name, n, visit)
+	default:
+		for it := range Items(o, Left, first.SortKey) {
+			n--
+			if more := visit(it.Value()); !more || n == 0 {
+				return
+			}
+		}
+	}
+}
+
 // Push adds values at an end of a list, one after the other, and returns the sort key of the last.
 func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	n := pushedBefore(e, side)

@@ -15,6 +15,8 @@ type Tree interface {
 	// Each visits the cells starting at a name, until visit returns false. A cell is valid during its visit. From a
 	// local name it visits local cells, and otherwise it ends before them.
 	Each(from CellName, visit func(*Cell) bool)
+	// EachValue is Each for a reader that needs only the newest payloads of n cells, which must exist.
+	EachValue(from CellName, n int64, visit func(payload []byte) bool)
 	// Back is Each for the cells below a name, in descending order.
 	Back(before CellName, visit func(*Cell) bool)
 	// Rank returns the number of cells below a name.

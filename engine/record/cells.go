@@ -69,6 +69,21 @@ func (c *Cells) Each(from object.CellName, visit func(*object.Cell) bool) {
 	}
 }
 
+// EachValue implements object.Tree.
+func (c *Cells) EachValue(from object.CellName, n int64, visit func([]byte) bool) {
+	c.tree.Ascend(string(from), func(name string, value []byte) bool {
+		n--
+		if value[0]&0x81 == 0 && len(value) <= storage.MaxPacked { // one version, of one of the first actors
+			_, size := wire.LongUvarint(value[1:])
+			value = value[1+size:]
+		} else {
+			versions := c.decode(nil, value)
+			value = versions[len(versions)-1].Payload
+		}
+		return c.mayScan(name) && visit(value) && n > 0
+	})
+}
+
 // Back implements object.Tree.
 func (c *Cells) Back(before object.CellName, visit func(*object.Cell) bool) {
 	cell := c.newCell()

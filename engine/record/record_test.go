@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"reflect"
 	"testing"
 
@@ -95,6 +96,30 @@ func TestRoundTrip(t *testing.T) {
 		if storage.TreeOf(x.Value) != x.header.Tree ||
 			(storage.FlagsOf(x.Value)&storage.Live == 0) != want.Tombstone() {
 			t.Fatalf("storage misreads %x", x.Value)
+		}
+	})
+}
+
+// The cells have siblings, and more actors than one byte can number.
+func TestEachValueYieldsTheNewestPayloads(t *testing.T) {
+	var names []object.CellName
+	for i := range 100 {
+		names = append(names, object.CellName(fmt.Sprint("\x02", i)))
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		o, tree := drawObject(t, rapid.SampledFrom([]int{1, 80}).Draw(t, "nodes"), names...), btree.New()
+		cells := CellsOf(new(folder).fold(tree, withTree(o, &Cells{tree: btree.Cursor{Tree: tree}})))
+		var want, got [][]byte
+		for c := range o.From("\x02") {
+			want = append(want, c.Newest().Payload)
+		}
+		want = want[:rapid.IntRange(1, len(want)).Draw(t, "n")]
+		cells.EachValue("\x02", int64(len(want)), func(payload []byte) bool {
+			got = append(got, payload)
+			return true
+		})
+		if !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %x, want %x", got, want)
 		}
 	})
 }

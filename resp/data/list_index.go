@@ -49,15 +49,11 @@ func lRange(c *command.Call) {
 		return
 	}
 	replyList(c, n, c.Reply.Array, func(add func()) {
-		left := n
-		for it := range kind.ItemsFrom(o, start) {
-			c.Reply.Bulk(it.Value())
+		kind.EachValue(o, start, n, func(value []byte) bool {
+			c.Reply.Bulk(value)
 			add()
-			left--
-			if left == 0 {
-				return
-			}
-		}
+			return true
+		})
 	})
 }
 
