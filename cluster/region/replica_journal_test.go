@@ -1,0 +1,66 @@
+package region_test
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/clustertest"
+	"github.com/kindredkv/kindred/cluster/journal"
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/engine/causal"
+)
+
+// archive starts the journals for a continuous backup, and returns a time from which they are complete.
+func (s *site) archive() causal.Time {
+	regions := s.Nodes[s.first()].Regions()
+	err := regions.SetArchived(true)
+	time.Sleep(time.Second)
+	batch, _, failed := regions.ReadJournal(0)
+	if err := errors.Join(err, failed); err != nil {
+		s.w.t.Fatal(err)
+	}
+	return batch.UpTo.Time
+}
+
+// wantReplicated checks that the replica journals have no gap, and a value.
+func (s *site) wantReplicated(since causal.Time, value string) {
+	time.Sleep(time.Second)
+	page, err := s.Nodes[s.first()].Regions().ReadReplicaJournals(since, since)
+	if err != nil || page.Gap != "" || !bytes.Contains(journal.Append(nil, page.Records...), []byte(value)) {
+		s.w.t.Errorf("the replica journals lack %q: %+v, %v", value, page, err)
+	}
+}
+
+func TestReplicaJournalHasHints(t *testing.T) {
+	simulate(t, func(w *world) {
+		a := w.start(5, func(c *clustertest.Config) { c.HintRate = 0 })
+		since, primaries := a.archive(), a.primaries("k")
+		away := []string{a.Nodes[primaries[1]].Host, a.Nodes[primaries[2]].Host}
+		others := slices.DeleteFunc(a.hosts(), func(host string) bool { return slices.Contains(away, host) })
+		w.net.Partition(memnet.Reset, away, others)
+		time.Sleep(time.Second)
+		if got := a.at(primaries[0], "SET k only-in-hints"); got != "OK" {
+			w.t.Fatal(got)
+		}
+		a.kill(100, primaries[0])
+		w.net.HealAll()
+		time.Sleep(5 * time.Second)
+		a.wantReplicated(since, "only-in-hints")
+	})
+}
+
+func TestReplicaJournalHasOtherRegions(t *testing.T) {
+	for lost := range 3 { // one of them runs the link
+		simulate(t, func(w *world) {
+			a, b := w.linked(3), w.linked(1)
+			since := a.archive()
+			b.expect("SET k from-elsewhere", "OK")
+			a.receive(b)
+			a.kill(100, lost)
+			a.wantReplicated(since, "from-elsewhere")
+		})
+	}
+}
