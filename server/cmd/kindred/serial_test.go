@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -79,4 +80,27 @@ func TestSerialKeysReachRedis(t *testing.T) {
 		t.Errorf("40 small writes have cost %d bytes", sent)
 	}
 	wantSameState(t, master, replica, false)
+}
+
+// TestExpensiveSerialCommands has commands that are stopped on the event loop, and run again on a worker.
+func TestExpensiveSerialCommands(t *testing.T) {
+	t.Parallel()
+	for i, n := range threeZones(t, "--serial-keys", "*") {
+		c := n.client()
+		c.want("20001", slices.Concat([]string{"RPUSH", "{a}list"}, slices.Repeat([]string{"x"}, 20_000),
+			[]string{"last"})...)
+		c.want("20000", "LPOS", "{a}list", "last")
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "INCR", "{a}n")
+		c.want("QUEUED", "LREM", "{a}list", "0", "x")
+		c.do("EXEC")
+		c.want(strconv.Itoa(i+1), "GET", "{a}n")
+		c.want("last", "LPOP", "{a}list")
+
+		c.want("3000001", "SETRANGE", "{a}text", "3000000", "y")
+		c.want("3000002", "APPEND", "{a}text", "z")
+		if got := c.do("GETDEL", "{a}text"); got != strings.Repeat("\x00", 3_000_000)+"yz" {
+			t.Errorf("the string has %d bytes", len(got))
+		}
+	}
 }
