@@ -42,6 +42,8 @@ type step struct {
 	measure func(*system) (float64, error)
 	// bursts, if above 1, is how often the contestants take turns at measure, which then returns a rate.
 	bursts int
+	// defersNothing means that the next turn need not wait for background work.
+	defersNothing bool
 }
 
 // contests are the sections that -sections selects from.
@@ -163,7 +165,7 @@ func (f *fleet) runRound(group []score, r round, first int) (err error) {
 // inTurns returns the figure of each system.
 func (s step) inTurns(systems []*system) (figures []float64, err error) {
 	measure, samples := s.measure, make([][]float64, len(systems))
-	if len(systems) > 1 {
+	if len(systems) > 1 && !s.defersNothing {
 		measure = s.measureAndPause
 	}
 	for range max(s.bursts, 1) {

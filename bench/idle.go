@@ -53,9 +53,6 @@ func (s *system) settle(fifths int) error {
 
 // dirty reports whether any node of the system has unflushed keys.
 func (s *system) dirty() (bool, error) {
-	if s.name == "etcd" { // it has no INFO
-		return false, nil
-	}
 	for _, p := range s.processes {
 		c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", p.port), ReadTimeout: maxIdleWait})
 		info, err := c.Info(context.Background(), "kindred").Result()

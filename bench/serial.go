@@ -74,7 +74,7 @@ func (f *fleet) lockRate(name string, aim float64, clients int, how string) step
 		return strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
 	}
 	c := column{table: "locks taken and released per second", name: name, aim: aim}
-	return step{column: c, measure: measure, bursts: 4}
+	return step{column: c, measure: measure, bursts: 4, defersNothing: true}
 }
 
 // serialFailover measures how long the clients of two nodes wait when the third fails.
