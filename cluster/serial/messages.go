@@ -119,6 +119,6 @@ type vote struct {
 	granted  bool
 	promised ballot
 	accepted *entry           // phasePrepare
-	root     uint64           // of the slot's Merkle tree; not for phaseAccept
+	root     uint64           // of the slot's Merkle tree; see describesStore
 	contexts []causal.Context // phaseConfirm
 }
