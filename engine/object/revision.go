@@ -75,6 +75,9 @@ func (e *Edit) Effects() int { return e.touches - e.redundant }
 // Redundant reports whether the edit has changes, and all were marked as redundant.
 func (e *Edit) Redundant() bool { return e.touches > 0 && e.redundant == e.touches && !e.signalled }
 
+// ChangesWatched reports whether the edit so far changes Revision.Watched.
+func (e *Edit) ChangesWatched() bool { return e.signalled || e.touches > e.redundant+e.unwatched }
+
 // KeepRevision carries the base's revision over, as far as all changes were marked. It must be the last change.
 func (e *Edit) KeepRevision() {
 	if e.touches == 0 && !e.signalled || e.redundant+e.unwatched != e.touches {

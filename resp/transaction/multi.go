@@ -154,6 +154,9 @@ func (s *Txn) changed(watched []frontend.Watched) bool {
 // changedSince reports whether a key has changed since version. Reaping a tombstone alters the version of a deleted
 // key, and does not count as a change.
 func changedSince(access *engine.Access, key object.Key, version []byte) bool {
+	if e := access.Edited(key); e != nil && e.ChangesWatched() { // by an earlier transaction of the same commit
+		return true
+	}
 	if version[0] == forgotten {
 		created, removed := binary.BigEndian.Uint32(version[1:]), binary.BigEndian.Uint32(version[5:])
 		return !access.AbsentSince(key, txn.Absence{Created: created, Removed: removed})
