@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
@@ -29,12 +30,14 @@ type Table struct {
 	id        uint64 // of the change
 	// fallbacks caches Fallbacks by slot. It is nil when every node is a primary of every slot.
 	fallbacks []atomic.Pointer[[]NodeID]
+	groups    func() *Groups
 }
 
 // Build assigns the slots to the nodes, which may be in any order. Every slot gets replicas primaries, or all nodes if
 // there are fewer. Removed nodes must be included: they show whose tokens were taken over and which changes are done.
 func Build(nodes []Node, vnodes, replicas int) *Table {
 	t := &Table{index: map[NodeID]int{}}
+	t.groups = sync.OnceValue(t.findGroups)
 	all := slices.Clone(nodes)
 	slices.SortFunc(all, func(a, b Node) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	for i := range all {
