@@ -12,16 +12,16 @@ import (
 
 // metadata is small named values that survive Clear. All are in memory, and every checkpoint writes them.
 type metadata struct {
-	mu      sync.Mutex         // guards the fields below; held from logging a change until it is applied
-	entries map[string]*[]byte // values are overwritten in place, since each serial write changes one
-	buf     [usualMeta]byte
+	mu         sync.Mutex         // guards the fields below; held from logging a change until it is applied
+	entries    map[string]*[]byte // values are overwritten in place, since each serial write changes one
+	entry, ops []byte             // buffers
 }
 
 const (
 	// usualMeta is the size up to which a change allocates nothing.
-	usualMeta = 1024
+	usualMeta = 64 << 10
 	// maxMetaSlack bounds the unused memory of a small value.
-	maxMetaSlack = 256
+	maxMetaSlack = 8 << 10
 )
 
 // userPrefix separates the entries of other packages from those of identity.go.
@@ -80,17 +80,33 @@ func (db *DB) commitMeta(entries []byte) error { return cmp.Or(db.logMeta(entrie
 func (db *DB) logMeta(entries []byte) error {
 	db.meta.mu.Lock()
 	defer db.meta.mu.Unlock()
-	ops := wire.AppendBytes(append(db.meta.buf[:0], opMeta), entries)
+	return db.logMetaLocked(entries)
+}
+
+func (db *DB) logMetaLocked(entries []byte) error {
+	ops := wire.AppendBytes(append(db.meta.ops, opMeta), entries)
+	if cap(ops) <= usualMeta {
+		db.meta.ops = ops[:0]
+	}
 	if db.log != nil {
 		db.log.Append(ops)
 	}
 	return db.apply(ops, nil, 0)
 }
 
-// WriteMeta stores a metadata entry. It is on disk after the next sync.
+// WriteMeta stores a metadata entry, or removes it if value is nil. That is on disk after the next sync.
 func (db *DB) WriteMeta(name string, value []byte) error {
 	defer signal(db.written)
-	return db.logMeta(appendSet(make([]byte, 0, usualMeta), userPrefix+name, value))
+	if value == nil {
+		return db.logMeta(appendDelete(nil, userPrefix+name))
+	}
+	db.meta.mu.Lock()
+	defer db.meta.mu.Unlock()
+	entry := appendSet(db.meta.entry, userPrefix+name, value)
+	if cap(entry) <= usualMeta {
+		db.meta.entry = entry[:0]
+	}
+	return db.logMetaLocked(entry)
 }
 
 // LoadMeta returns a metadata entry, or nil if there is none.
