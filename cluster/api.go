@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/metadata"
@@ -36,6 +37,9 @@ func (n *Node) executeHere(batch []*Command, done func()) bool {
 func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	if table := n.coordinator.StandaloneRing(); table != nil {
 		return n.coordinator.ExecuteStandalone(table, batch, nil, done)
+	}
+	if slices.ContainsFunc(batch, needsOrder) {
+		return n.executeOrdered(batch, done)
 	}
 	return n.router.Execute(batch, done)
 }
@@ -153,7 +157,7 @@ func (n *Node) Transfers() (list []rebalance.Transfer, keys, bytes int64) {
 }
 
 // Quiet reports whether this node is coordinating no write and no transaction.
-func (n *Node) Quiet() bool { return n.coordinator.Quiet() && n.serial.Quiet() }
+func (n *Node) Quiet() bool { return n.coordinator.Quiet() && n.serial.Quiet() && n.ordered.Quiet() }
 
 // Joining reports whether this node has yet to become a member.
 func (n *Node) Joining() bool { return n.peers.Joining() }

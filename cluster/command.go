@@ -27,6 +27,8 @@ const (
 	Paged      = coordinator.Paged
 	Atomic     = coordinator.Atomic
 	Replay     = coordinator.Replay
+	Patches    = coordinator.Patches
+	Isolated   = coordinator.Isolated
 )
 
 // PageBytes is about how much of a long reply is in memory at a time.

@@ -70,7 +70,7 @@ func stateOf(r *membership.Record) string {
 
 // Stats returns the replication counters.
 func (n *Node) Stats() Stats {
-	c, hints := &n.coordinator.Stats, n.hints.Stats()
+	c, hints, ordered := &n.coordinator.Stats, n.hints.Stats(), n.ordered.Counters()
 	return Stats{
 		HintsReplayed: hints.Replayed,
 		HintsDropped:  hints.Aged + c.HintsDropped.Load(),
@@ -84,9 +84,10 @@ func (n *Node) Stats() Stats {
 		Refills:       c.Refills.Load(),
 		Copied:        n.copies.Fetched.Load(),
 		Hedges:        c.Hedges.Load(),
-		NoQuorum:      c.NoQuorum.Load(),
-		ClusterDown:   c.ClusterDown.Load(),
+		NoQuorum:      c.NoQuorum.Load() + ordered.InDoubt,
+		ClusterDown:   c.ClusterDown.Load() + ordered.Refused,
 		OtherRing:     c.OtherRing.Load(),
+		Ordered:       ordered,
 	}
 }
 

@@ -16,7 +16,7 @@
 //	coordinator            quorum reads and writes, key locks, and the replica's side of them
 //	route                  choice of the coordinator, hedging and failover
 //	transaction            transactions on keys of several slots
-//	serial                 serial keys: Paxos for each slot, in place of the three above
+//	serial                 serial keys and ordered writes: Paxos, in place of the three above
 //	keyspace               SCAN and similar commands, expiry and eviction
 //	blocking               clients that wait for keys
 //	pubsub                 subscriptions, published messages and keyspace events

@@ -104,6 +104,7 @@ type Node struct {
 	router      *route.Router            // sends commands to their coordinators
 	txns        *transaction.Runner      // multi-key transactions
 	serial      *serial.Service          // serial keys
+	ordered     *serial.Service          // ordered writes of ordinary keys
 	keyspace    *keyspace.Keyspace       // SCAN, DBSIZE, FLUSHALL and similar commands
 	sweeper     *keyspace.Sweeper        // expiry and eviction
 	waiting     *blocking.Service        // clients that wait for keys
@@ -152,6 +153,7 @@ func Start(o Options) (*Node, error) {
 		n.peers.Go(func() { run(n.peers.Context()) })
 	}
 	n.peers.Go(func() { n.serial.Run(n.peers.Context()) })
+	n.peers.Go(func() { n.ordered.Run(n.peers.Context()) })
 	n.peers.Go(n.regions.Run)
 	n.rebalancer.Run()
 	return n, nil
@@ -175,6 +177,7 @@ func (n *Node) initPeers(o *Options) error {
 			oddities.Check(records)
 			if n.waiting != nil {
 				n.serial.Update(n.peers.Ring(), records)
+				n.ordered.Update(n.peers.Ring(), records)
 				n.waiting.Kick()
 			}
 		},
@@ -210,10 +213,12 @@ func (n *Node) build(o *Options) (err error) {
 	})
 	n.router = route.New(route.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator})
 	n.txns = n.newTxnRunner()
-	if n.serial, err = n.newSerial(o); err != nil {
+	if n.serial, err = n.newSerial(o, false); err != nil {
 		return err
 	}
-	n.serial.Update(n.peers.Ring(), n.peers.Records())
+	if n.ordered, err = n.newSerial(o, true); err != nil {
+		return err
+	}
 	if n.regions, err = n.newRegions(o); err != nil {
 		return err
 	}
@@ -250,7 +255,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
-		CopyRegisters: n.serial.CopyFrom, CloseSlots: n.serial.CloseSlots, Founder: o.Founder, Removed: o.Removed,
+		CopyRegisters: n.copyRegisters, CloseSlots: n.serial.CloseSlots, Founder: o.Founder, Removed: o.Removed,
 		Logger: o.Logger,
 	})
 	n.guard = peers.NewGuard(peers.GuardOptions{
@@ -315,6 +320,7 @@ func (n *Node) Close() error {
 	err := n.peers.Members.Close()
 	n.peers.Close()
 	n.serial.Close()
+	n.ordered.Close()
 	n.peers.Wait()
 	n.coordinator.Close()
 	if err != nil {

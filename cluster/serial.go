@@ -14,11 +14,12 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-func (n *Node) newSerial(o *Options) (*serial.Service, error) {
-	return serial.New(serial.Options{
+func (n *Node) newSerial(o *Options, ordinary bool) (*serial.Service, error) {
+	s, err := serial.New(serial.Options{
 		Peers: n.peers, Store: o.Store, Runner: o.Runner, PublishEvents: n.events.PublishEvents, Logger: o.Logger,
 		Self: n.peers.Self, Settings: o.Settings, ExpireCommand: keyspace.ExpireCommand, Journal: &n.journal,
-		ReplicaJournal: &n.replicaJournal, Batching: n.coordinator,
+		ReplicaJournal: &n.replicaJournal, Coordinator: n.coordinator, InFlight: &n.coordinator.InFlight,
+		Ordinary: ordinary, Missed: n.coordinator.Missed, Routed: n.router.Routed,
 		KeepsExpired: func() bool { return n.sweeper.KeepsExpired() },
 		Fetch: func(peer ring.NodeID, key object.Key, done func(error)) {
 			n.coordinator.Pull(peer, key, func(err error) {
@@ -30,6 +31,10 @@ func (n *Node) newSerial(o *Options) (*serial.Service, error) {
 			})
 		},
 	})
+	if err == nil {
+		s.Update(n.peers.Ring(), n.peers.Records())
+	}
+	return s, err
 }
 
 // SerialStatus is the state of serial keys as one node sees it.
@@ -86,22 +91,35 @@ func (n *Node) isSerial(c *Command) bool {
 // executeMixed is Execute for a batch with serial commands. Runs of serial and of ordinary commands take turns, so that
 // a pipelined write has ended before the lock that guards it is released.
 func (n *Node) executeMixed(batch []*Command, done func()) bool {
-	for len(batch) > 0 {
-		isSerial, end := n.isSerial(batch[0]), 1
-		for end < len(batch) && n.isSerial(batch[end]) == isSerial {
-			end++
+	alike := func(a, b *Command) bool { return n.isSerial(a) == n.isSerial(b) }
+	return inTurns(batch, done, alike, func(run []*Command, ran func()) bool {
+		if !n.isSerial(run[0]) {
+			return n.executeOrdinary(run, ran)
 		}
-		run, rest := batch[:end], batch[end:]
+		n.executeSerial(run, ran)
+		return false
+	})
+}
+
+// turnBytes ends a turn, so that a long pipeline stays below the size limit of a vote.
+const turnBytes = 512 << 10
+
+// inTurns is Execute for the runs of a batch's commands that are alike, one after another.
+func inTurns(
+	batch []*Command, done func(), alike func(a, b *Command) bool, execute func([]*Command, func()) bool,
+) bool {
+	for len(batch) > 0 {
+		end := 1
+		for size := batch[0].Size(); end < len(batch) && size < turnBytes && alike(batch[0], batch[end]); end++ {
+			size += batch[end].Size()
+		}
+		rest := batch[end:]
 		resume := func() {
-			if finished := n.executeMixed(rest, done); finished {
+			if finished := inTurns(rest, done, alike, execute); finished {
 				done()
 			}
 		}
-		if isSerial {
-			n.executeSerial(run, resume)
-			return false
-		}
-		if finished := n.executeOrdinary(run, resume); !finished {
+		if finished := execute(batch[:end], resume); !finished {
 			return false
 		}
 		batch = rest

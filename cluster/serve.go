@@ -96,7 +96,11 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 			continue
 		}
 		if serial.Handles(r.Kind) {
-			n.serial.Serve(r)
+			if serial.IsOrdinary(r.Kind) {
+				n.ordered.Serve(r)
+			} else {
+				n.serial.Serve(r)
+			}
 			continue
 		}
 		if pubsub.Handles(r.Kind) {

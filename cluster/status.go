@@ -3,6 +3,7 @@ package cluster
 import (
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/serial"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -71,4 +72,6 @@ type Stats struct {
 	// HintsReplayed counts hints that their owners have confirmed. HintsDropped counts hints dropped for their age or
 	// for lack of space.
 	HintsReplayed, HintsDropped uint64
+	// Ordered counts the ordered writes of ordinary keys.
+	Ordered serial.Counters
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -18,6 +19,7 @@ func (n *Node) Tail() *feed.ChangeLog { return n.tail }
 func (n *Node) newTail(describe changelog.Describer) *feed.ChangeLog {
 	return feed.NewChangeLog(feed.ChangeLogOptions{
 		Self: n.peers.Self, Log: n.store.ChangeLog(), Describe: describe, Nodes: n.reachableNodes,
+		AwaitWrites: n.awaitWrites,
 		Request: func(id ring.NodeID, request []byte) ([]byte, error) {
 			if n.peers.IsReachable(id) && !n.peers.Speaks(string(id), transport.VersionClusterAdmin) {
 				return nil, feed.ErrOldNode
@@ -25,6 +27,15 @@ func (n *Node) newTail(describe changelog.Describer) *feed.ChangeLog {
 			return n.peers.Request(id, peers.KindChangeLog, request, n.peers.Settings().Timeout)
 		},
 	})
+}
+
+func (n *Node) awaitWrites() {
+	ended := make(chan struct{})
+	n.coordinator.InFlight.AfterCurrent(func() { close(ended) })
+	select {
+	case <-ended:
+	case <-time.After(peers.WriteHedgeFactor * n.peers.Settings().HedgeDelay):
+	}
 }
 
 // reachableNodes are this node and the members that it is connected to, sorted.

@@ -28,6 +28,10 @@ func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
 		n.runSerialTxn(ctx, s, done)
 		return false
 	}
+	if n.isOrderedTxn(s) {
+		n.runOrderedTxn(ctx, s, done)
+		return false
+	}
 	return n.txns.Start(ctx, s, done)
 }
 

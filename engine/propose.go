@@ -1,61 +1,100 @@
 package engine
 
 import (
+	"math"
+
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// Proposal is a change of one key that no store has applied.
-type Proposal = txn.Proposal
+type (
+	// Proposal is a change of one key that no store has applied.
+	Proposal = txn.Proposal
+	// Proposed is the proposals of one function.
+	Proposed = txn.Proposed
+	// Forgotten counts the keys that a store has dropped without a tombstone.
+	Forgotten = txn.Forgotten
+	// LongPatchError refuses to propose a change of a part of a long string.
+	LongPatchError = txn.LongPatchError
+)
 
-// Propose runs a function on the caller's goroutine, and returns its changes instead of applying them. The function may
-// change the keys for which inScope is true. Proposals of a key share an actor, so the caller must apply one only if
-// its function saw every proposal of the key that was applied anywhere before.
-func (s *Store) Propose(fn Func, inScope func(object.Key) bool) ([]Proposal, error) {
-	return s.propose(fn, inScope, false)
+// SerialNode stands in for a store in the dots of serial writes.
+const SerialNode = txn.SerialNode
+
+// OrderedNode returns what stands in for a store in the dots of ordered writes: its id with a random lower half.
+func OrderedNode(store causal.Node, random uint32) causal.Node {
+	return StorePrefix(store) | causal.Node(random)
 }
+
+// StorePrefix returns what a store's id has in common with its OrderedNodes.
+func StorePrefix(node causal.Node) causal.Node { return node &^ math.MaxUint32 }
+
+// Proposer is a function whose changes are proposed.
+type Proposer interface {
+	Func
+	// NodeOf returns what stands in for the store in the dots of a key, or 0 if the key must not change.
+	NodeOf(object.Key) causal.Node
+}
+
+// Propose runs a function on the caller's goroutine, and returns its changes instead of applying them.
+// Proposals with the same key and node share an actor, so the caller must apply one only if its function saw all such
+// that were applied anywhere before.
+func (s *Store) Propose(fn Proposer) (Proposed, error) { return s.propose(fn, false) }
 
 // TryPropose is Propose for a caller that must not block. It fails if the function is expensive, or would have to wait.
-func (s *Store) TryPropose(fn Func, inScope func(object.Key) bool) ([]Proposal, error) {
-	return s.propose(fn, inScope, true)
-}
+func (s *Store) TryPropose(fn Proposer) (Proposed, error) { return s.propose(fn, true) }
 
-func (s *Store) propose(fn Func, inScope func(object.Key) bool, mayStop bool) ([]Proposal, error) {
+func (s *Store) propose(fn Proposer, mayStop bool) (Proposed, error) {
 	r, reused := s.proposers.Get().(*txn.Runner)
 	if !reused {
 		r = txn.NewRunner(&s.base)
 	}
 	defer s.proposers.Put(r)
 	defer r.End()
-	opts := txn.Options{Now: s.Now().UnixMilli(), Scope: &proposalScope{has: inScope}, Transaction: true, Propose: true}
+	opts := txn.Options{Now: s.Now().UnixMilli(), Scope: &proposalScope{Proposer: fn}, Transaction: true, Propose: true}
 	opts.MayRestart = mayStop
+	ahead := r.Prefetch()
+	defer ahead.Clear()
+	ahead.AddFunc(fn)
+	ahead.ReadCold(s.db)
+	ahead.Warm(s.db, txn.Mark{}, ahead.End())
 	if err := r.Run(fn, opts); err != nil {
-		return nil, err
+		return Proposed{}, err
 	}
-	list := r.Proposals()
+	p := r.Proposed()
 	if s.db.Failed() { // a page may have been unreadable
-		return nil, ErrFailed
+		return Proposed{}, ErrFailed
 	}
-	return list, nil
+	return p, nil
+}
+
+// Forgotten returns the store's counts.
+func (s *Store) Forgotten() *Forgotten { return &s.base.Forgotten }
+
+// LogProposed adds proposals to the change log as this store's write, after a majority has accepted them.
+func (s *Store) LogProposed(p Proposed) {
+	if p.Record != nil {
+		s.ChangeLog().Append(p.Record)
+	}
 }
 
 // proposalScope is the txn.Scope of Propose.
 type proposalScope struct {
-	has     func(object.Key) bool
+	Proposer
 	changes []Change // stays empty, since nothing is committed
 }
 
 // PartOf implements txn.Scope.
 func (p *proposalScope) PartOf(key object.Key) txn.Part {
-	if p.has(key) {
-		return txn.Part{Changes: &p.changes}
+	if node := p.NodeOf(key); node != 0 {
+		return txn.Part{Changes: &p.changes, Node: node}
 	}
 	return txn.Part{}
 }
 
-// WrittenSerially reports whether a proposal was ever applied to an object, which may be nil.
-func WrittenSerially(o *object.Object) bool { return txn.SerialEntry(o).Time != 0 }
+// WrittenSerially reports whether a serial write was ever applied to an object, which may be nil.
+func WrittenSerially(o *object.Object) bool { return txn.NewestOf(o, SerialNode).Time != 0 }
 
 // Timestamp returns a time later than all that the store has issued, including before a crash.
 func (s *Store) Timestamp() (causal.Time, error) {

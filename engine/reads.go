@@ -137,3 +137,9 @@ func (s *Store) sample(
 	}
 	return nil
 }
+
+// HasLongString reports whether a key holds a string that is long enough for changes of its parts to be sent as such.
+func (s *Store) HasLongString(key object.Key) bool {
+	o, _ := s.Peek(key)
+	return o != nil && o.Outline == nil && (o.Cut > 0 || o.Size() > object.LongString)
+}

@@ -89,3 +89,17 @@ func (s *Store) ViewAtOnce(fns iter.Seq[Func]) bool { return s.views.RunAtOnce(f
 
 // OpenView returns a view, which must be closed after use.
 func (s *Store) OpenView() *View { return s.views.Open() }
+
+// After calls done, possibly before it returns, when a Hold has ended, the queued tasks of a slot have had their turn,
+// and the log is flushed.
+func (s *Store) After(slot object.Slot, done func(error)) {
+	task := &Task{Slot: slot, Func: noWork{}}
+	if finished := s.Do([]*Task{task}, func() { done(task.Err) }); finished {
+		done(task.Err)
+	}
+}
+
+type noWork struct{}
+
+// Run implements Func.
+func (noWork) Run(*Access) {}

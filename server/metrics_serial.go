@@ -2,7 +2,7 @@ package server
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// serialMetrics returns the metrics of serial keys.
+// serialMetrics returns the metrics of serial keys and ordered writes.
 func serialMetrics() []metric {
 	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
 	return []metric{
@@ -20,7 +20,15 @@ func serialMetrics() []metric {
 			func(n *Node) float64 { return float64(n.cluster.SerialStatus().InDoubt) }),
 		newMetric("serial_rounds_total", "Quorum rounds of this node as a leader.", counter,
 			func(n *Node) float64 { return float64(n.cluster.SerialStatus().Rounds) }),
-		newMetric("serial_takeovers_total", "Times that this node became a slot's leader.", counter,
+		newMetric("serial_takeovers_total", "Times that this node became a replica group's leader.", counter,
 			func(n *Node) float64 { return float64(n.cluster.SerialStatus().Takeovers) }),
+		newMetric("ordered_commands_total", "Ordinary commands and transactions sent from here for a vote.", counter,
+			func(n *Node) float64 { return float64(n.cluster.Stats().Ordered.Commands) }),
+		newMetric("ordered_fallbacks_total", "Those that then ran as leaderless writes.", counter,
+			func(n *Node) float64 { return float64(n.cluster.Stats().Ordered.Unordered) }),
+		newMetric("ordered_rounds_total", "Votes on ordered writes that this node has led.", counter,
+			func(n *Node) float64 { return float64(n.cluster.Stats().Ordered.Rounds) }),
+		newMetric("ordered_takeovers_total", "Times that this node became their leader in a replica group.", counter,
+			func(n *Node) float64 { return float64(n.cluster.Stats().Ordered.Takeovers) }),
 	}
 }

@@ -345,7 +345,7 @@ func (r *Repairer) serveForget(payload []byte) ([]byte, error) {
 // Run erases the tombstone if it is unchanged.
 func (f *forgetTxn) Run(access *engine.Access) {
 	if f.isTombstone(access.Raw(f.key)) {
-		access.Forget(f.key)
+		access.Reap(f.key)
 	}
 }
 

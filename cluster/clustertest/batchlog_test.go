@@ -22,6 +22,7 @@ import (
 func TestTransactionIsAtomicWhenItsNodeDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
+		config.Settings.Unordered = true
 		config.Nodes = 7
 		c := newClients(t, config)
 		defer c.Close()
@@ -56,6 +57,7 @@ func TestTransactionIsAtomicWhenItsNodeDies(t *testing.T) {
 func TestBatchLogDoesNotResurrectKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
+		config.Settings.Unordered = true
 		config.Nodes, config.RepairRate, config.ReapPause = 7, 8<<20, 500*time.Millisecond
 		c := newClients(t, config)
 		defer c.Close()

@@ -60,6 +60,7 @@ func TestMissedDeltasAreSent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				config := DefaultConfig()
+				config.Settings.Unordered = true
 				config.Backlog = backlog
 				c, primaries := collection(t, config)
 				defer c.Close()

@@ -14,6 +14,10 @@ import (
 // before it stops. The commands that its store was writing are in doubt. Other nodes take all of them over, and each
 // takes effect once.
 func TestClientsOfOthersDoNotMeetAFailedStore(t *testing.T) {
+	bothWays(t, clientsOfOthersDoNotMeetAFailedStore)
+}
+
+func clientsOfOthersDoNotMeetAFailedStore(t *testing.T, defaults Config) {
 	for _, row := range []struct {
 		nodes         int
 		command, want string
@@ -22,7 +26,7 @@ func TestClientsOfOthersDoNotMeetAFailedStore(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(row.command, row.nodes), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				config := DefaultConfig()
+				config := defaults
 				config.Nodes = row.nodes
 				config.Sync = engine.SyncAlways // so that the failing write is one that a client waits for
 				c := newClients(t, config)

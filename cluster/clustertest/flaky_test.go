@@ -17,6 +17,10 @@ import (
 // Clients of all nodes increment one key while links break. Each increment takes effect once, even with other changes
 // on top of it, and no client sees one that is later rolled back.
 func TestOnceOverFlakyLinks(t *testing.T) {
+	bothWays(t, onceOverFlakyLinks)
+}
+
+func onceOverFlakyLinks(t *testing.T, defaults Config) {
 	rounds := 150
 	if !testkit.Soak {
 		rounds = 10
@@ -24,7 +28,7 @@ func TestOnceOverFlakyLinks(t *testing.T) {
 	for _, nodes := range []int{3, 4} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				config := DefaultConfig()
+				config := defaults
 				config.Nodes = nodes
 				c := newClients(t, config)
 				defer c.Close()

@@ -84,6 +84,7 @@ func TestLargeWritesDoNotTimeOut(t *testing.T) {
 func TestLargeChangesStayInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
+		config.Settings.Unordered = true
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()

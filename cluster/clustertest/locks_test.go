@@ -16,6 +16,10 @@ import (
 // Two clients repeatedly compete for each of many locks through two nodes, while the third node crashes and restarts.
 // Only one holds a lock at a time: its value is still there when it releases the lock.
 func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
+	bothWays(t, locksWhileANodeDies)
+}
+
+func locksWhileANodeDies(t *testing.T, defaults Config) {
 	take := map[string]func(key, value string) []string{
 		"by SET NX": func(key, value string) []string { return []string{"set", key, value, "nx"} },
 		"by a script": func(key, value string) []string {
@@ -30,7 +34,7 @@ func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 		// at 8 ms a command takes longer than reconnecting to the third node
 		for _, apart := range []time.Duration{time.Millisecond, 8 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, ", at nodes ", apart, " apart"),
-				func(t *testing.T) { locks(t, apart, take, release) })
+				func(t *testing.T) { locks(t, defaults, apart, take, release) })
 		}
 	}
 }
@@ -44,9 +48,9 @@ func deaths(apart time.Duration) int {
 	return 32
 }
 
-func locks(t *testing.T, apart time.Duration, take func(key, value string) []string, release string) {
+func locks(t *testing.T, defaults Config, apart time.Duration, take func(key, value string) []string, release string) {
 	synctest.Test(t, func(t *testing.T) {
-		config := DefaultConfig()
+		config := defaults
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()

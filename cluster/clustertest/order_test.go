@@ -15,12 +15,16 @@ import (
 // intermittently slow, as on an overloaded machine, and sometimes a node stalls for longer than writes wait for their
 // coordinator.
 func TestSlowCoordinatorsDoNotUndoLaterWrites(t *testing.T) {
+	bothWays(t, slowCoordinatorsDoNotUndoLaterWrites)
+}
+
+func slowCoordinatorsDoNotUndoLaterWrites(t *testing.T, defaults Config) {
 	rounds := 400
 	if !testkit.Soak {
 		rounds = 60
 	}
 	synctest.Test(t, func(t *testing.T) {
-		config := DefaultConfig()
+		config := defaults
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()

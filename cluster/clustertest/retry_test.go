@@ -14,8 +14,12 @@ import (
 // A coordinator and a fallback acknowledge a command and then become unreachable. A node that is asked to retry the
 // command cannot know whether it took effect, so it must not run it.
 func TestUnresponsiveStoresMayHoldTheEffect(t *testing.T) {
+	bothWays(t, unresponsiveStoresMayHoldTheEffect)
+}
+
+func unresponsiveStoresMayHoldTheEffect(t *testing.T, defaults Config) {
 	synctest.Test(t, func(t *testing.T) {
-		config := DefaultConfig()
+		config := defaults
 		config.Nodes = 6
 		c := newClients(t, config)
 		defer c.Close()
@@ -44,8 +48,12 @@ func TestUnresponsiveStoresMayHoldTheEffect(t *testing.T) {
 // resumes, that replica has been asked to retry the command. Read repair must not give it the effect of the first
 // attempt.
 func TestReadRepairSkipsInDoubtWrites(t *testing.T) {
+	bothWays(t, readRepairSkipsInDoubtWrites)
+}
+
+func readRepairSkipsInDoubtWrites(t *testing.T, defaults Config) {
 	synctest.Test(t, func(t *testing.T) {
-		config := DefaultConfig()
+		config := defaults
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()
@@ -69,8 +77,12 @@ func TestReadRepairSkipsInDoubtWrites(t *testing.T) {
 // A pop that finds nothing leaves no request id at other stores. The node that was asked to retry it resumes after the
 // client has its reply, and cannot reach the first coordinator. It must not pop what the client has pushed since.
 func TestLaterAttemptsAreAbandoned(t *testing.T) {
+	bothWays(t, laterAttemptsAreAbandoned)
+}
+
+func laterAttemptsAreAbandoned(t *testing.T, defaults Config) {
 	synctest.Test(t, func(t *testing.T) {
-		config := DefaultConfig()
+		config := defaults
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()
@@ -105,13 +117,17 @@ func (c *Cluster) index(id ring.NodeID) int {
 // A coordinator dies during a command, and the third replica is slow. The second retries the command and waits for the
 // third. Two of three nodes are healthy, so the client gets its reply.
 func TestNextCoordinatorWaitsForSlowReplica(t *testing.T) {
+	bothWays(t, nextCoordinatorWaitsForSlowReplica)
+}
+
+func nextCoordinatorWaitsForSlowReplica(t *testing.T, defaults Config) {
 	const link = 10 * time.Millisecond
 	for name, lost := range map[string]time.Duration{
 		"before it got the command": link / 2, "after one store got the effect": 2*link + link/2,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				config := DefaultConfig()
+				config := defaults
 				config.Nodes = 3
 				c := newClients(t, config)
 				defer c.Close()
@@ -137,8 +153,12 @@ func TestNextCoordinatorWaitsForSlowReplica(t *testing.T) {
 // A transaction runs at a node that is not a replica of its key. While all primaries respond, that node's store must
 // not count toward W, because a read may use any R primaries.
 func TestTransactionIsAcknowledgedByPrimaries(t *testing.T) {
+	bothWays(t, transactionIsAcknowledgedByPrimaries)
+}
+
+func transactionIsAcknowledgedByPrimaries(t *testing.T, defaults Config) {
 	synctest.Test(t, func(t *testing.T) {
-		config := DefaultConfig()
+		config := defaults
 		c := newClients(t, config)
 		defer c.Close()
 		table, slot := c.Nodes[0].Ring(), object.SlotOf("k")

@@ -23,6 +23,8 @@ type batch struct {
 	maybeStale bool        // the local store may miss writes that others have acknowledged
 	writes     bool        // some command may write, or runs on hints: the batch must run on the shards
 	atomic     bool        // some read is atomic, and so must run on the shards too
+	refreshes  bool        // the commands do not run: see Coordinator.Refresh
+	gated      bool        // the writes have entered the gate
 	diskFull   atomic.Bool // a command was refused for lack of space, and will go to another node
 	counted    bool        // counted in Coordinator.InFlight, under phase
 	phase      uint32
@@ -117,7 +119,7 @@ func (b *batch) release() {
 	b.anyLate.Store(false)
 	b.nearExpiry.Store(false)
 	b.done, b.txn, b.writes, b.reading, b.viewStale, b.open = nil, nil, false, false, false, 0
-	b.atomic, b.unconfirmed = false, false
+	b.atomic, b.unconfirmed, b.refreshes, b.gated = false, false, false, false
 	b.hintRequests, b.begun, b.lateAt, b.arrival, b.logEntry = nil, time.Time{}, time.Time{}, 0, batchLogRef{}
 	b.requests.recycle((*readRequest).clear)
 	b.deliveries.recycle((*delivery).clear)
@@ -158,6 +160,15 @@ const (
 	batchWaiting
 	batchFinished
 )
+
+// detach ends the call that has started the batch. It returns true if that has finished; otherwise done is called.
+func (b *batch) detach() bool {
+	if b.state.CompareAndSwap(batchExecuting, batchWaiting) {
+		return false // the batch may be recycled from here on
+	}
+	b.unref()
+	return true
+}
 
 // decided counts down the ops of the current phase and reports whether that was the last. mu must be held.
 func (b *batch) decided() bool {

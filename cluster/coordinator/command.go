@@ -12,7 +12,7 @@ import (
 )
 
 // Mode says what a command does to its keys, and so which quorums it needs and whether it may run twice.
-type Mode uint8
+type Mode uint16
 
 const (
 	// Write marks a command that may change its keys: it runs on the slot's shard and is acknowledged by W stores.
@@ -33,6 +33,13 @@ const (
 	// Replay marks a command of a replicated stream, for which nothing has expired. Nodes below
 	// transport.VersionClusterAdmin ignore it.
 	Replay
+
+	// The remaining modes are not sent to peers.
+
+	// Patches marks a command that overwrites a part of a string.
+	Patches
+	// Isolated marks a read that must see all or nothing of an ordered transaction, even if its nodes fail.
+	Isolated
 )
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.
@@ -139,16 +146,15 @@ const StableArg = 1 << 20
 // largeWrite is the total argument size from which a write is considered slow.
 const largeWrite = 1 << 20
 
-// large reports whether the command is a write of at least largeWrite bytes.
-func (c *Command) large() bool {
-	if c.Mode&Write == 0 {
-		return false
-	}
-	size := 0
+// Large reports whether the command is a write of at least largeWrite bytes.
+func (c *Command) Large() bool { return c.Mode&Write != 0 && c.Size() >= largeWrite }
+
+// Size returns the bytes of the arguments.
+func (c *Command) Size() (bytes int) {
 	for _, arg := range c.Args {
-		size += len(arg)
+		bytes += len(arg)
 	}
-	return size >= largeWrite
+	return bytes
 }
 
 // Runner runs commands at their coordinator. It looks the command up by Args[0], reads and edits through access, and

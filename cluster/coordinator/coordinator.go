@@ -71,6 +71,8 @@ type Settings struct {
 	HedgeDelay time.Duration
 	// Timeout is how long a command may take. Messages that were in flight for longer are refused.
 	Timeout time.Duration
+	// Unordered turns ordered writes off, so that this package runs all commands on ordinary keys.
+	Unordered bool
 }
 
 // Options are the dependencies of a Coordinator.
@@ -116,6 +118,8 @@ type Coordinator struct {
 	gaps       gaps
 	locks      LockTable
 	drains     drains
+	gate       gate
+	blocks     atomic.Uint64 // calls of Block
 	takeover   takeover
 	contacts   firstContacts
 	running    background
@@ -224,6 +228,11 @@ func (c *Coordinator) execute(commands []*Command, done func()) bool {
 	if waits := c.waitTakeover(commands, done); waits {
 		return false
 	}
+	return c.passGate(commands, done)
+}
+
+// passLocks is Execute for commands whose writes have entered the gate.
+func (c *Coordinator) passLocks(commands []*Command, done func()) bool {
 	if waits := c.waitForLocks(commands, done); waits {
 		return false
 	}
@@ -238,7 +247,7 @@ func callIfFinished(finished bool, done func()) {
 }
 
 // begin plans a batch and starts its first phase. If txn is not nil, the commands are its parts. planned means that
-// their writes are counted in drains.
+// their writes are counted in drains, and have entered the gate.
 func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, done func()) bool {
 	table := c.Ring()
 	for i := 0; table.Changing() && i < len(commands); i++ {
@@ -248,7 +257,7 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, 
 		}
 	}
 	b := c.newBatch(len(commands), done)
-	b.planned = planned
+	b.planned, b.gated = planned, planned
 	if txn != nil {
 		b.beginTxn(commands, txn)
 	}
@@ -270,11 +279,7 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, 
 	} else {
 		b.run()
 	}
-	if b.state.CompareAndSwap(batchExecuting, batchWaiting) {
-		return false // the batch may be recycled from here on
-	}
-	b.unref()
-	return true
+	return b.detach()
 }
 
 // HedgeAfter returns how long to wait for a node before also asking another. That is late, the latency of nearly all

@@ -21,6 +21,8 @@ var (
 	// ErrLate says that a coordinator did not run a command, or rolled it back, because another one may have been asked
 	// meanwhile.
 	ErrLate = errors.New("another node may have been asked to run the command")
+	// ErrUnordered says that nothing was done, and that the command is to run without a vote. Clients never get it.
+	ErrUnordered = errors.New("the command cannot be ordered")
 	// ErrClosed says that the node is stopping.
 	ErrClosed = errors.New("the node is shutting down")
 	// ErrNoRoom says that nothing was done because the coordinator's disk is nearly full. It matches ErrClusterDown and

@@ -23,6 +23,9 @@ func (b *batch) finish() {
 		b.counted = false
 		b.c.InFlight.End(b.phase)
 	}
+	if b.gated && b.writes {
+		b.leaveGate()
+	}
 	if b.state.CompareAndSwap(batchExecuting, batchFinished) {
 		return // Execute has not returned yet, and will return true
 	}
@@ -117,6 +120,10 @@ func (b *batch) unsharedReads() (all []exposed, commands []*Command) {
 
 // rerun discards the batch's replies and executes its commands in a new batch. It reports whether they are done.
 func (b *batch) rerun(commands []*Command) bool {
+	if b.refreshes {
+		b.c.Refresh(commands, b.finish)
+		return false
+	}
 	for i := range b.ops {
 		b.ops[i].dropReply()
 	}

@@ -22,6 +22,8 @@ type LockID struct {
 	Began uint64
 	Node  string
 	Try   uint32
+	// InOrder means that the keys are of one replica group, and that the transaction holds none of a later one.
+	InOrder bool
 }
 
 // Before reports whether id is the older transaction.
@@ -34,6 +36,7 @@ type lockWaiter struct {
 	id      LockID // zero for commands
 	keys    []object.Key
 	grant   func() // called when the request is granted
+	ended   func() // see OnRelease; usually nil
 	blocked int    // number of queues in which it is not at the head
 	// age is what wait-die compares a later transaction with: this transaction's id or, for commands, the id of the
 	// oldest transaction they wait for. A batch of commands links the queues of all its keys.
@@ -44,13 +47,33 @@ type lockWaiter struct {
 type LockTable struct {
 	active atomic.Int32 // requests that are waiting or granted
 
-	mu     sync.Mutex // guards the fields below
-	queues map[object.Key][]*lockWaiter
-	txns   map[LockID]*lockWaiter
+	mu      sync.Mutex // guards the fields below
+	queues  map[object.Key][]*lockWaiter
+	txns    map[LockID]*lockWaiter
+	inOrder int // how many of those have LockID.InOrder
 }
 
 // Busy reports whether any key is locked. It is a single atomic load.
 func (t *LockTable) Busy() bool { return t.active.Load() > 0 }
+
+// Has reports whether one of some keys is locked.
+func (t *LockTable) Has(keys iter.Seq[object.Key]) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for key := range keys {
+		if t.queues[key] != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// AnyInOrder reports whether a transaction with LockID.InOrder holds or awaits a lock.
+func (t *LockTable) AnyInOrder() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.inOrder > 0
+}
 
 // Acquire enqueues a transaction for its keys, which must be distinct. granted is called when it holds all locks,
 // possibly before Acquire returns. If the transaction would wait for an older one, Acquire returns false without
@@ -70,6 +93,9 @@ func (t *LockTable) Acquire(id LockID, keys []object.Key, alwaysWait bool, grant
 		t.txns = map[LockID]*lockWaiter{}
 	}
 	t.txns[id] = req
+	if id.InOrder {
+		t.inOrder++
+	}
 	first := t.enqueue(req)
 	t.mu.Unlock()
 	if first {
@@ -126,9 +152,29 @@ func (t *LockTable) Release(id LockID) {
 	t.mu.Lock()
 	req := t.txns[id]
 	delete(t.txns, id)
+	if req != nil && id.InOrder {
+		t.inOrder--
+	}
 	t.mu.Unlock()
+	if req == nil {
+		return
+	}
+	if req.ended != nil {
+		req.ended()
+	}
+	t.release(req)
+}
+
+// OnRelease calls f when a transaction's locks are released, or at once if it has none.
+func (t *LockTable) OnRelease(id LockID, f func()) {
+	t.mu.Lock()
+	req := t.txns[id]
 	if req != nil {
-		t.release(req)
+		req.ended = f
+	}
+	t.mu.Unlock()
+	if req == nil {
+		f()
 	}
 }
 

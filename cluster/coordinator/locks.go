@@ -118,25 +118,39 @@ func (c *Coordinator) waitForLocks(commands []*Command, done func()) bool {
 // coordinates. One of the two nodes is about to learn who does.
 const maxMisdirectedTries = 5
 
-// LockKeys requests a transaction's locks on keys that this node coordinates. granted is called when it holds them; no
-// other command changes the keys here until UnlockKeys or the timeout. LockKeys returns false if the transaction must
-// retry, because an older one is in the way or the slots are changing hands.
-func (c *Coordinator) LockKeys(id LockID, keys []object.Key, granted func()) bool {
+// LockOutcome is the answer to a request for locks. Unless they are granted, the transaction must release all.
+type LockOutcome uint8
+
+// The outcomes, as they are sent to peers.
+const (
+	LockRetry LockOutcome = iota // an older transaction is in the way, or the slots are changing hands
+	LockGranted
+	LockInOrder // an ordered write is in the way: the next try is to take one replica group at a time
+)
+
+// LockKeys requests a transaction's locks on keys that this node coordinates. Once they are granted, no other command
+// changes the keys here until UnlockKeys or the timeout.
+func (c *Coordinator) LockKeys(id LockID, keys []object.Key, answer func(LockOutcome)) {
 	if mutant.SkipsLocks {
-		granted()
-		return true
+		answer(LockGranted)
+		return
 	}
 	if slices.ContainsFunc(keys, func(key object.Key) bool {
 		return c.takesOver(key.Slot()) ||
 			(id.Try < maxMisdirectedTries && !c.Coordinates(key.Slot()))
 	}) {
-		return false
+		answer(LockRetry)
+		return
 	}
-	if queued := c.locks.Acquire(id, keys, false, func() { c.drains.await(keys, granted) }); !queued {
-		return false
+	if !id.InOrder && c.locks.AnyInOrder() && c.locks.Has(slices.Values(keys)) {
+		answer(LockInOrder) // the holder may be waiting for an ordered transaction
+		return
+	}
+	if queued := c.locks.Acquire(id, keys, false, func() { c.passGateLocked(id, keys, answer) }); !queued {
+		answer(LockRetry)
+		return
 	}
 	time.AfterFunc(c.Settings().Timeout, func() { c.locks.Release(id) })
-	return true
 }
 
 // UnlockKeys releases a transaction's locks or cancels its wait.
@@ -157,14 +171,18 @@ func (c *Coordinator) PeerLost(id string) {
 
 const (
 	lockRelease byte = iota // releases a transaction's locks
-	lockAcquire             // locks the keys that follow; the reply is one byte, 0 if the transaction must retry
+	lockAcquire             // locks the keys that follow; the reply is a LockOutcome
+	lockInOrder             // is added to either for LockID.InOrder; since transport.VersionOrdered
 )
 
 // LockRequest encodes a KindLock request for a transaction of this node. Without keys it releases the locks.
 func LockRequest(id LockID, keys []object.Key) []byte {
 	b := binary.AppendUvarint(binary.BigEndian.AppendUint64([]byte{lockRelease}, id.Began), uint64(id.Try))
+	if id.InOrder {
+		b[0] = lockInOrder
+	}
 	if len(keys) > 0 {
-		b[0] = lockAcquire
+		b[0] |= lockAcquire
 	}
 	for _, key := range keys {
 		b = wire.AppendKey(b, key)
@@ -176,21 +194,20 @@ func LockRequest(id LockID, keys []object.Key) []byte {
 func (c *Coordinator) serveLock(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	what, id := r.Byte(), LockID{Began: r.Uint64(), Try: uint32(r.Uvarint()), Node: request.From}
+	id.InOrder = what&lockInOrder != 0
 	var keys []object.Key
 	for r.Len() > 0 {
 		keys = append(keys, r.Key())
 	}
 	switch {
-	case r.Failed() || what > lockAcquire || (what == lockAcquire) != (len(keys) > 0):
+	case r.Failed() || what > lockInOrder|lockAcquire || (what&lockAcquire != 0) != (len(keys) > 0):
 		return ErrMalformed
-	case what == lockRelease:
+	case what&lockAcquire == 0:
 		c.UnlockKeys(id)
 		request.Respond(StatusOK)
 	default:
-		queued := c.LockKeys(id, keys, func() { request.Respond(StatusOK, []byte{1}) })
-		if !queued {
-			request.Respond(StatusOK, []byte{0})
-		}
+		answer := func(o LockOutcome) { request.Respond(StatusOK, []byte{byte(o)}) }
+		c.LockKeys(id, keys, answer)
 	}
 	return nil
 }

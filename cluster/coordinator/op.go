@@ -134,6 +134,8 @@ func (o *op) missed() {
 		o.fail(ErrLate)
 		return
 	}
-	o.b.c.Stats.NoQuorum.Add(1)
+	if !o.b.refreshes {
+		o.b.c.Stats.NoQuorum.Add(1)
+	}
 	o.fail(ErrNoQuorum)
 }

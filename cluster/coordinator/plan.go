@@ -10,7 +10,7 @@ import (
 // plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
 func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	o.b, o.command, o.reqID = b, command, command.RequestID
-	o.Slot, o.Func, o.Large, o.Origin = command.Slot, o, command.large(), command.By
+	o.Slot, o.Func, o.Large, o.Origin = command.Slot, o, command.Large(), command.By
 	o.writes = command.Mode&Write != 0
 	if o.writes {
 		b.c.writing[o.Slot].Add(1)
@@ -55,7 +55,9 @@ func (o *op) assignReplicas(table *ring.Table) {
 		o.future = table.Next(o.Slot)
 	}
 	o.choice = o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.primaries))
-	if o.choice.Strict < ring.Strict {
+	if o.b.refreshes {
+		o.choice.R = max(o.choice.R, uint8(len(o.primaries)/2+1))
+	} else if o.choice.Strict < ring.Strict {
 		o.fallbacks = table.Fallbacks(o.Slot)
 	}
 }

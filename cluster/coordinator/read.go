@@ -75,7 +75,7 @@ func (b *batch) readReplicas() {
 			o.readFailed()
 		}
 	}
-	if b.writes {
+	if b.writes || b.refreshes {
 		b.closeView() // writes run on their shards
 	}
 	waiting := b.open > 0

@@ -175,7 +175,7 @@ func (q *readRequest) pull() {
 	c := q.b.c // completing may recycle the batch
 	for i := range q.items {
 		at := peerKey{q.peer, q.items[i].key}
-		c.replica.pull(at, func(err error) {
+		c.pullUnseen(at, q.items[i].seen, func(err error) {
 			if errors.Is(err, engine.ErrTooLarge) {
 				c.replica.copyLater(at, c.CopyFrom)
 			}
@@ -193,6 +193,18 @@ func (q *readRequest) pull() {
 			c.Release()
 		})
 	}
+}
+
+// pullUnseen pulls a key, unless the writes that are queued in the local store make it cover a context. They usually do
+// after an ordered write, which replicas apply just before its leader.
+func (c *Coordinator) pullUnseen(at peerKey, seen causal.Context, done func(error)) {
+	c.Store.After(at.key.Slot(), func(error) {
+		if own, _ := c.Store.Peek(at.key); own != nil && own.Context.CoversAll(seen) {
+			done(nil)
+		} else {
+			c.replica.pull(at, done)
+		}
+	})
 }
 
 // pullsFor reports whether a request, which may be nil, pulls a key of the op.
@@ -252,7 +264,11 @@ func (b *batch) noteStale(l staleReplica) {
 			others--
 		}
 	}
-	if others == 0 {
+	voting := b.c.gate.users(ordered, slot)
+	if b.refreshes {
+		voting--
+	}
+	if others == 0 && voting <= 0 {
 		b.stale = append(b.stale, l)
 	}
 }

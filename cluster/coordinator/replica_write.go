@@ -67,7 +67,7 @@ func (w *replicaWork) submit() {
 		for j := r.from; j < r.to; j++ {
 			if r.isReplicate() {
 				in := &w.changes[j]
-				in.Slot, in.Func = in.key.Slot(), in
+				in.Slot, in.Func, in.Unreported = in.key.Slot(), in, true
 				w.tasks = append(w.tasks, &in.Task)
 			} else {
 				q := &w.queries[j]

@@ -24,6 +24,10 @@ func (b *batch) run() {
 	for _, m := range b.merges {
 		b.tasks = append(b.tasks, &m.Task)
 	}
+	if b.refreshes {
+		callIfFinished(b.c.Store.Do(b.tasks, b.resume), b.resume)
+		return
+	}
 	for i := range b.ops {
 		if o := &b.ops[i]; !o.finished() {
 			b.tasks = append(b.tasks, &o.Task)

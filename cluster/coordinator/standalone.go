@@ -73,7 +73,7 @@ func (b *standaloneBatch) makeTasks() (modes Mode) {
 	for i, command := range b.commands {
 		o := &b.ops[i]
 		o.c, o.command, o.replied = b.c, command, len(command.Reply)
-		o.Slot, o.Func, o.Large, o.Origin = command.Slot, o, command.large(), command.By
+		o.Slot, o.Func, o.Large, o.Origin = command.Slot, o, command.Large(), command.By
 		if n := len(command.Known); n > 1 && command.Mode&Write != 0 {
 			o.ChangeBuf = b.changes.Take(n)
 		}
@@ -153,9 +153,5 @@ func (b *standaloneBatch) replicate() bool {
 	}
 	b.c.writing[standaloneSlot].Add(-1)
 	next.ran()
-	if next.state.CompareAndSwap(batchExecuting, batchWaiting) {
-		return false
-	}
-	next.unref()
-	return true
+	return next.detach()
 }

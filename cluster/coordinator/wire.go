@@ -273,6 +273,7 @@ var outcomes = [...]error{
 	7:            ErrNotReplica,
 	outcomeBegun: nil,
 	9:            ErrLate,
+	10:           ErrUnordered,
 }
 
 const (

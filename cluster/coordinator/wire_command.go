@@ -2,7 +2,7 @@ package coordinator
 
 import "github.com/kindredkv/kindred/internal/wire"
 
-// The encodings of commands and their outcomes, for package serial.
+// The encodings of commands and their outcomes, for packages serial and region.
 
 // AppendCommand appends a copy of a command.
 func AppendCommand(b []byte, c *Command) []byte {
@@ -20,10 +20,21 @@ func ReadCommand(r *wire.Reader) *Command {
 	return c
 }
 
-// AppendOutcomes appends the replies or errors of commands that are not Paged.
+// AppendOutcome appends the reply or error of a command that is not Paged.
+func AppendOutcome(b []byte, c *Command) []byte { return appendOutcome(b, c, nil) }
+
+// ReadOutcome is the inverse of AppendOutcome.
+func ReadOutcome(r *wire.Reader, c *Command) {
+	readOutcome(r, c, func(uint64) Remainder {
+		r.Fail()
+		return nil
+	})
+}
+
+// AppendOutcomes calls AppendOutcome for each command.
 func AppendOutcomes(b []byte, commands []*Command) []byte {
 	for _, c := range commands {
-		b = appendOutcome(b, c, nil)
+		b = AppendOutcome(b, c)
 	}
 	return b
 }
@@ -32,10 +43,7 @@ func AppendOutcomes(b []byte, commands []*Command) []byte {
 func ReadOutcomes(b []byte, commands []*Command) error {
 	r := wire.NewReader(b)
 	for _, c := range commands {
-		readOutcome(&r, c, func(uint64) Remainder {
-			r.Fail()
-			return nil
-		})
+		ReadOutcome(&r, c)
 	}
 	return r.Err(ErrMalformed)
 }

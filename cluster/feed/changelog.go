@@ -26,6 +26,9 @@ type ChangeLogOptions struct {
 	Log  *changelog.Log
 	// Describe derives the effects of writes. Without it no cursor can be opened.
 	Describe changelog.Describer
+	// AwaitWrites, if set, waits a moment for the writes that have begun here. An ordered write is logged after its
+	// vote, when other stores may already have logged its merge, and a cursor expects it by the next round.
+	AwaitWrites func()
 	// Nodes returns the reachable nodes, including this one, in a fixed order.
 	Nodes func() []ring.NodeID
 	// Request sends a request to another node's Serve. The error is ErrOldNode if that node has no change log.
@@ -64,11 +67,14 @@ func NewChangeLog(o ChangeLogOptions) *ChangeLog {
 	return &ChangeLog{o: o, readers: map[uint64]*logReader{}, progress: make(chan struct{})}
 }
 
-// Serve handles a poll. It does not block.
+// Serve handles a poll.
 func (s *ChangeLog) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	var q logRequest
 	if err := json.Unmarshal(payload, &q); err != nil {
 		return nil, fmt.Errorf("poll of the change log: %w", err)
+	}
+	if s.o.AwaitWrites != nil {
+		s.o.AwaitWrites()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -104,8 +104,8 @@ func (j *Journal) AddWrite(committed []engine.Change, acknowledged bool) {
 	}
 }
 
-// AddProposals adds the committed changes of serial commands.
-func (j *Journal) AddProposals(committed []engine.Proposal) {
+// AddProposals adds changes that a majority has voted on.
+func (j *Journal) AddProposals(kind Kind, committed []engine.Proposal) {
 	changes := make([]Change, len(committed))
 	for i, p := range committed {
 		changes[i] = Change{Key: p.Key, Encoding: p.Encoding}
@@ -113,7 +113,7 @@ func (j *Journal) AddProposals(committed []engine.Proposal) {
 			changes[i].Form = Delta
 		}
 	}
-	j.Add(Written, changes)
+	j.Add(kind, changes)
 }
 
 // Seal makes the records up to a time readable, and drops the oldest beyond limit bytes. All ordinary writes with

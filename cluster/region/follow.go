@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/journal"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/internal/mutant"
 	"github.com/kindredkv/kindred/internal/throttle"
@@ -207,7 +208,7 @@ func (s *source) awaitDependencies(ctx context.Context, records []journal.Record
 	}
 }
 
-// appliedByStore returns up to when the writes of the stores in active regions have been applied.
+// appliedByStore returns up to when the writes of the stores in active regions have been applied, by prefix.
 func (s *source) appliedByStore(except *source) map[causal.Node]causal.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,7 +216,7 @@ func (s *source) appliedByStore(except *source) map[causal.Node]causal.Time {
 	for _, other := range s.sources {
 		if other != except && min(time.Since(other.active), time.Since(s.resumed)) < dependencyWait {
 			for _, store := range other.position.Stores {
-				applied[store] = other.applied
+				applied[engine.StorePrefix(store)] = other.applied
 			}
 		}
 	}
@@ -225,7 +226,7 @@ func (s *source) appliedByStore(except *source) map[causal.Node]causal.Time {
 func isAhead(r *journal.Record, applied map[causal.Node]causal.Time) bool {
 	for i := range r.Changes {
 		for _, e := range r.Changes[i].Context() {
-			if upTo, ok := applied[e.Node]; ok && e.Time > upTo {
+			if upTo, ok := applied[engine.StorePrefix(e.Node)]; ok && e.Time > upTo {
 				return true
 			}
 		}

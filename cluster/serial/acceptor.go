@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -31,171 +30,112 @@ func (r register) decide(q *voteRequest) (register, bool) {
 	return r, false
 }
 
-// castVote answers a leader, which may be this node. It does not block.
-func (s *Service) castVote(p *pendingVote) {
-	switch {
-	case p.phase == phaseConfirm && len(p.keys) == 0:
-		p.respond(s.decide(p, time.Now()))
-	case p.phase == phaseConfirm || p.entry.size() > largeEntry:
-		s.start(func() { s.voteSlowly(p) })
-	default:
-		if first := s.votes.add(p); first {
-			s.start(s.voteInGroups)
-		}
-	}
-}
-
 // pendingVote is a request at an acceptor.
 type pendingVote struct {
 	voteRequest
-	atLeader bool
 	viewID   uint64
 	deadline time.Time
 	respond  func(vote)
+	// atLeader is set for the leader's own vote, and hasPrevious if its store is known to have the previous changes.
+	atLeader, hasPrevious bool
+	vote                  vote
 }
 
-// voteInGroups decides the queued requests in order. Those that arrive during one sync share the next.
-func (s *Service) voteInGroups() {
-	for group := s.votes.take(nil); len(group) > 0; group = s.votes.take(group) {
-		s.answer(s.prepareStore(group)...)
+// castVote answers a leader, which may be this node. It does not block.
+func (s *Service) castVote(p *pendingVote) {
+	if entered := s.enter(); !entered {
+		p.respond(vote{})
+	} else if p.entry.size() > largeEntry {
+		s.resume(func() { s.decideAndApply(p) })
+	} else {
+		s.decideAndApply(p)
 	}
 }
 
-// prepareStore runs a group in the store, and returns the requests for which that is now ready. The others get workers.
-func (s *Service) prepareStore(group []*pendingVote) (ready []*pendingVote) {
-	s.voteTasks = slices.Grow(s.voteTasks[:0], len(group))[:len(group)]
-	defer clear(s.voteTasks)
-	tasks, now := make([]*engine.Task, 0, len(group)), time.Now()
-	for i, p := range group {
-		if task := &s.voteTasks[i]; p.needsStore() && now.Before(p.deadline) {
-			task.Slot, task.Func = p.slot, p
-			tasks = append(tasks, task)
-		}
+func (s *Service) decideAndApply(p *pendingVote) {
+	g := s.view.Load().groupOf(p.slot)
+	leader := g.view.nodes[p.ballot.store]
+	p.vote = s.decide(g, leader, p)
+	p.vote.voter, p.vote.full = voter{s.Self, s.Peers.NeedsBootstrap()}, s.Store.DiskNearlyFull()
+	if !p.vote.granted || p.phase == phaseConfirm {
+		s.sendVote(p)
+		return
 	}
-	s.do(tasks...)
-	ready = group[:0]
-	for i, p := range group {
-		if s.voteTasks[i].Err == nil {
-			ready = append(ready, p)
-		} else {
-			s.start(func() { s.voteSlowly(p) })
-		}
+	a := s.newApplication(leader)
+	if p.phase == phaseAccept && !p.hasPrevious && !mutant.Breaks("skips-predecessor") {
+		a.add(p.entry.previous)
 	}
-	return ready
+	chosen := p.leaderVoted && !p.atLeader && g.isQuorum([]voter{{node: leader}, p.vote.voter})
+	if p.phase == phaseAccept && (chosen || mutant.Breaks("acceptor-applies-at-once")) {
+		a.add(p.entry.changes)
+	}
+	s.Coordinator.Merging(leader, 1)
+	a.start(p.slot, func(missing []object.Slot, err error) {
+		s.Coordinator.Merging(leader, -1)
+		// A bootstrap may have copied the store under a later view, before it had the changes.
+		p.vote.missing, p.vote.granted = missing, err == nil && s.hasView(p.viewID)
+		if s.Ordinary || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
+			(p.phase == phaseAccept && mutant.Breaks("accept-not-synced")) {
+			s.sendVote(p)
+		} else if first := s.unsynced.add(p); first {
+			s.resume(s.syncVotes)
+		}
+	})
 }
 
-func (p *pendingVote) needsStore() bool {
-	return p.phase == phaseAccept && (p.entry.hasChanges() || p.entry.intent != nil)
-}
-
-// predecessor returns the changes that the store must have before the entry is accepted.
-func (p *pendingVote) predecessor() []engine.Proposal {
-	switch {
-	case mutant.Breaks("skips-predecessor"):
-		return nil
-	case mutant.Breaks("acceptor-applies-at-once"):
-		return slices.Concat(p.entry.previous, p.entry.changes)
-	case p.atLeader: // it has applied them before it proposed the entry
-		return nil
+// decide applies a request to the registers. Requests past their deadline are refused, because reaping relies on a
+// bound on the age of changes, and so are changes from too far in the future to be applied.
+func (s *Service) decide(g *group, leader ring.NodeID, p *pendingVote) vote {
+	now := time.Now()
+	if !now.Before(p.deadline) || (p.phase == phasePrepare && s.incumbent(g, leader) != "") ||
+		s.Store.ObserveTime(p.newest) != nil {
+		return vote{}
 	}
-	return p.entry.previous
-}
-
-// Run applies the predecessor's changes, and checks that the store could apply the entry's own. It fails if something
-// must be fetched first.
-func (p *pendingVote) Run(access *engine.Access) {
-	checked{committed{changes: p.predecessor()}}.Run(access)
-	requireApplicable(access, p.entry.uncommitted())
-}
-
-// voteSlowly decides a request on its own, and fetches what the store misses for it.
-func (s *Service) voteSlowly(p *pendingVote) {
-	if p.needsStore() && time.Now().Before(p.deadline) {
-		leader := s.view.Load().nodes[p.ballot.store]
-		err := s.apply(p.slot, leader, p.predecessor())
-		if err == nil {
-			err = s.makeApplicable(leader, p.entry.uncommitted())
-		}
-		if err != nil {
-			p.respond(vote{})
-			return
-		}
-	}
-	s.answer(p)
-}
-
-// answer decides requests for which the store is ready, syncs it, and responds. Requests past their deadline are
-// refused, because reaping relies on a bound on the age of changes.
-func (s *Service) answer(group ...*pendingVote) {
-	votes, mustSync := make([]vote, len(group)), false
-	for i, p := range group {
-		challenges := p.phase == phasePrepare && s.incumbent(p.slot, s.view.Load().nodes[p.ballot.store]) != ""
-		if now := time.Now(); !challenges && now.Before(p.deadline) {
-			votes[i] = s.describeStore(p, s.decide(p, now))
-		}
-		if votes[i].granted && p.phase != phaseConfirm {
-			votes[i].granted = s.registers.persist(p.slot) == nil
-		}
-		if votes[i].granted && p.phase == phaseAccept && s.ReplicaJournal.On() {
-			s.ReplicaJournal.AddProposals(p.entry.previous)
-		}
-		mustSync = mustSync || (p.phase == phasePrepare && !mutant.Breaks("promise-not-synced")) ||
-			(p.phase == phaseAccept && !mutant.Breaks("accept-not-synced"))
-	}
-	if mustSync {
-		if err := s.Store.Sync(); err != nil {
-			clear(votes)
-		}
-	}
-	s.Batching.Hold()
-	defer s.Batching.Release()
-	for i, p := range group {
-		p.respond(votes[i])
-	}
-}
-
-// decide applies a request to the register in memory. The view is checked under the lock, so that no vote of an
-// earlier view follows a copy of the registers.
-func (s *Service) decide(q *pendingVote, now time.Time) vote {
-	v := vote{voter: voter{s.Self, s.Peers.NeedsBootstrap()}}
 	s.registers.mu.Lock()
 	defer s.registers.mu.Unlock()
-	a := s.registers.of(q.slot)
-	after, granted := a.decide(&q.voteRequest)
-	v.promised = a.promised
-	if !granted || !s.hasView(q.viewID) {
-		return v
+	// The view is checked under the lock, so that no vote of an earlier one follows a copy of the registers.
+	if g.view != s.view.Load() || !s.hasView(p.viewID) {
+		return vote{}
 	}
-	if after != a.register {
-		s.registers.set(row{q.slot, after}, now)
-	}
-	if q.phase == phasePrepare {
-		v.accepted = a.accepted
-	}
-	v.granted, a.heard = true, now
-	return v
+	return s.registers.vote(g.Slots, &p.voteRequest, now)
 }
 
-// describeStore adds to a vote what the leader needs to know of the store.
-func (s *Service) describeStore(p *pendingVote, v vote) vote {
-	if p.describesStore() {
-		v.root = s.root(p.slot)
+// syncVotes syncs the store and sends the waiting votes. Those that arrive during one sync share the next.
+func (s *Service) syncVotes() {
+	for all := s.unsynced.take(nil); len(all) > 0; all = s.unsynced.take(all) {
+		err := s.Store.Sync()
+		s.Coordinator.Hold()
+		for _, p := range all {
+			p.vote.granted = p.vote.granted && err == nil
+			s.sendVote(p)
+		}
+		s.Coordinator.Release()
 	}
-	for _, key := range p.keys {
-		context, err := s.contextOf(key)
-		v.contexts, v.granted = append(v.contexts, context), v.granted && err == nil
-	}
-	return v
 }
 
-// incumbent returns the leader that a challenger should leave in place, or "": one that precedes it in the preference
-// list, and is active. Without this rule, two primaries that cannot reach each other would keep deposing each other.
-func (s *Service) incumbent(slot object.Slot, challenger ring.NodeID) ring.NodeID {
-	v, a := s.view.Load(), s.registers.get(slot)
-	leader, primaries := v.nodes[a.promised.store], v.table.Primaries(slot)
-	rank := slices.Index(primaries, leader)
-	if rank < 0 || rank >= slices.Index(primaries, challenger) || time.Since(a.heard) >= silentTicks*s.tick() ||
-		!s.responsive(leader) {
+func (s *Service) sendVote(p *pendingVote) {
+	defer s.leave()
+	for _, slot := range p.compare {
+		tree := s.Store.Tree(slot)
+		p.vote.roots = append(p.vote.roots, tree.Root())
+	}
+	p.respond(p.vote)
+}
+
+// incumbent returns the active leader that a challenger should leave in place, or "": one that precedes it in the
+// preference list or, if this node cannot call the challenger, any. Without this rule, two primaries that cannot reach
+// each other would keep deposing each other.
+func (s *Service) incumbent(g *group, challenger ring.NodeID) ring.NodeID {
+	preferred, active := g.Primaries[:max(0, slices.Index(g.Primaries, challenger))], silentTicks*s.tick()
+	if !s.responsive(challenger) {
+		preferred, active = g.Primaries, s.timeout()/4
+	}
+	if len(preferred) == 0 {
+		return ""
+	}
+	r, heard := s.registers.get(g.Slots[0])
+	leader := g.view.nodes[r.promised.store]
+	if !slices.Contains(preferred, leader) || time.Since(heard) >= active || !s.responsive(leader) {
 		return ""
 	}
 	return leader

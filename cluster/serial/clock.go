@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
@@ -18,21 +19,20 @@ type clockCheck struct {
 	accepted atomic.Int64
 }
 
-// maxJump is the largest jump that goes unnoticed, and so the longest time for which one can block a slot.
+// maxJump is the largest jump that goes unnoticed, and so the longest time for which one can block a group.
 const maxJump = time.Second
 
-// offset returns the newest time of an entry's changes minus the monotonic clock, in milliseconds. It is 0 if there is
-// no entry or no change.
-func (c *clockCheck) offset(e *entry) int64 {
-	if e == nil {
-		return 0
-	}
-	var newest causal.Time
-	for _, change := range e.uncommitted() {
-		_, context, _ := contextsOf(change) // no acceptor votes for a malformed change
+// offset returns the newest time of an entry minus the monotonic clock, in milliseconds. It is 0 if that time is.
+func (c *clockCheck) offset(newest causal.Time) int64 {
+	return max(0, newest.Milliseconds()-time.Since(c.started).Milliseconds())
+}
+
+func newestOf(changes []engine.Proposal) (newest causal.Time) {
+	for _, change := range changes {
+		_, context, _ := contextsOf(change)
 		newest = max(newest, context.Newest())
 	}
-	return max(0, newest.Milliseconds()-time.Since(c.started).Milliseconds())
+	return newest
 }
 
 func (c *clockCheck) jumped(offset int64) bool {

@@ -1,9 +1,9 @@
 package serial
 
 import (
-	"cmp"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -18,85 +18,76 @@ func (s *Service) Possible(choice ring.Quorum) bool {
 // Matches reports whether a key is under a pattern.
 func (s *Service) Matches(key object.Key) bool { return s.view.Load().matches(key) }
 
-// batchWindow is how many slots of one batch run at a time, so that a long pipeline does not crowd out other clients.
-const batchWindow = 64
+// Quiet reports whether this node is the origin of no running command or transaction that may write.
+func (s *Service) Quiet() bool { return s.writing.Load() == 0 }
 
-// Execute runs at least one command serially, those of each slot in order. It does not block, and calls done once,
-// but not from within this call.
+// Execute runs at least one command, those of each slot in order. They must have the same quorum. It does not block,
+// and calls done once, but not from within this call.
 func (s *Service) Execute(batch []*coordinator.Command, done func()) {
-	jobs := jobsOf(batch)
-	var finished, left atomic.Int64
-	left.Store(int64(len(jobs)) + 1)
-	ended := func() {
-		if next := int(finished.Add(1)) + batchWindow - 1; next < len(jobs) {
-			s.schedule(jobs[next])
+	writing := int64(0)
+	if writes(batch) {
+		writing = 1
+	}
+	s.writing.Add(writing)
+	s.sendCommands(request{op: opRun, commands: batch, by: batch[0].By}, time.Now(), func() {
+		for _, c := range batch {
+			if c.Err != nil {
+				s.counters.countFailure(c.Err)
+			}
 		}
+		s.counters.commands.Add(uint64(len(batch)))
+		s.writing.Add(-writing)
+		done()
+	})
+}
+
+// sendCommands sends each group's leader its part of a request's commands.
+func (s *Service) sendCommands(all request, began time.Time, done func()) {
+	var left atomic.Int64
+	left.Store(1)
+	ended := func(d *delivery) {
+		d.readOutcomes()
 		if left.Add(-1) == 0 {
 			done()
 		}
 	}
-	for _, j := range jobs {
-		j.done = ended
-	}
-	for _, j := range jobs[:min(len(jobs), batchWindow)] {
-		s.schedule(j)
+	for part := range byGroup(s.view.Load(), all.commands, func(c *coordinator.Command) object.Slot { return c.Slot }) {
+		d := &delivery{s: s, request: all, done: ended, began: began}
+		d.commands, d.slots, d.quorum = part, slotsOfCommands(part), s.quorumOf(part[0].Quorum, writes(part))
+		left.Add(1)
+		d.start()
 	}
 	if left.Add(-1) == 0 {
 		s.resume(done)
 	}
 }
 
-// jobsOf returns a job for each slot of a batch.
-func jobsOf(batch []*coordinator.Command) (jobs []*job) {
-	bySlot := map[object.Slot]*job{}
-	for _, c := range batch {
-		j := bySlot[c.Slot]
-		if j == nil {
-			j = &job{slots: []object.Slot{c.Slot}}
-			jobs, bySlot[c.Slot] = append(jobs, j), j
+func (d *delivery) readOutcomes() {
+	err := d.err
+	if err == nil && len(d.response.payload) > 0 {
+		if coordinator.ReadOutcomes(d.response.payload, d.commands) != nil {
+			err = coordinator.ErrIndeterminate
 		}
-		j.commands = append(j.commands, c)
 	}
-	return jobs
+	for i := 0; err != nil && i < len(d.commands); i++ {
+		d.commands[i].Reply, d.commands[i].Err = d.commands[i].Reply[:0], err
+	}
 }
 
-// sendCommands has the leader run the commands of a group, as one request, and then ends the group.
-func (s *Service) sendCommands(group []*job) {
-	id, err := s.newID()
-	if err != nil {
-		s.refuseGroup(group, err)
-		return
+func resetOutcomes(commands []*coordinator.Command) {
+	for _, c := range commands {
+		c.Reply, c.Err = c.Reply[:0], nil
 	}
-	q := request{op: opRun, slot: group[0].slots[0], id: id, commands: slices.Clip(group[0].commands)}
-	for _, j := range group[1:] {
-		q.commands = append(q.commands, j.commands...)
-	}
-	s.deliver(q, func(d *delivery) { s.endGroup(group, d.readOutcomes()) })
 }
 
-func (d *delivery) readOutcomes() error {
-	if d.err != nil {
-		return d.err
+func slotsOfCommands(commands []*coordinator.Command) []object.Slot {
+	slots := make([]object.Slot, len(commands))
+	for i, c := range commands {
+		slots[i] = c.Slot
 	}
-	if err := coordinator.ReadOutcomes(d.response.payload, d.commands); err != nil {
-		return coordinator.ErrIndeterminate // the session has not kept the replies
-	}
-	return nil
+	return slices.Compact(slots)
 }
 
 func writes(commands []*coordinator.Command) bool {
 	return slices.ContainsFunc(commands, func(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 })
-}
-
-// replays reports whether the commands of a request come from a replication stream.
-func replays(commands []*coordinator.Command) bool { return commands[0].Mode&coordinator.Replay != 0 }
-
-func compareKeys(a, b object.Key) int {
-	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Name, b.Name))
-}
-
-// distinct sorts keys and removes duplicates.
-func distinct(keys []object.Key) []object.Key {
-	slices.SortFunc(keys, compareKeys)
-	return slices.Compact(keys)
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
@@ -15,7 +14,7 @@ import (
 // CopyFrom merges a primary's registers of some slots into this node's. A bootstrap calls it before it fetches that
 // primary's objects. The primary responds only under this node's view, and so votes in no earlier view afterwards.
 func (s *Service) CopyFrom(id ring.NodeID, slots *engine.SlotSet) error {
-	if s.Peers.SpeaksOnlyBelow(string(id), transport.VersionSerial) {
+	if s.Peers.SpeaksOnlyBelow(string(id), s.versionFor(kindCopy)) {
 		return nil // it has never voted
 	}
 	payload := appendList(nil, slices.Collect(slots.All()), appendSlot)
@@ -27,13 +26,11 @@ func (s *Service) CopyFrom(id ring.NodeID, slots *engine.SlotSet) error {
 	if err != nil || mutant.Breaks("bootstrap-without-registers") {
 		return err
 	}
-	for _, theirs := range rows {
-		// The bootstrap syncs the store before it ends.
-		if err := s.registers.merge(theirs); err != nil {
-			return err
+	return s.registers.update(func() { // the bootstrap syncs the store before it ends
+		for _, theirs := range rows {
+			s.registers.merge(theirs)
 		}
-	}
-	return nil
+	})
 }
 
 func (s *Service) serveCopy(payload []byte, respond func(response)) error {
@@ -47,9 +44,12 @@ func (s *Service) serveCopy(payload []byte, respond func(response)) error {
 			return
 		}
 		var rows []row
-		for _, slot := range slots {
-			if a := s.registers.get(slot); a.promised != (ballot{}) {
-				rows = append(rows, row{slot, a.register})
+		wanted := setOf(slots)
+		for _, r := range s.registers.rows() {
+			r.slots = slices.DeleteFunc(slices.Clone(r.slots), func(slot object.Slot) bool { return !wanted.Has(slot) })
+			if len(r.slots) > 0 {
+				r.accepted = r.accepted.only(r.slots)
+				rows = append(rows, r)
 			}
 		}
 		respond(response{payload: appendList(nil, rows, appendRow)})

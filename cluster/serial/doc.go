@@ -1,11 +1,12 @@
-// Package serial runs commands and transactions with strict serializability. Each slot is a Paxos register kept by its
-// primaries, and a change enters a store only after a majority of them has accepted it. DESIGN.md has the rules.
+// Package serial orders commands and transactions by consensus. Each replica group has a Paxos register, and a change
+// enters a store only after a majority has accepted it. DESIGN.md has the rules.
 //
-// A node has three roles. A command passes through them in this order:
+// A node has two Services: one for serial keys, and one for the ordered writes of ordinary keys (ordinary.go). In each
+// it has three roles, which a command passes through in this order:
 //
-//	origin    receives it from a client: commands.go, txn.go, scheduler.go, send.go
-//	leader    runs it and proposes its changes: leader.go, leader_ops.go, leader_commands.go, proposer.go, round.go
-//	acceptor  votes: acceptor.go, objects.go
+//	origin    receives it from a client: commands.go or txn.go, then send.go
+//	leader    runs it, proposes its changes: leader.go, term.go, term_commands.go or term_txn.go, batch.go, round.go
+//	acceptor  votes, and applies the changes: acceptor.go, registers.go, apply.go
 //
-// recovery.go finishes what failed nodes have left, and copy.go moves registers in ring changes.
+// takeover.go begins a term, recovery.go finishes what failed nodes have left, and copy.go serves ring changes.
 package serial

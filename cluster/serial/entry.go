@@ -3,7 +3,6 @@ package serial
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -11,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// ballot identifies one period of leadership of a slot.
+// ballot identifies one period of leadership.
 type ballot struct {
 	counter uint64
 	store   causal.Node
@@ -21,27 +20,32 @@ func (b ballot) compare(o ballot) int {
 	return cmp.Or(cmp.Compare(b.counter, o.counter), cmp.Compare(b.store, o.store))
 }
 
-// requestID identifies a batch of commands, or one attempt of a transaction. A store's numbers only grow.
+// requestID identifies a request, or one attempt of a transaction. A store's numbers only grow.
 type requestID struct {
 	store  causal.Node
 	number causal.Time
 }
 
-// entry is the value of a slot's register. It is immutable once proposed, and so are its slices.
+// entry is the value of a register. It is immutable once proposed. Everything in it either belongs to one slot or holds
+// for all, so entries can be split and combined when a ring change regroups the slots.
 type entry struct {
 	ballot ballot
 	seq    uint64
-	// previous holds the changes of the entry before, which are committed. An acceptor applies them before it accepts.
+
+	// previous holds committed changes that a majority of the stores may not have yet.
 	previous []engine.Proposal
-	// changes are committed once a majority has accepted this entry.
+	// changes are committed once a majority has accepted this entry. Those of a slot are adjacent.
 	changes []engine.Proposal
 
-	intent    *intent // blocks the slot; usually nil
+	intents   []intent
 	decisions []decision
-	sessions  []session
+	results   []result
+	floors    []requestID // of each origin, the id below which requests are refused
+
+	encoded []byte // caches the encoding, if it is set
 }
 
-// intent holds a transaction's changes of a slot until its home slot has decided.
+// intent holds changes of a transaction until its home slot has decided, and blocks their slots.
 type intent struct {
 	txn     requestID
 	home    object.Slot
@@ -51,21 +55,9 @@ type intent struct {
 // decision records in the home slot that a transaction has committed, until its intents in other slots are resolved.
 type decision struct {
 	txn   requestID
+	home  object.Slot
 	slots []object.Slot
 }
-
-// session is the latest request of one origin that took effect. An origin has one request per slot in flight.
-type session struct {
-	id    requestID
-	reply []byte    // empty if it was too long to keep
-	since time.Time // when this process learned of a long reply
-}
-
-const (
-	// A reply of up to shortReply bytes stays in its session, and one of up to longReply while it may be retried.
-	shortReply = 128
-	longReply  = 64 << 10
-)
 
 func (e *entry) compare(o *entry) int {
 	if mutant.Breaks("newest-by-number") {
@@ -74,76 +66,19 @@ func (e *entry) compare(o *entry) int {
 	return cmp.Or(e.ballot.compare(o.ballot), cmp.Compare(e.seq, o.seq))
 }
 
-// next returns the successor of a committed entry, without changes.
-func (e *entry) next() *entry {
-	n := *e
-	n.previous, n.changes = e.changes, nil
-	return &n
-}
-
 // hasChanges reports whether stores may have to apply changes of the entry.
 func (e *entry) hasChanges() bool { return len(e.previous)+len(e.changes) > 0 }
 
 // idle reports whether the entry can stay in a register indefinitely.
 func (e *entry) idle() bool {
-	return !e.hasChanges() && e.intent == nil && len(e.decisions) == 0 &&
-		!slices.ContainsFunc(e.sessions, func(s session) bool { return len(s.reply) > shortReply })
-}
-
-// uncommitted returns the changes that a later leader may have to commit.
-func (e *entry) uncommitted() []engine.Proposal {
-	if e.intent == nil {
-		return e.changes
-	}
-	return slices.Concat(e.changes, e.intent.changes)
+	return !e.hasChanges() && len(e.intents)+len(e.decisions) == 0 && e.resultBytes() <= shortResult
 }
 
 // names reports whether the entry has a change of a key.
 func (e *entry) names(key object.Key) bool {
 	is := func(p engine.Proposal) bool { return p.Key == key }
-	return slices.ContainsFunc(e.previous, is) || slices.ContainsFunc(e.uncommitted(), is)
-}
-
-// sessionOf returns an origin's session, which is zero if it has none.
-func (e *entry) sessionOf(store causal.Node) session {
-	for _, s := range e.sessions {
-		if s.id.store == store && !mutant.Breaks("retry-ignores-session") {
-			return s
-		}
-	}
-	return session{}
-}
-
-// record replaces an origin's session.
-func (e *entry) record(id requestID, reply []byte) {
-	if len(reply) > longReply {
-		reply = nil
-	}
-	others := slices.DeleteFunc(slices.Clone(e.sessions), func(s session) bool { return s.id.store == id.store })
-	e.sessions = append(others, newSession(id, reply))
-}
-
-// trim drops the sessions of stores that have left the view, and long replies beyond an age.
-func (e *entry) trim(v *view, age time.Duration) {
-	left := func(s session) bool { return v.nodes[s.id.store] == "" }
-	expired := func(s session) bool { return len(s.reply) > shortReply && time.Since(s.since) > age }
-	if !slices.ContainsFunc(e.sessions, left) && !slices.ContainsFunc(e.sessions, expired) {
-		return
-	}
-	e.sessions = slices.DeleteFunc(slices.Clone(e.sessions), left)
-	for i := range e.sessions {
-		if expired(e.sessions[i]) {
-			e.sessions[i].reply = nil
-		}
-	}
-}
-
-func newSession(id requestID, reply []byte) session {
-	s := session{id: id, reply: reply}
-	if len(reply) > shortReply {
-		s.since = time.Now()
-	}
-	return s
+	return slices.ContainsFunc(e.previous, is) || slices.ContainsFunc(e.changes, is) ||
+		slices.ContainsFunc(e.intents, func(i intent) bool { return slices.ContainsFunc(i.changes, is) })
 }
 
 // decided reports whether the entry records that a transaction has committed.
@@ -151,19 +86,51 @@ func (e *entry) decided(txn requestID) bool {
 	return slices.ContainsFunc(e.decisions, func(d decision) bool { return d.txn == txn })
 }
 
-// register is what an acceptor keeps on disk for a slot.
+// snapshot returns a copy that shares only the lists of changes.
+func (e *entry) snapshot() *entry {
+	return &entry{
+		ballot: e.ballot, seq: e.seq, previous: e.previous, changes: e.changes, intents: slices.Clone(e.intents),
+		decisions: slices.Clone(e.decisions), results: slices.Clone(e.results), floors: slices.Clone(e.floors),
+	}
+}
+
+// only returns the part of the entry that belongs to some slots.
+func (e *entry) only(slots []object.Slot) *entry {
+	has := setOf(slots).Has
+	part := &entry{
+		ballot: e.ballot, seq: e.seq, floors: e.floors,
+		previous: changesIn(e.previous, has), changes: changesIn(e.changes, has),
+		decisions: slices.DeleteFunc(slices.Clone(e.decisions), func(d decision) bool { return !has(d.home) }),
+	}
+	for _, i := range e.intents {
+		if i.changes = changesIn(i.changes, has); len(i.changes) > 0 {
+			part.intents = append(part.intents, i)
+		}
+	}
+	for _, r := range e.results {
+		if r = r.only(has); len(r.outcomes) > 0 {
+			part.results = append(part.results, r)
+		}
+	}
+	return part
+}
+
+// combine adds the entry of other slots.
+func (e *entry) combine(o *entry) {
+	e.seq = max(e.seq, o.seq)
+	e.previous, e.changes = append(e.previous, o.previous...), append(e.changes, o.changes...)
+	e.intents, e.decisions = append(e.intents, o.intents...), append(e.decisions, o.decisions...)
+	e.results = append(e.results, o.results...)
+	for _, floor := range o.floors {
+		e.raiseFloor(floor)
+	}
+}
+
+// register is what an acceptor keeps on disk.
 type register struct {
 	promised ballot
 	accepted *entry // never nil
 }
 
-// join returns the register that has the votes of both.
-func (r register) join(o register) register {
-	if o.promised.compare(r.promised) > 0 {
-		r.promised = o.promised
-	}
-	if o.accepted.compare(r.accepted) > 0 {
-		r.accepted = o.accepted
-	}
-	return r
-}
+// noEntry is the value of a register that has accepted nothing.
+var noEntry = &entry{}

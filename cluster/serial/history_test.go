@@ -13,20 +13,35 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// The keys are in two slots. One is under no pattern, one is long enough for deltas, and the values of one expire.
+// The keys are in three slots. That of neighbour is in the group of keyA until the ring changes. One key is under no
+// pattern, one is long enough for deltas, and the values of one expire.
 var (
-	keyA, keyB = object.Key{Name: "p{a}"}, object.Key{Name: "p{b}"}
-	unmatched  = object.Key{Name: "q{b}"}
-	padded     = object.Key{Name: "p{a}padded"}
-	lease      = object.Key{Name: "p{b}lease"}
-	keys       = [...]object.Key{keyA, keyB, unmatched, padded, lease}
+	keyA, keyB, neighbour = findKeys()
+	unmatched             = object.Key{Name: "q" + keyB.Name}
+	padded                = object.Key{Name: keyA.Name + "padded"}
+	lease                 = object.Key{Name: keyB.Name + "lease"}
+	keys                  = [...]object.Key{keyB, keyA, neighbour, unmatched, padded, lease}
 )
+
+func findKeys() (a, b, neighbour object.Key) {
+	together := func(table *ring.Table, a, b object.Key) bool {
+		return table.Groups().Of[a.Slot()] == table.Groups().Of[b.Slot()]
+	}
+	key := func(i int) object.Key { return object.Key{Name: fmt.Sprintf("p{%d}", i)} }
+	for i := 0; ; i++ {
+		a, b, neighbour = key(i), key(i+1), key(i+2)
+		if !together(three, a, b) && together(three, a, neighbour) && !together(filling, a, neighbour) {
+			return a, b, neighbour
+		}
+	}
+}
 
 const (
 	paddedBytes = 300
@@ -89,13 +104,22 @@ func (toyRunner) Run(access *engine.Access, c *coordinator.Command) {
 	c.Reply = append(c.Reply, step{string(c.Args[0]), c.Key(1), string(c.Args[2])}.run(access)...)
 }
 
+// pipeline runs steps as one batch of commands.
+func (p *process) pipeline(steps []step) (batch []*coordinator.Command) {
+	for _, s := range steps {
+		batch = append(batch, s.command())
+	}
+	done := make(chan struct{})
+	p.service.Execute(batch, func() { close(done) })
+	<-done
+	return batch
+}
+
 // do runs one step as a command, or several as a transaction.
 func (p *process) do(steps ...step) (replies []string, err error) {
 	done := make(chan struct{})
 	if len(steps) == 1 {
-		c := steps[0].command()
-		p.service.Execute([]*coordinator.Command{c}, func() { close(done) })
-		<-done
+		c := p.pipeline(steps)[0]
 		return []string{string(c.Reply)}, c.Err
 	}
 	txn := &transaction.Txn{Func: funcOf(func(access *engine.Access) {
@@ -106,7 +130,9 @@ func (p *process) do(steps ...step) (replies []string, err error) {
 		}
 	})}
 	for _, s := range steps {
-		txn.Keys = distinct(append(txn.Keys, s.key))
+		if !slices.Contains(txn.Keys, s.key) {
+			txn.Keys = append(txn.Keys, s.key)
+		}
 	}
 	p.service.RunTxn(txn, func() { close(done) })
 	<-done
@@ -146,24 +172,40 @@ type history struct {
 	ops []porcupine.Operation
 }
 
-// do runs steps at a node and records them. A refusal is not recorded, so any effect of it is a violation.
+// do runs steps at a node and records them.
 func (h *history) do(node int, steps ...step) error {
-	o := porcupine.Operation{ClientId: node, Input: steps, Call: h.clock.Add(1), Return: math.MaxInt64}
+	call := h.clock.Add(1)
 	replies, err := h.w.processOf(node).do(steps...)
+	h.record(porcupine.Operation{ClientId: node, Input: steps, Call: call}, replies, err)
+	return err
+}
+
+// pipeline is do for steps that are separate commands.
+func (h *history) pipeline(node int, steps []step) {
+	call := h.clock.Add(1)
+	for i, c := range h.w.processOf(node).pipeline(steps) {
+		o := porcupine.Operation{ClientId: node, Input: steps[i : i+1], Call: call}
+		h.record(o, []string{string(c.Reply)}, c.Err)
+	}
+}
+
+// record adds an operation. A refusal is left out, so any effect of it is a violation.
+func (h *history) record(o porcupine.Operation, replies []string, err error) {
+	o.Return = math.MaxInt64
 	switch {
 	case err == nil:
 		o.Output, o.Return = replies, h.clock.Add(1)
-	case errors.Is(err, coordinator.ErrClusterDown), errors.Is(err, coordinator.ErrClosed):
-		return err
+	case errors.Is(err, coordinator.ErrClusterDown), errors.Is(err, coordinator.ErrClosed),
+		errors.Is(err, coordinator.ErrUnordered):
+		return
 	case errors.Is(err, coordinator.ErrNoQuorum):
 		h.unknown.Add(1)
 	default:
-		h.w.t.Errorf("%v: %v", steps, err)
+		h.w.t.Errorf("%v: %v", o.Input, err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops = append(h.ops, o)
-	return err
 }
 
 // notLinearizable is in the output of a test that has found a violation.
@@ -186,10 +228,10 @@ func (h *history) finish(name string) {
 			defer w.t.Errorf("%s: without faults, reading %s fails: %v", name, key.Name, err)
 		}
 	}
-	isBusy := func(n *node) bool { return w.processOf(n.index).service.registers.countBusy() > 0 }
+	isBusy := func(n *node) bool { return w.processOf(n.index).busy() }
 	for began := time.Now(); slices.ContainsFunc(w.nodes[:], isBusy); time.Sleep(leaderDelay) {
 		if time.Since(began) > 5*time.Second {
-			w.t.Errorf("%s: the registers do not become idle", name)
+			w.t.Errorf("%s: the nodes do not become idle", name)
 			break
 		}
 	}

@@ -1,240 +1,147 @@
 package serial
 
 import (
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine"
 )
 
-// leader serves the requests for one slot, one batch at a time. It has no goroutine: whoever brings a request, or the
-// last vote of a round, takes the next step. Only steps that may block get a worker.
+// leader serves the requests for one replica group. It has no goroutine: events are posted to it, and whoever posts the
+// first runs all. Only steps that may block get a worker.
 type leader struct {
-	s        *Service
-	slot     object.Slot
-	arrived  mailbox[*pending]
-	events   atomic.Int32 // see advance
-	busy     atomic.Bool  // a takeover or a batch is under way, and owns the fields below
-	watched  atomic.Bool  // the watchdog is going to call check
-	checking atomic.Bool  // see checkHolder
+	s *Service
+	*group
+	events mailbox[func()]
+	// rival is the counter of a promise for which an acceptor has refused its vote, even after its round; or 0.
+	rival atomic.Uint64
+	full  atomic.Uint64 // a bit for each replica whose latest vote has reported a full disk
 
-	queue   []*pending
-	term    *term     // nil unless this node leads
-	blocked time.Time // since when all requests have waited for a transaction, or zero
+	// Only events use the remaining fields, and those of the term.
+	term     *term      // nil unless this node leads
+	early    []*pending // those that wait for a takeover, which is under way exactly if there are any
+	counter  uint64     // of the latest ballot that this node has tried
+	abstains time.Time  // until when this node leaves the group to others
+	stopped  bool       // the store must not be used
+	// forgotten caches sums of engine.Forgotten.
+	forgotten struct {
+		inAll   uint64
+		inGroup uint32
+	}
 }
 
 // pending is a request at a leader.
 type pending struct {
 	*request
+	local    bool // the commands are the client's own, so the response needs no payload
+	arrived  time.Time
 	deadline time.Time // it is not started afterwards
 	respond  func(response)
+
+	entered bool   // the request has entered the coordinator's gate
+	waited  bool   // it has since found its slots blocked
+	counted bool   // it is counted in Options.InFlight
+	phase   uint32 // of that count
+	alone   bool   // its commands run on a worker
+	run     *commandRun
+	lock    *lock // held for that run
+
+	outcome  status            // once its round is won
+	recalled bool              // an earlier attempt has made its changes
+	wrote    []engine.Proposal // includes its changes
 }
 
-func fail(batch []*pending, why status) {
-	for _, p := range batch {
-		p.respond(response{status: why})
+// submit queues a request at its group's leader, or relays it to the incumbent. It does not block.
+func (s *Service) submit(p *pending, deadline time.Time) {
+	g := s.view.Load().groupOfAll(p.slots)
+	if g == nil || (p.id != requestID{} && g.view.nodes[p.id.store] == "") {
+		p.respond(response{status: statusNotDone})
+		return
 	}
-}
-
-// submit queues an encoded request at its slot's leader, or relays it to the incumbent. It does not block.
-func (s *Service) submit(payload []byte, deadline time.Time, respond func(response)) error {
-	q, err := decode(payload, readRequest)
-	if err != nil {
-		return err
-	}
-	if to := s.incumbent(q.slot, s.Self); to != "" && !q.relayed {
+	if to := s.incumbent(g, s.Self); to != "" && !p.relayed {
+		q := *p.request
 		q.relayed = true
-		s.resume(func() { s.ask(to, kindRequest, appendRequest(nil, q), respond) })
-		return nil
+		s.resume(func() { s.attempt(to, &q, p.respond) })
+		return
 	}
-	l, ok := s.leaders.Load(q.slot)
-	if !ok {
-		l, _ = s.leaders.LoadOrStore(q.slot, &leader{s: s, slot: q.slot})
-	}
-	// A request that waits too long is refused while its origin still listens.
-	l.(*leader).add(&pending{q, deadline.Add(-s.timeout() / 4), respond})
-	return nil
+	p.alone = p.op == opRun && (p.size() > largeEntry || p.commands[0].Mode&coordinator.Replay != 0)
+	p.arrived = time.Now()
+	p.deadline = deadline.Add(-s.timeout() / 4) // so that its origin still listens to a refusal
+	g.leader.post(func() { g.leader.arrive(p) })
 }
 
-func (l *leader) add(p *pending) {
-	l.arrived.add(p)
-	l.advance()
-}
-
-// advance takes a step after an event. If a step is running, even further up this stack, its caller takes another.
-func (l *leader) advance() {
-	for more := l.events.Add(1) == 1; more; more = l.events.Add(-1) > 0 {
-		if !l.busy.Load() {
-			l.step()
+// post runs an event after the earlier ones. If one is running, even further up this stack, its caller does that.
+func (l *leader) post(event func()) {
+	if first := l.events.add(event); !first {
+		return
+	}
+	entered := l.s.enter()
+	if entered {
+		defer l.s.leave()
+	}
+	l.stopped = !entered
+	for all := l.events.take(nil); len(all) > 0; all = l.events.take(all) {
+		for _, event := range all {
+			event()
 		}
 	}
 }
 
-// step starts a takeover or a batch, if there is a request.
-func (l *leader) step() {
-	l.queue = l.arrived.moveTo(l.queue)
-	if len(l.queue) == 0 {
+func (l *leader) arrive(p *pending) {
+	if t := l.term; t != nil && t.batch == nil && !t.valid() {
+		t.end()
+	}
+	if l.term != nil {
+		l.term.noteProgress(p.request)
+	}
+	if p.op == opUnlock || p.op == opForget {
+		l.answer(p, response{})
 		return
 	}
-	if entered := l.s.enter(); !entered {
-		l.refuse(statusNotDone)
-		return
-	}
-	l.busy.Store(true)
-	v := l.s.view.Load()
-	switch why := l.s.mayLead(v, l.slot); {
+	switch why := l.mayLead(); {
 	case why != statusOK:
-		l.refuse(why)
-		l.end(nil)
-	case l.leads(v):
-		l.serve()
+		l.answer(p, response{status: why})
+	case l.term != nil:
+		l.term.admit(p)
 	default:
-		l.s.resume(func() { l.takeOver(v) })
+		l.early = append(l.early, p)
+		if len(l.early) == 1 {
+			l.takeOver()
+		}
 	}
 }
 
-// end ends what step has started. An error also ends the term.
-func (l *leader) end(err error) {
-	if err != nil {
-		l.term = nil
-	}
-	l.busy.Store(false)
-	l.s.leave()
-	l.advance()
-}
-
-func (l *leader) refuse(why status) {
-	fail(l.queue, why)
-	l.queue = nil
-}
-
-func (s *Service) mayLead(v *view, slot object.Slot) status {
-	switch {
-	case s.stopping(), s.Peers.NeedsBootstrap(), s.direct.Load() > 0, !slices.Contains(v.table.Primaries(slot), s.Self):
+func (l *leader) mayLead() status {
+	switch s := l.s; {
+	case l.stopped, s.stopping(), s.Peers.NeedsBootstrap(), s.direct.Load() > 0, l.view != s.view.Load(),
+		!slices.Contains(l.Primaries, s.Self), !l.abstains.IsZero() && time.Now().Before(l.abstains):
 		return statusNotDone
-	case !s.hasMajority(v, slot):
-		return statusNoMajority
+	case s.hasMajority(l.group):
+		return statusOK
+	case s.cutOff(l.group):
+		return statusDown
 	}
-	return statusOK
+	return statusNoMajority
 }
 
-// leads reports whether this node has a term, as far as it knows. A failed challenger's promise excludes its acceptor,
-// so a term is renewed once that costs no lock.
-func (l *leader) leads(v *view) bool {
-	t := l.term
-	return t != nil && t.view.id == v.id && t.ballot.compare(l.s.registers.get(l.slot).promised) >= 0 &&
-		(!t.outbid() || t.lock != nil)
+// answer ends a request. Its origin may reuse it at once.
+func (l *leader) answer(p *pending, r response) {
+	if p.entered {
+		l.s.Coordinator.Leave(p.slots)
+	}
+	if p.counted {
+		l.s.InFlight.End(p.phase)
+	}
+	if p.op == opRun && r.status == statusOK && !p.local {
+		r.payload = coordinator.AppendOutcomes(make([]byte, 0, usualOutcome*len(p.commands)), p.commands)
+	}
+	p.respond(r)
 }
 
-// takeOver begins a term and serves a batch in it. It blocks.
-func (l *leader) takeOver(v *view) {
-	above := l.s.registers.get(l.slot).promised.counter
-	if t := l.term; t != nil {
-		above = max(above, t.ballot.counter, t.rival.Load())
+func (l *leader) fail(why status, all ...*pending) {
+	for _, p := range all {
+		l.answer(p, response{status: why})
 	}
-	if l.s.Store.Standalone() {
-		above = ballot{counter: above}.reopened().counter
-	}
-	t, err := l.s.takeOver(v, l.slot, above)
-	switch {
-	case err == nil:
-		l.term = t
-		l.serve()
-		return
-	case errors.Is(err, errSlotClosed):
-		l.refuse(statusClosed)
-	default:
-		l.refuse(statusNotDone)
-	}
-	l.end(err)
-}
-
-// serve starts the next batch.
-func (l *leader) serve() {
-	batch := l.take()
-	if len(batch) == 0 {
-		l.wait()
-		return
-	}
-	l.blocked = time.Time{}
-	if batch[0].op == opSettle && l.term.lock != nil { // an abandoned lock would keep the term from being renewed
-		l.checkHolder()
-	}
-	l.term.serve(batch, l.end)
-}
-
-// take removes the first request that need not wait for a transaction, together with those that can share its round.
-func (l *leader) take() (batch []*pending) {
-	now, waiting := time.Now(), l.queue[:0]
-	for _, p := range l.queue {
-		switch {
-		case now.After(p.deadline) || (p.op == opRun && l.term.view.nodes[p.id.store] == ""):
-			p.respond(response{status: statusNotDone})
-		case len(batch) > 0 && !p.joins(batch), (p.op == opRun || p.op == opLock) && l.term.blocks(p.id):
-			waiting = append(waiting, p)
-		default:
-			batch = append(batch, p)
-		}
-	}
-	clear(l.queue[len(waiting):])
-	l.queue = waiting
-	return batch
-}
-
-// joins reports whether a request can share a round with others. Two of one origin cannot: one is a duplicate or stale.
-func (p *pending) joins(batch []*pending) bool {
-	return p.op == opRun && batch[0].op == opRun && replays(p.commands) == replays(batch[0].commands) &&
-		!slices.ContainsFunc(batch, func(o *pending) bool { return o.id.store == p.id.store })
-}
-
-// blocks reports whether another transaction holds the slot.
-func (t *term) blocks(id requestID) bool {
-	return (t.entry.intent != nil && !mutant.Breaks("intent-does-not-block")) || (t.lock != nil && t.lock.txn != id)
-}
-
-// wait ends a step that has found nothing to serve. The next follows with a request, or after a tick.
-func (l *leader) wait() {
-	switch {
-	case len(l.queue) == 0:
-		l.blocked = time.Time{}
-	case l.blocked.IsZero():
-		l.blocked = time.Now()
-	case time.Since(l.blocked) >= l.s.tick():
-		l.blocked = time.Now()
-		l.checkHolder()
-	}
-	l.busy.Store(false)
-	l.s.leave()
-	if before := l.watched.Swap(true); !before {
-		l.s.watchdog.watch(l)
-	}
-	if !l.arrived.empty() {
-		l.advance()
-	}
-}
-
-func (l *leader) check() bool {
-	l.watched.Store(false)
-	l.advance()
-	return false
-}
-
-// checkHolder releases the slot, in the background, if the transaction that holds it has failed.
-func (l *leader) checkHolder() {
-	if busy := l.checking.Swap(true); busy {
-		return
-	}
-	s, held, open := l.s, l.term.lock, l.term.entry.intent
-	s.start(func() {
-		defer l.checking.Store(false)
-		if open != nil {
-			s.recoverIntent(l.slot, open)
-		} else if running := s.isRunning(held.txn); !running {
-			unlock := &request{op: opUnlock, token: held.token}
-			l.add(&pending{unlock, time.Now().Add(s.timeout()), func(response) {}})
-		}
-	})
 }

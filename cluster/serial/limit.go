@@ -2,34 +2,38 @@ package serial
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// maxChanges bounds the bytes of one entry's changes. A takeover must be able to fetch and commit any entry.
-const maxChanges = 32 << 20
+// maxChanges bounds the bytes that a request or transaction changes. A takeover must be able to commit any entry.
+// Ordinary keys have a lower limit, because a large entry delays its whole group, and they have another way.
+const maxChanges, maxOrdinaryChanges = 32 << 20, 4 << 20
 
-var errTooLarge = errors.New("a serial write may change at most 32 MiB of one slot")
-
-// oversized returns the key of the largest change in a slot whose changes exceed maxChanges.
-func oversized(changes []engine.Proposal) (key object.Key, found bool) {
-	if sizeOf(changes) <= maxChanges {
-		return key, false
+func (s *Service) maxChanges() int {
+	if s.Ordinary {
+		return maxOrdinaryChanges
 	}
-	sizes, largest := map[object.Slot]int{}, 0
-	for _, change := range changes {
-		sizes[change.Key.Slot()] += len(change.Encoding)
-	}
-	for _, change := range changes {
-		if len(change.Encoding) > largest && sizes[change.Key.Slot()] > maxChanges {
-			key, largest = change.Key, len(change.Encoding)
-		}
-	}
-	return key, largest > 0
+	return maxChanges
 }
 
-// largeEntry is the size above which an entry, a request or a reply gets a goroutine, so that it delays no other slot.
+var errTooLarge = errors.New("a serial write may change at most 32 MiB")
+
+// oversized returns the key that makes the outcome of Store.Propose too large for an entry, if there is one.
+func (s *Service) oversized(changes []engine.Proposal, err error) (key object.Key, found bool) {
+	if long, is := errors.AsType[engine.LongPatchError](err); is {
+		return long.Key, true
+	}
+	if sizeOf(changes) <= s.maxChanges() {
+		return key, false
+	}
+	largest := slices.MaxFunc(changes, func(a, b engine.Proposal) int { return len(a.Encoding) - len(b.Encoding) })
+	return largest.Key, true
+}
+
+// largeEntry is the size above which an entry, a request or a reply gets a goroutine, so that no event loop waits.
 const largeEntry = 256 << 10
 
 func sizeOf(changes []engine.Proposal) (bytes int) {
@@ -44,16 +48,18 @@ func (e *entry) size() int {
 	if e == nil {
 		return 0
 	}
-	return sizeOf(e.previous) + sizeOf(e.uncommitted())
+	bytes := sizeOf(e.previous) + sizeOf(e.changes)
+	for _, i := range e.intents {
+		bytes += sizeOf(i.changes)
+	}
+	return bytes
 }
 
 // size returns the bytes of a request's arguments and changes.
 func (q *request) size() int {
 	bytes := sizeOf(q.changes)
 	for _, c := range q.commands {
-		for _, arg := range c.Args {
-			bytes += len(arg)
-		}
+		bytes += c.Size()
 	}
 	return bytes
 }

@@ -1,7 +1,9 @@
 package serial
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine/object"
@@ -29,25 +31,24 @@ func (b ballot) reopened() ballot {
 
 // CloseSlots closes slots, if the cluster uses serial keys. A bootstrap calls it before the store counts again.
 func (s *Service) CloseSlots(slots []object.Slot) error {
-	if len(slots) == 0 || (len(s.view.Load().patterns) == 0 && s.registers.empty()) {
+	if len(slots) == 0 || (len(s.view.Load().patterns) == 0 && len(s.registers.rows()) == 0) {
 		return nil
 	}
 	s.Logger.Error("a majority of the stores was lost: serial keys are refused until RING ACCEPT-LOSS",
 		"slots", len(slots))
-	for _, slot := range slots {
-		if err := s.advanceEpoch(slot, false); err != nil {
-			return err
-		}
-	}
-	return s.Store.Sync()
+	return s.advanceEpoch(false, func() []*row { return s.registers.isolate(slices.Collect(setOf(slots).All())) })
 }
 
-// advanceEpoch moves a slot to its next epoch, if it is closed or open as given.
-func (s *Service) advanceEpoch(slot object.Slot, closed bool) error {
-	if promised := s.registers.get(slot).promised; promised.closed() == closed {
-		return s.registers.merge(row{slot, register{promised.nextEpoch(), noEntry}})
-	}
-	return nil
+// advanceEpoch durably moves rows to their next epoch, if they are closed or open as given.
+func (s *Service) advanceEpoch(closed bool, rows func() []*row) error {
+	err := s.registers.update(func() {
+		for _, r := range rows() {
+			if r.promised.closed() == closed {
+				s.registers.set(r, register{r.promised.nextEpoch(), r.accepted})
+			}
+		}
+	})
+	return cmp.Or(err, s.Store.Sync())
 }
 
 // AcceptLoss reopens the closed slots on all nodes. It may be repeated after an error.
@@ -66,10 +67,5 @@ func (s *Service) AcceptLoss() error {
 }
 
 func (s *Service) reopen() error {
-	for slot := range object.Slot(object.Slots) {
-		if err := s.advanceEpoch(slot, true); err != nil {
-			return err
-		}
-	}
-	return s.Store.Sync()
+	return s.advanceEpoch(true, func() []*row { return slices.Collect(s.registers.all) })
 }

@@ -2,75 +2,122 @@ package serial
 
 import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// The kinds of requests between nodes. They and the other numbers in this file are part of the peer protocol, since
-// transport.VersionSerial.
+// The kinds of requests between nodes. They and the other numbers in this file are part of the peer protocol.
 const (
-	kindRequest uint8 = 100 + iota // origin to leader: a request
-	kindVote                       // leader to acceptor: a voteRequest
-	kindRunning                    // to an origin: whether it still runs a transaction
-	kindCopy                       // bootstrapping node to acceptor: the registers of a set of slots
-	kindReopen                     // to an acceptor: an operator has accepted the loss of stores
+	kindSlotRequest uint8 = 100 + iota // refused: the kindRequest of nodes below transport.VersionOrdered
+	kindSlotVote                       // refused: their kindVote
+	kindRunning                        // to an origin: whether it still runs a transaction
+	kindCopy                           // bootstrapping node to acceptor: the registers of a set of slots
+	kindReopen                         // to an acceptor: an operator has accepted the loss of stores
+	kindRequest                        // origin to leader: a request
+	kindVote                           // leader to acceptor: a voteRequest
+
+	// ordinaryKinds is added to the kinds of the Service for ordinary keys.
+	ordinaryKinds uint8 = 10
 )
 
 // Handles reports whether a kind of request is for Service.Serve.
-func Handles(kind uint8) bool { return kind >= kindRequest && kind <= kindReopen }
+func Handles(kind uint8) bool { return kind >= kindSlotRequest && kind <= kindVote+ordinaryKinds }
 
-// op is what a request asks of a slot's leader.
+// IsOrdinary reports whether such a kind is for the Service for ordinary keys.
+func IsOrdinary(kind uint8) bool { return kind >= kindSlotRequest+ordinaryKinds }
+
+// op is what a request asks of a leader.
 type op uint8
 
 const (
 	opRun     op = iota // run commands
-	opLock              // lock the slot for a transaction, and return its keys
+	opLock              // lock the slots for a transaction, and return its keys
 	opTryLock           // likewise, but without waiting
 	opUnlock            // release the lock
-	opPrepare           // turn the lock into an intent or, without changes, validate and release it
-	opCommit            // home slot: commit the changes and record the decision
-	opApply             // commit the intent
-	opAbort             // drop the lock or the intent
+	opPrepare           // validate the lock, and turn it into an intent if there are changes
+	opCommit            // validate and release the lock; with changes, commit them and record the decision
+	opApply             // commit the intents
+	opAbort             // drop the lock or the intents
 	opOutcome           // home slot: report whether the transaction has committed, and otherwise abort it
-	opForget            // home slot: drop the decision
-	opSettle            // propose an entry without changes
+	opForget            // drop the transaction's decision, and finished results
+	opSettle            // propose an entry
 	ops
 )
 
-// lockToken identifies one grant of a slot's lock.
+// lockToken identifies one grant of a lock.
 type lockToken struct {
 	ballot ballot
 	grant  uint64
 }
 
-// request is a message to a slot's leader.
+// request is a message to a leader.
 type request struct {
-	op      op
-	slot    object.Slot
-	id      requestID
-	retry   bool // an earlier attempt may still take effect
-	relayed bool // another primary has passed it on
+	op     op
+	slots  []object.Slot // at least one, all of one group; those of commands may repeat
+	quorum ring.Quorum   // see Service.quorumOf
+	by     uint64        // as in coordinator.Command; not sent
+
+	id       requestID     // zero unless it must take effect once
+	floor    causal.Time   // the origin repeats no request below this number
+	finished []causal.Time // nor these, of which no other attempt exists; also transactions without intents
+	retry    bool          // an earlier attempt may still take effect
+	relayed  bool          // another primary has passed it on
 
 	commands []*coordinator.Command // opRun
-	keys     []object.Key           // opLock
-	token    lockToken              // opUnlock, opPrepare, opCommit
-	changes  []engine.Proposal      // opPrepare, opCommit
-	slots    []object.Slot          // opPrepare: the home slot; opCommit: the slots with intents
+
+	txn      requestID
+	token    lockToken
+	keys     []object.Key      // opLock
+	changes  []engine.Proposal // opPrepare, opCommit
+	home     object.Slot       // opPrepare, opCommit
+	others   []object.Slot     // opCommit: the slots with intents
+	recovers bool              // opApply: the sender is not the transaction's origin
+}
+
+func (q *request) locksSlots() bool { return q.op == opLock || q.op == opTryLock }
+func (q *request) readsKeys() bool  { return q.op == opRun || q.locksSlots() }
+
+// mayTakeEffect reports whether clients could notice the request if its response is lost.
+func (q *request) mayTakeEffect() bool {
+	return writes(q.commands) || (q.op == opCommit && len(q.changes) > 0)
+}
+
+func (q *request) writesStores() bool { return q.op == opApply || q.mayTakeEffect() }
+
+// allKeys yields the keys that the request names, some perhaps twice.
+func (q *request) allKeys(yield func(object.Key) bool) {
+	for _, c := range q.commands {
+		for key := range c.Keys {
+			if !yield(key) {
+				return
+			}
+		}
+	}
+	for _, key := range append(keysOf(q.changes), q.keys...) {
+		if !yield(key) {
+			return
+		}
+	}
 }
 
 // status is the outcome of a request.
 type status uint8
 
 const (
-	statusOK         status = iota
-	statusNotDone           // nothing was proposed; another attempt may succeed
-	statusNoMajority        // nothing was proposed, because too few acceptors are reachable
-	statusUnknown           // it may take effect
-	statusConflict          // the transaction does not hold the lock, or has aborted
-	statusTooLarge          // opLock: a key does not fit in a message
-	statusOtherView         // the nodes must exchange their member records first
-	statusClosed            // nothing was proposed, because the slot is closed: see loss.go
+	statusOK              status = iota
+	statusNotDone                // nothing was proposed; another attempt may succeed
+	statusNoMajority             // nothing was proposed, because too few acceptors respond
+	statusUnknown                // it may take effect
+	statusConflict               // the transaction does not hold the lock, or has aborted
+	statusTooLarge               // opLock: a key does not fit in a message
+	statusOtherView              // the nodes must exchange their member records first
+	statusClosed                 // nothing was proposed, because the slot is closed: see loss.go
+	statusDown                   // nothing was proposed, because too few nodes are even connected
+	statusUnordered              // nothing was proposed, and it is to be a leaderless write
+	statusUnderReplicated        // it is committed, but in too few stores
+	statusAbandoned              // not sent: statusUnknown, because the node is silent or slow
 )
 
 // response is a leader's answer to a request.
@@ -82,7 +129,8 @@ type response struct {
 // grant is the payload of the response to opLock.
 type grant struct {
 	token    lockToken
-	versions []version // of the request's keys
+	node     causal.Node // see leader.dotNode
+	versions []version   // of the request's keys
 }
 
 // version is a key at the leader.
@@ -95,30 +143,30 @@ type version struct {
 type phase uint8
 
 const (
-	phasePrepare phase = iota // promise the ballot, and return the accepted entry
+	phasePrepare phase = iota // promise the ballot, and return the accepted entries
 	phaseAccept               // accept the entry
-	phaseConfirm              // confirm that no higher ballot is promised, and return the contexts of the keys
+	phaseConfirm              // confirm that no higher ballot is promised
 	phases
 )
 
 // voteRequest is a message to an acceptor.
 type voteRequest struct {
-	phase  phase
-	slot   object.Slot
-	ballot ballot
-	entry  *entry
-	keys   []object.Key
+	phase       phase
+	slot        object.Slot // any of the group
+	ballot      ballot
+	entry       *entry
+	leaderVoted bool          // the leader has accepted the entry, and logged that
+	newest      causal.Time   // nothing new in the entry is later
+	compare     []object.Slot // whose Merkle roots are wanted
 }
-
-// describesStore reports whether the votes on a request say what their stores hold.
-func (q *voteRequest) describesStore() bool { return q.phase == phasePrepare || len(q.keys) > 0 }
 
 // vote is an acceptor's answer.
 type vote struct {
 	voter    // the node is not sent
 	granted  bool
+	full     bool // its disk is nearly full
 	promised ballot
-	accepted *entry           // phasePrepare
-	root     uint64           // of the slot's Merkle tree; see describesStore
-	contexts []causal.Context // phaseConfirm
+	rows     []row         // phasePrepare: the group's registers
+	missing  []object.Slot // phaseAccept: where it could not apply the committed changes
+	roots    []uint64      // of voteRequest.compare
 }

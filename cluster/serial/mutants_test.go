@@ -19,13 +19,16 @@ func TestMutants(t *testing.T) {
 		{"TestSchedules", notLinearizable, []string{
 			"accept-ignores-promise", "accept-not-synced", "leads-without-majority",
 			"applies-before-majority", "acceptor-applies-at-once", "replies-before-majority", "skips-predecessor",
-			"takes-own-entry", "trusts-own-store", "read-not-confirmed", "expiry-not-written", "retry-ignores-session",
-			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers", "lost-store-same-view",
+			"takes-own-entry", "trusts-own-store", "read-not-confirmed", "expiry-not-written", "retry-ignores-result",
+			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers",
 			"commit-without-lock", "intent-does-not-block", "takeover-drops-intent", "aborts-without-asking",
+			"split-drops-entry", "sends-before-own-vote",
 		}},
-		{"TestScenarios", "--- FAIL", []string{
+		{"Scenarios$", "--- FAIL", []string{
 			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded", "votes-first-after-jump",
 			"intent-without-lock", "reads-not-validated", "outcome-keeps-lock", "outcome-not-confirmed",
+			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
+			"lost-store-same-view",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

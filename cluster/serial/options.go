@@ -17,16 +17,20 @@ import (
 
 // Options are the dependencies of a Service.
 type Options struct {
-	Self     ring.NodeID
-	Settings func() coordinator.Settings
-	Peers    Peers
-	Store    Store
-	Runner   coordinator.Runner
-	// Batching lets the messages and commits between Hold and Release share writes.
-	Batching interface {
-		Hold()
-		Release()
-	}
+	Self        ring.NodeID
+	Settings    func() coordinator.Settings
+	Peers       Peers
+	Store       Store
+	Runner      coordinator.Runner
+	Coordinator Coordinator
+	// Ordinary makes this the Service for ordinary keys.
+	Ordinary bool
+	// InFlight counts writes from before they get their dots until they are in the journal.
+	InFlight *coordinator.InFlight
+	// Missed is as in coordinator.Options.
+	Missed func(peer ring.NodeID, slots *engine.SlotSet)
+	// Routed is told of each attempt to have a node run commands.
+	Routed func(commands []*coordinator.Command, to ring.NodeID, retry bool)
 	// Fetch merges a peer's copy of a key into the store.
 	Fetch func(peer ring.NodeID, key object.Key, done func(error))
 	// PublishEvents publishes the keyspace events of committed commands.
@@ -35,10 +39,24 @@ type Options struct {
 	ExpireCommand func(object.Key) *coordinator.Command
 	// KeepsExpired reports whether expired keys must stay, as while a followed Redis may still extend them.
 	KeepsExpired func() bool
-	// Journal, if set, receives the changes that this node commits as a leader, and ReplicaJournal those that it
-	// applies as an acceptor.
+	// Journal, if set, receives the changes of the commands and transactions that run here, and ReplicaJournal those
+	// that this node applies as an acceptor.
 	Journal, ReplicaJournal *journal.Journal
 	Logger                  *slog.Logger
+}
+
+// Coordinator is what a Service needs of a coordinator.Coordinator.
+type Coordinator interface {
+	Hold()
+	Release()
+	Refresh(commands []*coordinator.Command, done func())
+	Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool))
+	Merging(peer ring.NodeID, by int64)
+	TryEnter(slots []object.Slot) bool
+	Enter(slots []object.Slot, again bool, entered func())
+	Awaited(slots []object.Slot) bool
+	Leave(slots []object.Slot)
+	Block(keys []object.Key) (unblock func())
 }
 
 // Peers is what a Service needs of a peers.Peers.
@@ -51,6 +69,7 @@ type Peers interface {
 	Agree(peer ring.NodeID, done func(same bool))
 	SpeaksOnlyBelow(id string, version uint8) bool
 	AllSpeak(version uint8) bool
+	Process(id string) uint64
 
 	// Failure detection, which may be wrong.
 	FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) ring.NodeID
@@ -68,9 +87,13 @@ type Store interface {
 	ObserveTime(causal.Time) error
 	Timestamp() (causal.Time, error)
 
-	Propose(fn engine.Func, inScope func(object.Key) bool) ([]engine.Proposal, error)
-	TryPropose(fn engine.Func, inScope func(object.Key) bool) ([]engine.Proposal, error)
+	Propose(engine.Proposer) (engine.Proposed, error)
+	TryPropose(engine.Proposer) (engine.Proposed, error)
+	Forgotten() *engine.Forgotten
+	LogProposed(engine.Proposed)
 	Do(tasks []*engine.Task, done func()) bool
+	After(slot object.Slot, done func(error))
+	DiskNearlyFull() bool
 	Peek(object.Key) (*object.Object, error)
 	WholeEncoding(object.Key) ([]byte, error)
 	Tree(object.Slot) object.MerkleTree

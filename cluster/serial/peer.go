@@ -2,7 +2,6 @@ package serial
 
 import (
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -14,11 +13,14 @@ import (
 
 // call sends a request to a peer. If their views differ, they exchange member records before done is called.
 func (s *Service) call(v *view, to ring.NodeID, kind uint8, payload []byte, done func(response)) {
-	if s.Peers.SpeaksOnlyBelow(string(to), transport.VersionSerial) {
+	if s.Peers.SpeaksOnlyBelow(string(to), s.versionFor(kind)) {
 		done(response{status: statusNoMajority})
 		return
 	}
 	timeout := s.timeout() + transport.TransferTime(len(payload))
+	if s.Ordinary {
+		kind += ordinaryKinds
+	}
 	s.Peers.CallBy(string(to), kind, v.id, payload, timeout, func(r transport.Reply) {
 		switch {
 		case errors.Is(r.Err, transport.ErrNotSent):
@@ -33,6 +35,14 @@ func (s *Service) call(v *view, to ring.NodeID, kind uint8, payload []byte, done
 	})
 }
 
+// versionFor returns the first protocol version with a kind of request.
+func (s *Service) versionFor(kind uint8) uint8 {
+	if s.Ordinary || kind >= kindRequest {
+		return transport.VersionOrdered
+	}
+	return transport.VersionSerial
+}
+
 // silentTicks is for how many hedge delays a peer may answer nothing before it counts as failed.
 const silentTicks = 4
 
@@ -45,6 +55,39 @@ func (s *Service) maxSilence(id ring.NodeID) time.Duration {
 func (s *Service) responsive(id ring.NodeID) bool {
 	up, silence := s.Peers.Reach(string(id))
 	return id == s.Self || (up && (silence == 0 || silence < s.maxSilence(id)))
+}
+
+func (s *Service) connected(id ring.NodeID) bool {
+	up, _ := s.Peers.Reach(string(id))
+	return up || id == s.Self
+}
+
+func (s *Service) countConnected(nodes []ring.NodeID) (n int) {
+	for _, id := range nodes {
+		if s.connected(id) {
+			n++
+		}
+	}
+	return n
+}
+
+// cutOff reports whether this node is connected to no majority of a group's primaries.
+func (s *Service) cutOff(g *group) bool { return s.countConnected(g.Primaries) < g.majority() }
+
+// mayReachQuorum reports whether voters and those others that may still answer are a quorum.
+func (s *Service) mayReachQuorum(g *group, voters []voter, others []ring.NodeID, due time.Time) bool {
+	all := append(make([]voter, 0, 8), voters...)
+	for _, id := range others {
+		if s.mayAnswer(id, due) {
+			all = append(all, voter{id, s.Peers.IsBootstrapping(id)})
+		}
+	}
+	return g.isQuorum(all)
+}
+
+// hasMajority reports whether the responsive acceptors of a group are a quorum.
+func (s *Service) hasMajority(g *group) bool {
+	return s.mayReachQuorum(g, nil, g.Replicas, time.Time{})
 }
 
 // probe is called at each tick by a caller that has waited for a node since some time.
@@ -72,45 +115,3 @@ func (s *Service) mayAnswer(id ring.NodeID, due time.Time) bool {
 
 // overdue reports whether an answer has taken long enough for a check on its sender.
 func (s *Service) overdue(due time.Time) bool { return time.Since(due) >= s.tick()/2 }
-
-// expectation is the wait for one node's answer.
-type expectation struct {
-	s     *Service
-	from  ring.NodeID
-	due   time.Time
-	ended atomic.Bool
-	done  func(response)
-}
-
-// expect returns a function that passes its first response on to done. If the node fails before, or this one stops,
-// done gets statusUnknown instead.
-func (s *Service) expect(from ring.NodeID, due time.Time, done func(response)) func(response) {
-	e := &expectation{s: s, from: from, due: due, done: done}
-	s.watchdog.watch(e)
-	return e.end
-}
-
-func (e *expectation) end(r response) {
-	if before := e.ended.Swap(true); !before {
-		e.done(r)
-	}
-}
-
-func (e *expectation) check() bool {
-	switch {
-	case e.ended.Load():
-	case e.s.stopping():
-		e.end(response{status: statusUnknown})
-	case e.s.overdue(e.due):
-		e.s.probe(e.from, e.due)
-		if !e.s.responsive(e.from) {
-			e.end(response{status: statusUnknown})
-		}
-	}
-	return !e.ended.Load()
-}
-
-// ask is call, but does not wait for a peer that has stopped answering.
-func (s *Service) ask(to ring.NodeID, kind uint8, payload []byte, done func(response)) {
-	s.call(s.view.Load(), to, kind, payload, s.expect(to, dueAfter(payload), done))
-}

@@ -3,6 +3,7 @@ package serial
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -10,15 +11,16 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// A register keeps changes until two more entries have followed. When clients supply none, or the leader or an origin
-// has failed, the acceptors ask for them.
+// A register keeps changes until further entries have followed. When clients supply none, or the leader has failed, the
+// acceptors ask for them. A leader in turn ends the transactions whose origins have failed.
+
 const (
-	// leaderDelay is how long a slot's latest leader lets a register rest, and acceptorDelay how long the others do.
+	// leaderDelay is how long the latest leader lets a register rest, and acceptorDelay how long the others do.
 	leaderDelay   = 100 * time.Millisecond
 	acceptorDelay = 500 * time.Millisecond
 )
 
-// Run makes the registers of unused slots idle, until ctx is canceled.
+// Run makes the registers of unused groups idle, until ctx is canceled.
 func (s *Service) Run(ctx context.Context) {
 	for {
 		select {
@@ -26,73 +28,121 @@ func (s *Service) Run(ctx context.Context) {
 			return
 		case <-s.registers.wake:
 		}
-		for s.registers.countBusy() > 0 && ctx.Err() == nil {
-			s.Peers.Sleep(leaderDelay)
-			due := s.resting()
-			_ = inParallel(0, len(due), func(i int) error {
-				s.settle(due[i])
-				return ctx.Err()
+		for s.registers.countBusy() > 0 && s.Peers.Sleep(leaderDelay) {
+			for _, g := range s.resting() {
+				if before := g.settling.Swap(true); !before {
+					s.deliver(request{op: opSettle, slots: g.Slots[:1]}, func(*delivery) { g.settling.Store(false) })
+				}
+			}
+		}
+	}
+}
+
+// resting returns the groups of the busy registers that have not changed for a while. It empties those of slots that
+// have moved to other nodes.
+func (s *Service) resting() (due []*group) {
+	all := &s.registers
+	_ = all.update(func() { // an error stops the node
+		v := s.view.Load()
+		for r := range all.busy {
+			delay := acceptorDelay
+			if r.promised.store == s.Store.Node() {
+				delay = leaderDelay
+			}
+			if time.Since(r.written) < delay {
+				continue
+			}
+			for slots := range v.split(r.slots) {
+				if g := v.groupOf(slots[0]); slices.Contains(g.Replicas, s.Self) {
+					due = append(due, g)
+				} else if !v.table.Changing() {
+					all.set(all.isolate(slots)[0], register{r.promised, noEntry})
+				}
+			}
+		}
+	})
+	return due
+}
+
+// openTxn is a transaction with a lock, an intent or a decision at a leader.
+type openTxn struct {
+	ticks    int
+	checking bool
+	unblock  func() // see Coordinator.Block; nil without an intent
+}
+
+func (t *term) txn(id requestID) *openTxn {
+	if t.txns[id] == nil {
+		t.txns[id] = &openTxn{}
+	}
+	return t.txns[id]
+}
+
+func (o *openTxn) unblockReads() {
+	if o.unblock != nil {
+		o.unblock()
+		o.unblock = nil
+	}
+}
+
+// checkTxns is called at each tick. It asks whether the transactions that have been open for a while still run.
+func (t *term) checkTxns() {
+	open := map[requestID]bool{}
+	for _, held := range t.locks {
+		open[held.txn] = true
+	}
+	for _, i := range t.state.intents {
+		open[i.txn] = true
+	}
+	for _, d := range t.state.decisions {
+		open[d.txn] = true
+	}
+	delete(open, requestID{})
+	maps.DeleteFunc(t.txns, func(id requestID, txn *openTxn) bool { return !open[id] && txn.unblock == nil })
+	for id := range open {
+		txn := t.txn(id)
+		txn.ticks++
+		if !txn.checking && (txn.ticks%silentTicks == 2 || !t.s.responsive(t.view.nodes[id.store])) {
+			state := t.state.snapshot()
+			txn.checking = t.s.start(func() {
+				if running := t.s.isRunning(id); !running {
+					t.recoverTxn(id, state)
+				}
+				t.post(func() { txn.checking = false })
 			})
 		}
 	}
 }
 
-// resting returns the busy registers that have not changed for a while. It empties those of slots that have moved to
-// other nodes.
-func (s *Service) resting() (due []row) {
-	s.registers.mu.Lock()
-	defer s.registers.mu.Unlock()
-	v := s.view.Load()
-	for slot, a := range s.registers.busy {
-		delay := acceptorDelay
-		if a.promised.store == s.Store.Node() {
-			delay = leaderDelay
+// recoverTxn ends a transaction whose origin has failed, as its home slot decides. It blocks.
+func (t *term) recoverTxn(id requestID, state *entry) {
+	t.post(func() {
+		t.revoke(id, slices.Collect(maps.Keys(t.locks)))
+		t.step()
+	})
+	for _, i := range state.intents {
+		if i.txn != id {
+			continue
 		}
-		switch {
-		case time.Since(a.written) < delay:
-		case slices.Contains(v.acceptors(slot), s.Self):
-			due = append(due, row{slot, a.register})
-		case !v.table.Changing():
-			s.registers.set(row{slot, register{a.promised, noEntry}}, time.Now())
-			s.start(func() { _ = s.registers.persist(slot) }) // an error stops the node
+		q := request{op: opApply, slots: slotsOf(i.changes), txn: id, recovers: true}
+		err := t.s.outcome(i.home, id)
+		if errors.Is(err, errConflict) || mutant.Breaks("aborts-without-asking") {
+			q.op, err = opAbort, nil
 		}
-	}
-	return due
-}
-
-// settle takes a register one step towards idle. Failures are retried in the next pass.
-func (s *Service) settle(r row) {
-	if err := s.step(request{op: opSettle, slot: r.slot}); err != nil {
-		return
-	}
-	e := s.registers.get(r.slot).accepted
-	if e.intent != nil {
-		s.recoverIntent(r.slot, e.intent)
-	}
-	for _, d := range e.decisions {
-		// This acceptor's entry need not be committed, so the leader must confirm the decision.
-		if running := s.isRunning(d.txn); !running && s.outcome(r.slot, d.txn) == nil {
-			s.applyIntents(r.slot, d)
+		if err == nil {
+			_ = t.s.stepEach(q) // a later check repeats it
 		}
 	}
-}
-
-// recoverIntent resolves an intent whose origin has failed, as its home slot decides.
-func (s *Service) recoverIntent(slot object.Slot, i *intent) {
-	if running := s.isRunning(i.txn); running {
-		return
-	}
-	switch err := s.outcome(i.home, i.txn); {
-	case errors.Is(err, errConflict) || mutant.Breaks("aborts-without-asking"):
-		_ = s.step(request{op: opAbort, slot: slot, id: i.txn})
-	case err == nil:
-		_ = s.step(request{op: opApply, slot: slot, id: i.txn})
+	for _, d := range state.decisions {
+		if d.txn == id && t.s.outcome(d.home, id) == nil { // the decision may still have been under vote
+			_ = t.s.applyIntents(d, request{recovers: true})
+		}
 	}
 }
 
 // outcome returns nil if a transaction has committed, and errConflict if it never will or has no intents left.
 func (s *Service) outcome(home object.Slot, txn requestID) error {
-	return s.step(request{op: opOutcome, slot: home, id: txn})
+	return s.step(request{op: opOutcome, slots: []object.Slot{home}, txn: txn})
 }
 
 // isRunning asks a transaction's origin whether it still runs it. An origin that does not answer does not.
@@ -105,7 +155,8 @@ func (s *Service) isRunning(txn requestID) bool {
 	if !s.responsive(origin) {
 		return false
 	}
-	return await(func(done func(response)) { s.ask(origin, kindRunning, appendID(nil, txn), done) }).status == statusOK
+	r := await(func(done func(response)) { s.ask(origin, nil, kindRunning, appendID(nil, txn), done) })
+	return r.status == statusOK
 }
 
 func (s *Service) serveRunning(payload []byte, respond func(response)) error {
@@ -119,5 +170,6 @@ func (s *Service) serveRunning(payload []byte, respond func(response)) error {
 
 // Holds reports whether a register has a change of a key that may yet be applied. Its tombstone must then stay.
 func (s *Service) Holds(key object.Key) bool {
-	return s.registers.get(key.Slot()).accepted.names(key)
+	r, _ := s.registers.get(key.Slot())
+	return r.accepted.names(key)
 }

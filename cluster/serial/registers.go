@@ -1,6 +1,7 @@
 package serial
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,105 +12,126 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// metaPrefix and a slot's number name its register among the store's metadata.
-const metaPrefix = "serial/"
-
-// registers holds the registers of all slots that this node has voted on.
+// registers holds an acceptor's rows, and writes them to the store's metadata. A row's name is a prefix and its first
+// slot. After a crash stored rows may overlap, so they are loaded by merging.
 type registers struct {
-	store Store
-	wake  chan struct{} // signalled when a slot becomes busy
+	store  Store
+	prefix string
+	wake   chan struct{} // signalled when a row becomes busy
 
-	persisting sync.Mutex // orders the writes to the store, and guards buf
-	buf        []byte
-
-	mu    sync.Mutex // guards the fields below
-	slots map[object.Slot]*acceptor
-	busy  map[object.Slot]*acceptor // those whose entry is not idle
+	mu sync.Mutex // guards the fields below
+	partition
+	busy map[*row]bool // the rows whose entry is not idle
+	buf  []byte
 }
 
-// acceptor is this node's state of one slot.
-type acceptor struct {
-	register
-	name    string // in the store
-	busy    bool
-	written time.Time // when the register last changed
-	heard   time.Time // when the holder of the promise last had a vote granted
-}
-
-// noEntry is the value of a register that has accepted nothing.
-var noEntry = &entry{}
-
-func (all *registers) load(store Store) error {
-	all.store, all.wake = store, make(chan struct{}, 1)
-	all.slots, all.busy = map[object.Slot]*acceptor{}, map[object.Slot]*acceptor{}
-	return store.EachMeta(metaPrefix, func(name string, value []byte) error {
+func (all *registers) load(store Store, prefix string) error {
+	all.store, all.prefix, all.wake, all.busy = store, prefix, make(chan struct{}, 1), map[*row]bool{}
+	err := store.EachMeta(prefix, func(name string, value []byte) error {
 		r, err := decode(value, readRow)
 		if err != nil {
 			return fmt.Errorf("%w: register %s cannot be decoded", engine.ErrBroken, name)
 		}
-		all.set(r, time.Now())
+		all.merge(r)
 		return nil
 	})
-}
-
-// of returns a slot's acceptor, creating it if needed. mu must be held.
-func (all *registers) of(slot object.Slot) *acceptor {
-	a := all.slots[slot]
-	if a == nil {
-		a = &acceptor{register: register{accepted: noEntry}, name: metaPrefix + strconv.Itoa(int(slot))}
-		all.slots[slot] = a
+	if err != nil {
+		return err
 	}
-	return a
+	return all.persist(time.Now())
 }
 
-// get returns a copy of a slot's acceptor.
-func (all *registers) get(slot object.Slot) acceptor {
+// update calls f with mu held, and logs its changes.
+func (all *registers) update(f func()) error {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if a := all.slots[slot]; a != nil {
-		return *a
+	f()
+	return all.persist(time.Now())
+}
+
+// persist appends the changed rows to the store's log, without syncing that. The highest go first, so that the part of
+// a split row that keeps the name overwrites it last. mu must be held.
+func (all *registers) persist(now time.Time) (err error) {
+	slices.SortFunc(all.changed, func(a, b *row) int { return cmp.Compare(b.slots[0], a.slots[0]) })
+	for _, r := range slices.Compact(all.changed) {
+		if r.name == "" {
+			r.name, r.header = all.prefix+strconv.Itoa(int(r.slots[0])), appendRowHeader(nil, r.slots)
+		}
+		b := appendRegister(append(all.buf, r.header...), r.register)
+		if cap(b) <= largeEntry {
+			all.buf = b[:0]
+		}
+		err, r.written = cmp.Or(err, all.store.WriteMeta(r.name, b)), now
+		if r.accepted.idle() {
+			delete(all.busy, r)
+		} else if !all.busy[r] {
+			all.busy[r] = true
+			signal(all.wake)
+		}
 	}
-	return acceptor{register: register{accepted: noEntry}}
+	clear(all.changed)
+	all.changed = all.changed[:0]
+	return err
 }
 
-// set changes a register in memory. mu must be held.
-func (all *registers) set(r row, now time.Time) {
-	a, busy := all.of(r.slot), !r.accepted.idle()
-	switch {
-	case busy && !a.busy:
-		all.busy[r.slot] = a
-		signal(all.wake)
-	case !busy && a.busy:
-		delete(all.busy, r.slot)
+// vote decides a request for the slots of a group, all or none. mu must be held.
+func (all *registers) vote(slots []object.Slot, q *voteRequest, now time.Time) (v vote) {
+	rows := all.isolate(slots)
+	v.promised, v.granted = promiseOf(rows), all.persist(now) == nil
+	for _, r := range rows {
+		_, granted := register{v.promised, r.accepted}.decide(q)
+		v.granted = v.granted && granted
 	}
-	a.register, a.busy, a.written = r.register, busy, now
-}
-
-// persist appends a slot's current register to the store's log, without syncing that. A large one takes a while, so mu
-// is not held meanwhile.
-func (all *registers) persist(slot object.Slot) error {
-	all.persisting.Lock()
-	defer all.persisting.Unlock()
-	a := all.get(slot)
-	b := appendRow(slices.Grow(all.buf, entryOverhead+a.accepted.size()), row{slot, a.register})
-	if cap(b) <= largeEntry {
-		all.buf = b[:0]
+	if !v.granted {
+		return v
 	}
-	return all.store.WriteMeta(a.name, b)
+	var replaced []*row
+	if q.phase == phaseAccept && len(rows) > 1 {
+		replaced, rows = rows, []*row{all.add(slots, register{v.promised, noEntry})}
+	}
+	for _, r := range rows {
+		if after, _ := r.decide(q); after != r.register {
+			all.set(r, after)
+		}
+		if q.phase == phasePrepare {
+			v.rows = append(v.rows, *r)
+		}
+		r.heard = now
+	}
+	err := all.persist(now)
+	for _, r := range replaced {
+		delete(all.busy, r)
+		if r.name != rows[0].name {
+			err = cmp.Or(err, all.store.WriteMeta(r.name, nil))
+		}
+	}
+	v.granted = err == nil
+	return v
 }
 
-// merge adds another acceptor's votes to a register.
-func (all *registers) merge(theirs row) error {
-	all.mu.Lock()
-	all.set(row{theirs.slot, all.of(theirs.slot).join(theirs.register)}, time.Now())
-	all.mu.Unlock()
-	return all.persist(theirs.slot)
-}
-
-func (all *registers) empty() bool {
+// get returns a slot's register, and when its leader was last heard.
+func (all *registers) get(slot object.Slot) (register, time.Time) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	return len(all.slots) == 0
+	if r := all.of[slot]; r != nil {
+		return r.register, r.heard
+	}
+	return register{accepted: noEntry}, time.Time{}
+}
+
+func (all *registers) promised(slot object.Slot) ballot {
+	r, _ := all.get(slot)
+	return r.promised
+}
+
+// rows returns copies of all rows.
+func (all *registers) rows() (list []row) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for r := range all.all {
+		list = append(list, *r)
+	}
+	return list
 }
 
 func (all *registers) countBusy() int {

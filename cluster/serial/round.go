@@ -15,75 +15,102 @@ import (
 // errNoQuorum means that a round has failed.
 var errNoQuorum = errors.New("too few acceptors have voted")
 
-// round asks all acceptors of a slot for a vote. It ends when the votes are a quorum, or the responsive acceptors can
-// no longer make them one. Its methods do not block.
-type round struct {
-	t      *term
-	own    pendingVote // has the request
-	due    time.Time
-	offset int64 // see clockCheck
-	done   func(error)
+// ownVote is when the leader casts its vote in a round.
+type ownVote uint8
 
-	mu       sync.Mutex // guards the fields below
-	awaited  []ring.NodeID
-	voters   []voter
-	votes    []vote // those of the voters, unless they only say yes
-	withheld bool   // the own vote is cast when only that is missing
-	ended    bool
+const (
+	votesAlongside ownVote = iota // so that all acceptors sync at the same time
+	votesFirst                    // so that an acceptor which completes the quorum knows it
+	votesLast                     // see clockCheck
+)
+
+// round asks all acceptors of a group for a vote. It is won by a quorum that includes the leader, and lost when the
+// responsive acceptors can no longer make one. Its methods do not block.
+type round struct {
+	t     *term
+	own   pendingVote // has the request
+	order ownVote
+	// patient means that nobody who waits could turn to another leader, so silence alone does not lose the round.
+	patient bool
+	due     time.Time
+	done    func(error)
+
+	mu      sync.Mutex // guards the fields below until the round has ended
+	awaited []ring.NodeID
+	votes   []vote // those that are granted
+	ended   bool
 
 	awaitedBuf [3]ring.NodeID
-	votersBuf  [2]voter
+	votesBuf   [2]vote
 }
 
-// startRound starts a round. It may call done before it returns.
-func (t *term) startRound(q voteRequest, done func(error)) *round {
-	q.slot, q.ballot = t.slot, t.ballot
-	t.s.counters.rounds.Add(1)
-	r := &round{t: t, own: pendingVote{voteRequest: q, viewID: t.view.id, atLeader: true}, done: done}
-	if q.entry.size() > largeEntry {
-		t.s.resume(r.send)
+func (t *term) newRound(q voteRequest) *round {
+	q.slot, q.ballot = t.Slots[0], t.ballot
+	return &round{t: t, own: pendingVote{voteRequest: q, viewID: t.view.id, atLeader: true}}
+}
+
+// start starts the round. It may call done before it returns.
+func (r *round) start(done func(error)) {
+	s, size := r.t.s, r.own.entry.size()
+	s.counters.rounds.Add(1)
+	r.done, r.due = done, time.Now().Add(transport.TransferTime(size))
+	r.awaited, r.votes = append(r.awaitedBuf[:0], r.t.Replicas...), r.votesBuf[:0]
+	r.own.deadline, r.own.leaderVoted = r.due.Add(s.timeout()), r.order == votesFirst
+	if size > largeEntry {
+		s.resume(r.send)
 	} else {
 		r.send()
 	}
-	return r
-}
-
-// vote is the blocking form of startRound. It returns the votes of a quorum.
-func (t *term) vote(q voteRequest) ([]vote, error) {
-	var r *round
-	err := await(func(done func(error)) { r = t.startRound(q, done) })
-	return r.votes, err
 }
 
 func (r *round) send() {
-	s, q, acceptors := r.t.s, &r.own.voteRequest, r.t.view.acceptors(r.t.slot)
-	payload := appendVoteRequest(make([]byte, 0, entryOverhead+q.entry.size()), q)
-	r.due, r.offset = dueAfter(payload), s.clock.offset(q.entry)
-	r.own.deadline = r.due.Add(s.timeout())
+	s, order, payload := r.t.s, r.order, r.own.encode()
+	if order == votesFirst && r.own.entry != nil && mutant.Breaks("sends-before-own-vote") {
+		order, r.order = votesLast, votesLast
+	}
 	r.own.respond = func(v vote) {
 		v.node = s.Self
 		r.receive(v)
-	}
-	r.awaited, r.voters = append(r.awaitedBuf[:0], acceptors...), r.votersBuf[:0]
-	withheld := s.clock.jumped(r.offset) && len(acceptors) > 1 && !mutant.Breaks("votes-first-after-jump")
-	r.withheld = withheld
-	for _, id := range acceptors {
-		if id != s.Self {
-			s.call(r.t.view, id, kindVote, payload, func(answer response) { r.receive(voteOf(id, q, answer)) })
+		if order == votesFirst && v.granted {
+			r.askOthers(payload)
 		}
 	}
-	if !withheld {
+	s.watchdog.watch(r)
+	if order != votesFirst {
+		r.askOthers(payload)
+	}
+	if order != votesLast {
 		s.castVote(&r.own)
 	}
-	s.watchdog.watch(r)
+}
+
+func (r *round) askOthers(payload []byte) {
+	for _, id := range r.t.Replicas {
+		if id != r.t.s.Self {
+			r.t.s.call(r.t.view, id, kindVote, payload, func(answer response) { r.receive(r.voteOf(id, answer)) })
+		}
+	}
+}
+
+// voteOf decodes an acceptor's response. Any failure is a vote that is not granted.
+func (r *round) voteOf(id ring.NodeID, answer response) vote {
+	v, err := decode(answer.payload, readVote)
+	v.node = id
+	v.granted = v.granted && err == nil && answer.status == statusOK && len(v.roots) == len(r.own.compare) &&
+		(r.own.phase != phasePrepare || len(v.rows) > 0)
+	if e := r.own.entry; (!v.granted || v.incomplete) && e != nil && e.hasChanges() && r.t.s.connected(id) {
+		r.t.s.Missed(id, setOf(append(slotsOf(e.previous), slotsOf(e.changes)...)))
+	}
+	return v
 }
 
 // receive counts an acceptor's answer.
 func (r *round) receive(v vote) {
-	t, q := r.t, &r.own.voteRequest
-	if v.promised.compare(q.ballot) > 0 {
+	t := r.t
+	if v.promised.compare(r.own.ballot) > 0 {
 		t.rival.Store(v.promised.counter)
 	}
+	t.noteFull(v.node, v.full)
 	r.mu.Lock()
 	if r.ended {
 		r.mu.Unlock()
@@ -91,44 +118,32 @@ func (r *round) receive(v vote) {
 	}
 	r.awaited = slices.DeleteFunc(r.awaited, func(id ring.NodeID) bool { return id == v.node })
 	if v.granted {
-		r.voters = append(r.voters, v.voter)
-	}
-	if v.granted && q.describesStore() {
 		r.votes = append(r.votes, v)
 	}
 	won := r.won()
-	lost := !won && (!v.granted || len(r.awaited) == 0) && r.hopeless()
-	cast := r.withheld && t.view.isQuorum(t.slot, append(slices.Clip(r.voters), voter{node: t.s.Self}))
-	r.ended, r.withheld = won || lost, r.withheld && !cast
-	r.mu.Unlock()
-
+	ended := won && (len(r.awaited) == 0 || len(r.missing()) == 0) // a further store may have what one misses
+	if !won && (!v.granted || len(r.awaited) == 0) {
+		ended = (v.node == t.s.Self && !r.own.ballot.closed()) || r.hopeless()
+	}
+	cast := r.order == votesLast && t.isQuorum(append(r.voters(nil, nil), voter{node: t.s.Self}))
 	if cast {
+		r.order = votesAlongside
+	}
+	r.ended = ended
+	r.mu.Unlock()
+	if ended {
+		r.end(won)
+	} else if cast {
 		t.s.castVote(&r.own)
 	}
-	switch {
-	case won:
-		t.s.clock.accept(r.offset)
+}
+
+func (r *round) end(won bool) {
+	if won {
 		r.done(nil)
-	case lost:
+	} else {
 		r.done(errNoQuorum)
 	}
-}
-
-// won reports whether the votes are a quorum. mu must be held.
-func (r *round) won() bool {
-	if p := r.own.phase; p == phasePrepare && mutant.Breaks("leads-without-majority") ||
-		p == phaseAccept && mutant.Breaks("replies-before-majority") {
-		return len(r.voters) > 0
-	}
-	return r.t.view.isQuorum(r.t.slot, r.voters)
-}
-
-// hopeless reports whether it is not worth waiting for more votes. mu must be held.
-func (r *round) hopeless() bool {
-	s := r.t.s
-	longest := s.timeout() + transport.TransferTime(2*maxChanges) // calls without progress time out sooner
-	return s.stopping() || time.Since(r.due) > longest ||
-		!s.mayReachQuorum(r.t.view, r.t.slot, r.voters, r.awaited, r.due)
 }
 
 func (r *round) check() bool {
@@ -141,36 +156,71 @@ func (r *round) check() bool {
 	for _, id := range r.awaited {
 		s.probe(id, r.due)
 	}
-	lost := r.hopeless()
-	r.ended = lost
+	won := r.won()
+	ended := won || r.hopeless()
+	r.ended = ended
 	r.mu.Unlock()
-	if lost {
-		r.done(errNoQuorum)
+	if ended {
+		r.end(won)
 	}
-	return !lost
+	return !ended
 }
 
-// voteOf decodes an acceptor's response. Any failure is a vote that is not granted.
-func voteOf(id ring.NodeID, q *voteRequest, r response) vote {
-	v, err := decode(r.payload, readVote)
-	v.node = id
-	v.granted = v.granted && err == nil && r.status == statusOK && len(v.contexts) == len(q.keys) &&
-		(q.phase != phasePrepare || v.accepted != nil)
-	return v
-}
+// The remaining methods need mu, or that the round has ended.
 
-// mayReachQuorum reports whether voters and those others that may still answer are a quorum.
-func (s *Service) mayReachQuorum(v *view, slot object.Slot, voters []voter, others []ring.NodeID, due time.Time) bool {
-	all := append(make([]voter, 0, 8), voters...)
-	for _, id := range others {
-		if s.mayAnswer(id, due) {
-			all = append(all, voter{id, s.Peers.IsBootstrapping(id)})
+// voters appends those whose votes count. If counts is nil, all do.
+func (r *round) voters(list []voter, counts func(*vote) bool) []voter {
+	for i := range r.votes {
+		if counts == nil || counts(&r.votes[i]) {
+			list = append(list, r.votes[i].voter)
 		}
 	}
-	return v.isQuorum(slot, all)
+	return list
 }
 
-// hasMajority reports whether the responsive acceptors of a slot are a quorum.
-func (s *Service) hasMajority(v *view, slot object.Slot) bool {
-	return s.mayReachQuorum(v, slot, nil, v.acceptors(slot), time.Time{})
+// holds reports whether something is true of the votes of a quorum that includes the leader.
+func (r *round) holds(of func(*vote) bool) bool {
+	list := r.voters(make([]voter, 0, 8), of)
+	return slices.ContainsFunc(list, func(v voter) bool { return v.node == r.t.s.Self }) && r.t.isQuorum(list)
+}
+
+func (r *round) won() bool {
+	if p := r.own.phase; p == phasePrepare && mutant.Breaks("leads-without-majority") ||
+		p == phaseAccept && mutant.Breaks("replies-before-majority") {
+		return len(r.votes) > 0
+	}
+	return r.holds(nil)
+}
+
+// missing returns the slots whose changes too few stores have applied.
+func (r *round) missing() (slots []object.Slot) {
+	for i := range r.votes {
+		for _, slot := range r.votes[i].missing {
+			if !r.holds(func(v *vote) bool { return !slices.Contains(v.missing, slot) }) {
+				slots = append(slots, slot)
+			}
+		}
+	}
+	return slots
+}
+
+// equalSlots yields the compared slots in which a quorum of stores holds just what the leader's does.
+func (r *round) equalSlots(yield func(object.Slot) bool) {
+	for i, slot := range r.own.compare {
+		for _, one := range r.votes {
+			equal := func(v *vote) bool { return v.roots[i] == one.roots[i] }
+			if one.node == r.t.s.Self && r.holds(equal) && !yield(slot) {
+				return
+			}
+		}
+	}
+}
+
+// hopeless reports whether it is not worth waiting for more votes.
+func (r *round) hopeless() bool {
+	s := r.t.s
+	longest := s.timeout() + transport.TransferTime(2*maxChanges) // calls without progress time out sooner
+	waits := r.patient && len(r.votes)+len(r.awaited) == len(r.t.Replicas) && len(r.awaited) > 0
+	return s.stopping() || time.Since(r.due) > longest ||
+		(!waits && !s.mayReachQuorum(r.t.group, r.voters(nil, nil), r.awaited, r.due))
 }

@@ -60,7 +60,7 @@ func TestQuorumRule(t *testing.T) {
 		for i, id := range test.complete + test.incomplete {
 			voters = append(voters, voter{ring.NodeID(id), i >= len(test.complete)})
 		}
-		if got := (&view{table: test.table}).isQuorum(0, voters); got != test.want {
+		if got := (&group{Group: &test.table.Groups().All[0]}).isQuorum(voters); got != test.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

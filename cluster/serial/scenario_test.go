@@ -18,26 +18,31 @@ import (
 // TestScenarios has the interleavings that random schedules seldom reach. The nodes 0 to 2 are the primaries.
 func TestScenarios(t *testing.T) {
 	for name, run := range map[string]func(script){
-		"a read ends a minority's proposal":            readEndsProposal,
-		"a promise survives a crash":                   promiseSurvivesCrash,
-		"a retry without changes is final":             idleRetryIsFinal,
-		"an aborted transaction cannot go on":          abortIsFinal,
-		"a deposed home slot reports no outcome":       deposedHomeIsSilent,
-		"a slot that is only read is validated":        readsAreValidated,
-		"expiry can be suspended":                      expirySuspended,
-		"a batch may have more slots than run at once": longBatch,
-		"a write above the limit is refused alone":     oversizedWrite,
-		"a blocked slot delays no other":               blockedSlot,
-		"a command takes one round":                    oneRound,
-		"a clock far ahead does not block a slot":      clockFarAhead,
-		"a leader keeps no entry from the future":      clockJumps,
-		"a closed slot waits for the operator":         closedSlot,
-		"a tombstone stays while an entry names it":    entryHoldsTombstone,
-		"a minority acknowledges nothing":              minorityRefuses,
+		"a read ends a minority's proposal":              readEndsProposal,
+		"a promise survives a crash":                     promiseSurvivesCrash,
+		"a retry without changes is final":               idleRetryIsFinal,
+		"an aborted transaction cannot go on":            abortIsFinal,
+		"a deposed home slot reports no outcome":         deposedHomeIsSilent,
+		"a slot that is only read is validated":          readsAreValidated,
+		"expiry can be suspended":                        expirySuspended,
+		"a lost store ends the rounds under way":         lostStoreEndsRounds,
+		"a batch may have many slots":                    longBatch,
+		"a late attempt below the floor has no effect":   lateAttempt,
+		"a retry finds the results of regrouped slots":   regroupedRetry,
+		"a change stays until a majority has applied it": gapKeepsChange,
+		"a ring change does not tear a transaction":      regroupedTxn,
+		"a write above the limit is refused alone":       oversizedWrite,
+		"a blocked slot delays no other":                 blockedSlot,
+		"a command takes one round":                      oneRound,
+		"a clock far ahead does not block a slot":        clockFarAhead,
+		"a leader keeps no entry from the future":        clockJumps,
+		"a closed slot waits for the operator":           closedSlot,
+		"a tombstone stays while an entry names it":      entryHoldsTombstone,
+		"a minority acknowledges nothing":                minorityRefuses,
 	} {
 		t.Run(name, func(t *testing.T) {
 			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-				w := newWorld(t, all, 0, three)
+				w := newWorld(t, all, 0, three, false)
 				defer w.close()
 				run(script{w})
 			})
@@ -69,14 +74,19 @@ func (s script) want(leader int, q request, want status) response {
 	return r
 }
 
-func (s script) command(origin int, c step) request {
-	return request{op: opRun, slot: c.key.Slot(), id: s.id(origin), commands: []*coordinator.Command{c.command()}}
+func (s script) command(origin int, steps ...step) request {
+	q := request{op: opRun, id: s.id(origin)}
+	for _, c := range steps {
+		q.slots, q.commands = append(q.slots, c.key.Slot()), append(q.commands, c.command())
+	}
+	return q
 }
 
 func (s script) wantReply(leader int, c step, want string) {
 	s.t.Helper()
 	q := s.command(leader, c)
-	err := coordinator.ReadOutcomes(s.want(leader, q, statusOK).payload, q.commands)
+	s.want(leader, q, statusOK)
+	err := q.commands[0].Err
 	if got := string(q.commands[0].Reply); err != nil || got != want {
 		s.t.Fatalf("%v at node %d: %q, %v; want %q", c, leader, got, err, want)
 	}
@@ -84,11 +94,13 @@ func (s script) wantReply(leader int, c step, want string) {
 
 // lock locks keyA, and returns the request that commits a write of it, with an intent in another slot.
 func (s script) lock(leader int) request {
-	q := request{op: opLock, slot: keyA.Slot(), id: s.id(leader), keys: keys[:1], slots: []object.Slot{keyB.Slot()}}
+	q := request{op: opLock, slots: slotA, txn: s.id(leader), keys: []object.Key{keyA}}
+	s.service(leader).running.Store(q.txn, true)
 	g, _ := decode(s.want(leader, q, statusOK).payload, readGrant)
 	write := funcOf(func(access *engine.Access) { step{swap, keyA, "txn"}.run(access) })
-	q.changes, _ = s.nodes[leader].store.Propose(write, func(object.Key) bool { return true })
-	q.op, q.token = opCommit, g.token
+	proposed, _ := s.nodes[leader].store.Propose(write)
+	q.changes = proposed.Changes
+	q.op, q.id, q.token, q.home, q.others = opCommit, s.id(leader), g.token, keyA.Slot(), []object.Slot{keyB.Slot()}
 	return q
 }
 
@@ -97,12 +109,14 @@ func (q request) as(o op) request {
 	return q
 }
 
+var slotA = []object.Slot{keyA.Slot()}
+
 var getA, setA = step{get, keyA, ""}, step{swap, keyA, "x"}
 
 func readEndsProposal(s script) {
 	s.wantReply(0, step{swap, padded, "y"}, "") // so that the leader trusts its clock
 	for range 2 {                               // a takeover would propose an entry with changes again in any case
-		s.want(0, request{op: opSettle, slot: keyA.Slot()}, statusOK)
+		s.want(0, request{op: opSettle, slots: slotA}, statusOK)
 	}
 	s.isolate(0)
 	s.want(0, s.command(0, setA), statusUnknown)
@@ -111,15 +125,35 @@ func readEndsProposal(s script) {
 	s.wantReply(2, getA, "")
 }
 
+// acceptor returns a function that asks a node for a vote, under the view that it has now.
+func (s script) acceptor(node int) func(voteRequest) (granted bool) {
+	viewID := s.service(node).view.Load().id
+	return func(q voteRequest) bool {
+		return await(func(done func(vote)) {
+			deadline := time.Now().Add(time.Second)
+			s.service(node).castVote(&pendingVote{voteRequest: q, viewID: viewID, deadline: deadline, respond: done})
+		}).granted
+	}
+}
+
+// lostStoreEndsRounds has a request that is delayed until a store, which may have voted on it, is lost and rebuilt.
+func lostStoreEndsRounds(s script) {
+	ask := s.acceptor(2)
+	s.loseStore(s.nodes[1], three)
+	if granted := ask(voteRequest{phase: phasePrepare, ballot: ballot{counter: 1}}); granted {
+		s.t.Error("a vote that the new store has not copied can join one of the lost store")
+	}
+}
+
 func promiseSurvivesCrash(s script) {
-	s.wantReply(0, getA, "")
-	s.isolate(0)
-	commit := s.lock(1)
+	ask := s.acceptor(2)
+	low, high := ballot{counter: 1}, ballot{counter: 2}
+	promised := ask(voteRequest{phase: phasePrepare, ballot: high})
 	s.restart(s.nodes[2], func() {})
-	s.isolate(1)
-	s.want(0, s.command(0, setA), statusUnknown)
-	s.isolate(0)
-	s.want(1, commit, statusOK)
+	accepted := ask(voteRequest{phase: phaseAccept, ballot: low, entry: &entry{ballot: low}})
+	if !promised || accepted {
+		s.t.Errorf("promised: %t; accepted a lower ballot: %t", promised, accepted)
+	}
 }
 
 func idleRetryIsFinal(s script) {
@@ -129,7 +163,7 @@ func idleRetryIsFinal(s script) {
 	retry.retry = true
 	s.want(0, retry, statusOK)
 	s.wantReply(0, step{swap, keyA, ""}, "x")
-	s.want(0, first, statusOK)
+	s.want(0, first, statusUnknown)
 	s.wantReply(0, getA, "")
 }
 
@@ -139,6 +173,7 @@ func abortIsFinal(s script) {
 	s.want(0, commit.as(opLock), statusOK) // a late duplicate
 	s.want(0, commit, statusConflict)
 	s.want(0, commit.as(opPrepare), statusConflict)
+	s.service(0).running.Delete(commit.txn)
 	commit = s.lock(0)
 	s.want(0, commit.as(opOutcome), statusConflict)
 	s.want(0, commit, statusConflict)
@@ -149,7 +184,7 @@ func deposedHomeIsSilent(s script) {
 	s.isolate(0)
 	commit := s.lock(1)
 	s.want(1, commit, statusOK)
-	s.want(0, commit.as(opOutcome), statusUnknown)
+	s.want(0, commit.as(opOutcome), statusNotDone)
 	s.want(2, commit.as(opOutcome), statusOK)
 }
 
@@ -225,6 +260,7 @@ func closedSlot(s script) {
 		s.try(0, s.command(0, getA)) // ends its earlier term
 		s.wantReply(0, getA, "x")
 		s.isolate()
+		s.try(2, s.command(2, getA))
 		s.wantReply(2, getA, "x")
 	}
 }
@@ -232,7 +268,7 @@ func closedSlot(s script) {
 func entryHoldsTombstone(s script) {
 	s.wantReply(0, setA, "")
 	for _, want := range []bool{true, false} {
-		s.want(0, request{op: opSettle, slot: keyA.Slot()}, statusOK)
+		s.want(0, request{op: opSettle, slots: slotA}, statusOK)
 		if got := s.service(0).Holds(keyA); got != want || s.service(0).Holds(padded) {
 			s.t.Errorf("Holds is %t, want %t, and only for the written key", got, want)
 		}
@@ -265,7 +301,7 @@ func expirySuspended(s script) {
 }
 
 func longBatch(s script) {
-	for _, n := range []int{batchWindow, batchWindow + 1, 2 * maxRunning} {
+	for _, n := range []int{64, 2048} {
 		var batch []*coordinator.Command
 		for i := range n {
 			key := object.Key{Name: "p" + strconv.Itoa(i)}
@@ -301,14 +337,13 @@ func oversizedWrite(s script) {
 func blockedSlot(s script) {
 	s.wantReply(0, step{get, keyB, ""}, "")
 	commit := s.lock(0)
-	s.service(0).running.Store(commit.id, true)
 	q, answers := s.command(3, setA), make(chan response, 1)
 	s.service(0).attempt(idOf(0), &q, func(r response) { answers <- r })
-	s.wantReply(0, step{swap, keyB, "y"}, "")
+	s.wantReply(0, step{swap, neighbour, "y"}, "")
 	if len(answers) > 0 {
 		s.t.Fatal("a command has passed the lock")
 	}
-	s.service(0).running.Delete(commit.id)
+	s.service(0).running.Delete(commit.txn)
 	if r := <-answers; r.status != statusOK {
 		s.t.Errorf("after the transaction has ended, the status is %d", r.status)
 	}
@@ -318,7 +353,7 @@ func blockedSlot(s script) {
 // TestSoleAcceptor has every round end within the call that starts it, or with this node's own vote.
 func TestSoleAcceptor(t *testing.T) {
 	onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-		h := &history{w: newWorld(t, all, 1, tableOf(1, 0, ring.Member, ring.Member))}
+		h := &history{w: newWorld(t, all, 1, tableOf(1, 0, ring.Member, ring.Member), false)}
 		var clients sync.WaitGroup
 		for range 4 {
 			clients.Go(func() {
@@ -328,8 +363,8 @@ func TestSoleAcceptor(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		if len(h.ops) != 200 || h.unknown.Load() > 0 {
-			t.Errorf("%d of 200 were recorded, and %d are in doubt", len(h.ops), h.unknown.Load())
+		if len(h.ops) < 200 || h.unknown.Load() > 0 {
+			t.Errorf("%d of at least 200 were recorded, and %d are in doubt", len(h.ops), h.unknown.Load())
 		}
 		h.finish("one replica")
 	})

@@ -45,7 +45,7 @@ func TestSchedules(t *testing.T) {
 			}
 		}
 		t.Logf("%d commands and transactions were answered, and %d left in doubt", answered, unknown)
-		if answered < int64(n)*3*int64(len(keys)) {
+		if answered < int64(n)*15 {
 			t.Error("too few were answered during the faults")
 		}
 	})
@@ -91,7 +91,7 @@ func pick[T any](w *world, from ...T) T { return from[w.intN(len(from))] }
 
 func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	table := []*ring.Table{three, three, three, threeOfFive, five}[seed%5]
-	w := newWorld(t, all, seed, table)
+	w := newWorld(t, all, seed, table, seed%3 == 0)
 	chosen := odds{pick(w, 0, 3, 10, 25), pick(w, 0, 0, 5, 20), pick(w, 0, 5, 20), pick(w, 0, 10, 60)}
 	w.locked(func() { w.odds = chosen })
 	h, end := &history{w: w}, time.Now().Add(faultyFor)
@@ -103,7 +103,10 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 			}
 		})
 	}
-	used, longest := pick(w, keys[:1], keys[:2], keys[:2], keys[3:], keys[:]), pick(w, 1, 2, 3)
+	used, longest := pick(w, keys[:1], keys[:2], keys[1:3], keys[:3], keys[4:], keys[:]), pick(w, 1, 2, 3)
+	if w.ordinary { // a slower clock may revive an expired key
+		used = slices.DeleteFunc(slices.Clone(used), func(key object.Key) bool { return key == lease })
+	}
 	for range 4 {
 		repeat(pick[time.Duration](w, 5, 30), func() { h.doRandom(used, longest) })
 	}
@@ -141,7 +144,11 @@ func (h *history) doRandom(used []object.Key, longest int) {
 			steps[i] = step{get, key, ""}
 		}
 	}
-	_ = h.do(w.intN(machines), steps...)
+	if w.intN(3) == 0 {
+		h.pipeline(w.intN(machines), steps)
+	} else {
+		_ = h.do(w.intN(machines), steps...)
+	}
 }
 
 // isolate separates some nodes from the others, and heals all other links.
@@ -162,7 +169,7 @@ func (w *world) partition() {
 
 // bootstrap does for a node what package rebalance does: it copies registers and objects from a majority of primaries.
 func (w *world) bootstrap(n *node, table *ring.Table) {
-	for _, slot := range []object.Slot{keyA.Slot(), keyB.Slot()} {
+	for _, slot := range []object.Slot{keyA.Slot(), keyB.Slot(), neighbour.Slot()} {
 		primaries, copied := table.Primaries(slot), map[ring.NodeID]bool{}
 		for slices.Contains(table.Next(slot), idOf(n.index)) && len(copied) <= len(primaries)/2 {
 			if from := pick(w, primaries...); from != idOf(n.index) && !copied[from] && w.copySlot(n, from, slot) {
@@ -189,7 +196,7 @@ func (w *world) copySlot(n *node, from ring.NodeID, slot object.Slot) bool {
 
 func (w *world) loseStore(n *node, table *ring.Table) {
 	w.restart(n, func() {
-		n.erase()
+		defer n.erase()
 		w.locked(func() {
 			n.storeID, n.synced, n.incomplete = causal.Node(w.rng.Uint64()), map[string][]byte{}, true
 			w.addView(table)

@@ -1,6 +1,8 @@
 package serial
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,54 +12,33 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// job is the commands of one client for one slot, or a transaction.
+// job is a transaction at its origin.
 type job struct {
-	slots    []object.Slot // sorted
-	commands []*coordinator.Command
-	txn      *transaction.Txn
-	writes   bool
-	arrived  time.Time
-	done     func()
+	slots   []object.Slot // sorted
+	txn     *transaction.Txn
+	arrived time.Time
+	done    func()
 
-	behind int // the number of queues in which it is not first
+	reran    bool // this job, or the one before it, has had to run again
+	ranAlone bool // it has its own outcome
+	behind   int  // the number of queues in which it is not first
 }
 
-// fail sets the job's outcome.
-func (j *job) fail(err error) {
-	if j.txn != nil {
-		j.txn.Err = err
-	}
-	for _, c := range j.commands {
-		c.Err = err
-	}
-}
+// Limits of the transactions that run as one. One that aborts makes those before it run again, so after that has
+// happened, fewer are joined.
+const maxJoinedTxns, fewJoinedTxns, maxJoinedSlots = 32, 8, 1024
 
-// Limits of a group. A transaction that aborts makes the others of its group run again.
-const (
-	maxGroupJobs = 128
-	maxGroupTxns = 8
-)
-
-// joins reports whether a job can run as part of a group.
-func (j *job) joins(group []*job) bool {
-	first := group[0]
-	if j.txn == nil || first.txn == nil {
-		return j.txn == first.txn && len(group) < maxGroupJobs && replays(j.commands) == replays(first.commands)
-	}
-	return len(group) < maxGroupTxns && j.txn.Quorum == first.txn.Quorum && slices.Equal(j.slots, first.slots)
-}
-
-// scheduler orders an origin's jobs, so that it has one request per slot in flight. Jobs that wait for the same slots
-// then run as a group. A job enters all its queues at once, so there is no deadlock.
+// scheduler orders an origin's jobs, so that they do not compete for locks. Jobs that wait for each other then run
+// as one. A job enters all its queues at once, so there is no deadlock.
 type scheduler struct {
 	mu      sync.Mutex // guards the fields below, and behind of the jobs
 	queues  map[object.Slot][]*job
 	ready   []*job // first in all their queues, but not yet running
-	running int    // groups
+	running int    // attempts
 }
 
-// maxRunning bounds an origin's running groups. Under overload the others wait here, where that costs nothing, instead
-// of timing out in doubt.
+// maxRunning bounds an origin's running attempts. Under overload the others wait here, where that costs nothing,
+// instead of timing out in doubt.
 const maxRunning = 1024
 
 // admit counts a job that is first in all its queues as running, or reports false and keeps it. mu must be held.
@@ -89,33 +70,61 @@ func (q *scheduler) add(j *job) bool {
 	return q.admit(j)
 }
 
-// group returns a job that can start, with those that directly follow it in all its queues and can join it.
-func (q *scheduler) group(first *job) []*job {
+// joined returns a job that can start, and those that wait only for the jobs before them in the result.
+func (q *scheduler) joined(first *job) []*job {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	group := []*job{first}
-	for _, j := range q.queues[first.slots[0]][1:] {
-		notNext := func(slot object.Slot) bool { return q.queues[slot][len(group)] != j }
-		if !j.joins(group) || slices.ContainsFunc(j.slots, notNext) {
-			break
-		}
-		group = append(group, j)
+	jobs, limit, taken := []*job{first}, maxJoinedTxns, map[object.Slot]int{}
+	if first.reran {
+		limit = fewJoinedTxns
 	}
-	return group
+	for _, slot := range first.slots {
+		taken[slot]++
+	}
+	for i := 0; i < len(jobs); i++ {
+		for _, slot := range jobs[i].slots {
+			rest := q.queues[slot][taken[slot]:]
+			if len(rest) == 0 || len(jobs) == limit || len(taken)+len(rest[0].slots) > maxJoinedSlots {
+				continue
+			}
+			j := rest[0]
+			waits := slices.ContainsFunc(j.slots, func(s object.Slot) bool { return q.queues[s][taken[s]] != j })
+			if !waits && j.txn.Quorum == first.txn.Quorum {
+				jobs = append(jobs, j)
+				for _, s := range j.slots {
+					taken[s]++
+				}
+			}
+		}
+	}
+	return jobs
 }
 
-// remove removes a finished group, and returns the jobs that can start now.
-func (q *scheduler) remove(group []*job) (ready []*job) {
+func slotsOfJobs(jobs []*job) (slots []object.Slot) {
+	for _, j := range jobs {
+		slots = append(slots, j.slots...)
+	}
+	slices.Sort(slots)
+	return slices.Compact(slots)
+}
+
+// remove removes finished jobs, and returns the jobs that can start now.
+func (q *scheduler) remove(jobs []*job) (ready []*job) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, slot := range group[0].slots {
-		clear(q.queues[slot][:len(group)])
-		rest := q.queues[slot][len(group):]
+	for _, j := range jobs {
+		for _, slot := range j.slots {
+			queue := q.queues[slot]
+			queue[0], q.queues[slot] = nil, queue[1:]
+		}
+	}
+	for _, slot := range slotsOfJobs(jobs) {
+		rest := q.queues[slot]
 		if len(rest) == 0 {
 			delete(q.queues, slot)
 			continue
 		}
-		q.queues[slot] = rest
+		rest[0].reran = jobs[0].reran
 		rest[0].behind--
 		if rest[0].behind == 0 {
 			q.ready = append(q.ready, rest[0])
@@ -128,49 +137,52 @@ func (q *scheduler) remove(group []*job) (ready []*job) {
 	return ready
 }
 
-// Quiet reports whether this node is the origin of no running command or transaction that may write.
-func (s *Service) Quiet() bool { return s.writing.Load() == 0 }
-
 // schedule runs a job when its slots are free.
 func (s *Service) schedule(j *job) {
-	j.arrived, j.writes = time.Now(), writes(j.commands) || (j.txn != nil && !j.txn.ReadOnly)
-	if j.writes {
+	j.arrived = time.Now()
+	if !j.txn.ReadOnly {
 		s.writing.Add(1)
 	}
 	if ready := s.scheduler.add(j); ready {
-		s.startGroup(j)
+		s.startJobs(j)
 	}
 }
 
-func (s *Service) startGroup(first *job) {
-	switch {
-	case time.Since(first.arrived) > 2*s.timeout():
-		s.refuseGroup([]*job{first}, errBusy)
-	case first.txn == nil:
-		s.sendCommands(s.scheduler.group(first))
-	default:
-		run := func() {
-			group := s.scheduler.group(first)
-			s.endGroup(group, s.runTxns(group))
+func (s *Service) startJobs(first *job) {
+	started := s.start(func() {
+		if s.tooLate(first) {
+			s.endJobs([]*job{first}, errBusy)
+			return
 		}
-		if started := s.start(run); !started {
-			s.refuseGroup([]*job{first}, coordinator.ErrClosed)
+		jobs := s.scheduler.joined(first)
+		err := s.runTxns(jobs)
+		refused := errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrUnordered)
+		for i := 0; refused && i < len(jobs); i++ { // the cause may be a slot of another job
+			if j := jobs[i]; j.txn.Err == nil && len(j.slots) < len(slotsOfJobs(jobs)) && !s.tooLate(j) {
+				own := s.runTxns(jobs[i : i+1])
+				j.txn.Err, j.ranAlone = cmp.Or(j.txn.Err, own), true
+			}
 		}
+		s.endJobs(jobs, err)
+	})
+	if !started {
+		go s.endJobs([]*job{first}, coordinator.ErrClosed)
 	}
 }
 
-func (s *Service) refuseGroup(group []*job, err error) { s.resume(func() { s.endGroup(group, err) }) }
+func (s *Service) tooLate(j *job) bool { return time.Since(j.arrived) > 2*s.timeout() }
 
-func (s *Service) endGroup(group []*job, err error) {
-	for _, next := range s.scheduler.remove(group) {
-		s.startGroup(next)
+func (s *Service) endJobs(jobs []*job, err error) {
+	for _, next := range s.scheduler.remove(jobs) {
+		s.startJobs(next)
 	}
-	for _, j := range group {
-		s.counters.count(max(1, len(j.commands)), err)
-		if err != nil {
-			j.fail(err)
+	for _, j := range jobs {
+		if !j.ranAlone {
+			j.txn.Err = cmp.Or(j.txn.Err, err)
 		}
-		if j.writes {
+		s.counters.commands.Add(1)
+		s.counters.countFailure(j.txn.Err)
+		if !j.txn.ReadOnly {
 			s.writing.Add(-1)
 		}
 		j.done()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -24,5 +25,22 @@ func TestSchedulerAdmitsInOrder(t *testing.T) {
 		if got := q.remove(jobs[i : i+1]); !slices.Equal(got, want) {
 			t.Errorf("after job %d, %v can start; want %v", i, got, want)
 		}
+	}
+}
+
+func TestSchedulerJoinsOnlyWhatNothingElseBlocks(t *testing.T) {
+	var q scheduler
+	var jobs []*job
+	for _, slots := range [][]object.Slot{{1}, {9}, {1, 2}, {2, 3}, {1, 9}, {1}} {
+		j := &job{slots: slots, txn: &transaction.Txn{}}
+		jobs = append(jobs, j)
+		q.add(j)
+	}
+	joined := q.joined(jobs[0])
+	if !slices.Equal(joined, []*job{jobs[0], jobs[2], jobs[3]}) {
+		t.Fatalf("%v are joined", joined)
+	}
+	if early, next := q.remove(joined), q.remove(jobs[1:2]); len(early) > 0 || !slices.Equal(next, jobs[4:5]) {
+		t.Errorf("%v can start, and then %v", early, next)
 	}
 }

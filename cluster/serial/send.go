@@ -1,38 +1,45 @@
 package serial
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
+	"sync"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Errors that say that nothing was done.
 var (
 	errNoMajority = fmt.Errorf("%w: a serial key needs a majority of its primaries", coordinator.ErrClusterDown)
-	errBusy       = fmt.Errorf("%w: a serial key stayed locked, or without a leader", coordinator.ErrClusterDown)
+	errBusy       = fmt.Errorf("%w: a key stayed locked, or without a leader", coordinator.ErrClusterDown)
 	errOldNodes   = fmt.Errorf("%w: serial keys need all nodes to be upgraded", coordinator.ErrClusterDown)
+	// errRegrouped means that a ring change has spread a request's slots over several groups.
+	errRegrouped = errors.New("the slots have different leaders")
 )
 
-// majorityTicks is for how many hedge delays a request waits for connections to a majority, before it is refused.
+// majorityTicks is for how many hedge delays a serial request waits for connections to a majority.
 const majorityTicks = 10
 
-// delivery sends a request to the slot's primaries in turn, until one gives a final response or the timeout has passed.
-// Its methods do not block.
+// delivery sends a request to its group's primaries in turn, until one gives a final response or the timeout has
+// passed. Its methods do not block.
 type delivery struct {
 	s *Service
 	request
 	done func(*delivery)
 
 	began    time.Time
+	opened   bool // the request has got its id here
+	group    *group
 	attempts int
 	tried    []ring.NodeID
+	hopeful  bool // one of those is connected to a quorum
 
-	// The outcome. err is coordinator.ErrNoQuorum if there is no response, but the request may take effect.
+	// The outcome. err is coordinator.ErrNoQuorum if the request may have taken effect.
 	leader   ring.NodeID
 	response response
 	err      error
@@ -40,45 +47,132 @@ type delivery struct {
 
 // deliver starts a delivery. It may call done before it returns.
 func (s *Service) deliver(q request, done func(*delivery)) {
-	d := &delivery{s: s, request: q, done: done, began: time.Now(), err: errNoMajority}
-	if !s.Peers.AllSpeak(transport.VersionSerial) {
+	(&delivery{s: s, request: q, done: done, began: time.Now()}).start()
+}
+
+// notify is deliver for a request whose outcome does not matter.
+func (s *Service) notify(q request) { s.deliver(q, func(*delivery) {}) }
+
+// send delivers requests side by side, and waits for all.
+func (s *Service) send(requests ...request) []*delivery {
+	all, now := make([]*delivery, len(requests)), time.Now()
+	var open sync.WaitGroup
+	open.Add(len(requests))
+	done := func(*delivery) { open.Done() }
+	for i, q := range requests {
+		all[i] = &delivery{s: s, request: q, done: done, began: now}
+		if first := s.outbox.add(all[i]); first {
+			s.resume(s.startDeliveries)
+		}
+	}
+	open.Wait()
+	return all
+}
+
+// startDeliveries starts the deliveries of all transactions together, so that they share writes to peers and batches.
+func (s *Service) startDeliveries() {
+	runtime.Gosched() // one response usually wakes many transactions
+	for all := s.outbox.take(nil); len(all) > 0; all = s.outbox.take(all) {
+		s.Coordinator.Hold()
+		for _, d := range all {
+			d.start()
+		}
+		s.Coordinator.Release()
+	}
+}
+
+// forget tells a leader soon of the ids in group.finished, unless other requests do.
+func (s *Service) forget(g *group) {
+	if before := g.forgetting.Swap(true); before {
+		return
+	}
+	time.AfterFunc(s.tick()/2, func() {
+		g.forgetting.Store(false)
+		if !g.finished.empty() {
+			s.notify(request{op: opForget, slots: g.Slots[:1], id: requestID{store: s.Store.Node()}})
+		}
+	})
+}
+
+func (d *delivery) start() {
+	d.err = errNoMajority
+	if !d.s.Ordinary && !d.s.Peers.AllSpeak(transport.VersionOrdered) {
 		d.fail(errOldNodes)
 		return
+	}
+	if d.id == (requestID{}) && d.mayTakeEffect() {
+		if err := d.s.open(&d.request); err != nil {
+			d.fail(err)
+			return
+		}
+		d.opened = true
 	}
 	d.next()
 }
 
-// send is the blocking form of deliver.
-func (s *Service) send(q request) (response, ring.NodeID, error) {
-	d := await(func(done func(*delivery)) { s.deliver(q, done) })
-	return d.response, d.leader, d.err
-}
-
 // next makes the next attempt.
 func (d *delivery) next() {
-	s, waited := d.s, time.Since(d.began)
-	if waited >= s.timeout() || s.stopping() {
-		d.fail(d.err)
+	s := d.s
+	if d.group = s.view.Load().groupOfAll(d.slots); d.group == nil {
+		d.regroup()
+		return
+	}
+	if (d.attempts > 0 && time.Since(d.began) >= s.timeout()) || s.stopping() {
+		d.giveUp()
 		return
 	}
 	d.attempts++
-	d.leader = s.Peers.FirstOf(s.view.Load().table.Primaries(d.slot), d.tried, silentTicks*s.tick())
+	d.leader = s.Peers.FirstOf(d.group.Primaries, d.tried, silentTicks*s.tick())
 	switch found := d.leader != "" && s.responsive(d.leader); {
 	case found && d.size() > largeEntry:
-		s.resume(func() { s.attempt(d.leader, &d.request, d.answered) })
+		s.resume(d.attempt)
 	case found:
-		s.attempt(d.leader, &d.request, d.answered)
-	case !d.retry && waited > majorityTicks*s.tick() && s.cutOff(d.slot):
-		d.fail(errNoMajority)
+		d.attempt()
+	case !d.retry && d.hopeless():
+		d.err = errNoMajority
+		d.giveUp()
 	default:
-		d.tried = nil
+		d.tried, d.hopeful = nil, false
 		time.AfterFunc(s.backoff(d.attempts), d.next)
 	}
 }
 
+// hopeless reports whether to stop after all primaries were tried. Nodes that are only unresponsive may be busy, and
+// are worth waiting for unless there is another way.
+func (d *delivery) hopeless() bool {
+	s := d.s
+	if !s.Ordinary || !d.readsKeys() {
+		return time.Since(d.began) > majorityTicks*s.tick() && s.cutOff(d.group)
+	}
+	return (!d.hopeful && (len(d.tried) > 0 || s.cutOff(d.group))) ||
+		(s.mayGoUnordered(d.group, &d.request) && !s.hasMajority(d.group))
+}
+
+func (d *delivery) attempt() {
+	if d.id != (requestID{}) {
+		d.finished = d.group.finished.moveTo(d.finished)
+	}
+	if d.op == opRun {
+		d.s.Routed(d.commands, d.leader, d.retry)
+	}
+	d.s.attempt(d.leader, &d.request, d.answered)
+}
+
+// regroup continues a request whose slots have come apart. Commands keep their id, under which they may have results.
+func (d *delivery) regroup() {
+	if d.op != opRun {
+		d.fail(errRegrouped)
+		return
+	}
+	d.s.sendCommands(d.request, d.began, func() {
+		d.err = nil
+		d.end()
+	})
+}
+
 func (d *delivery) answered(r response) {
 	switch r.status {
-	case statusNoMajority:
+	case statusNoMajority, statusDown:
 		d.err = errNoMajority
 	case statusClosed:
 		if !d.retry {
@@ -87,13 +181,16 @@ func (d *delivery) answered(r response) {
 		}
 	case statusNotDone:
 		d.err = errBusy
-	case statusUnknown:
-		d.retry = d.mayTakeEffect()
+	case statusUnknown, statusAbandoned:
+		d.retry = d.retry || d.mayTakeEffect()
 	default:
 		d.succeed(r)
 		return
 	}
-	if d.attempts > 1 || r.status == statusNoMajority { // a deposed leader gets a second chance, to take over again
+	resetOutcomes(d.commands)
+	d.hopeful = d.hopeful || r.status != statusDown
+	// A deposed leader gets a second chance, to take over again.
+	if d.attempts > 1 || (r.status != statusNotDone && r.status != statusUnknown) {
 		d.tried = append(d.tried, d.leader)
 	}
 	d.next()
@@ -101,10 +198,41 @@ func (d *delivery) answered(r response) {
 
 func (d *delivery) succeed(r response) {
 	d.response, d.err = r, nil
+	switch r.status {
+	case statusUnordered:
+		d.err = coordinator.ErrUnordered
+	case statusUnderReplicated:
+		d.err = coordinator.ErrNoQuorum
+	}
+	if d.opened && !d.retry { // no other attempt can arrive, so the result need not wait for the floor
+		d.group.finished.add(d.id.number)
+		if d.replyBytes() > shortResult {
+			d.s.forget(d.group)
+		}
+	}
 	if len(r.payload) > largeEntry {
-		d.s.resume(func() { d.done(d) })
+		d.s.resume(d.end)
 	} else {
-		d.done(d)
+		d.end()
+	}
+}
+
+func (d *delivery) replyBytes() int {
+	n := len(d.response.payload)
+	for _, c := range d.commands {
+		n += len(c.Reply)
+	}
+	return n
+}
+
+func (d *delivery) giveUp() {
+	switch {
+	case d.s.mayGoUnordered(d.group, &d.request) && !d.s.stopping():
+		d.fail(coordinator.ErrUnordered)
+	case d.s.Ordinary && errors.Is(d.err, errNoMajority):
+		d.fail(coordinator.ErrClusterDown)
+	default:
+		d.fail(d.err)
 	}
 }
 
@@ -114,49 +242,27 @@ func (d *delivery) fail(err error) {
 	if d.retry {
 		d.err = coordinator.ErrNoQuorum
 	}
-	d.s.resume(func() { d.done(d) })
+	d.s.resume(d.end)
 }
 
-// cutOff reports whether this node is connected to no majority of a slot's primaries. Nodes that are only unresponsive
-// may be busy, and are worth waiting for.
-func (s *Service) cutOff(slot object.Slot) bool {
-	primaries, connected := s.view.Load().table.Primaries(slot), 0
-	for _, id := range primaries {
-		if up, _ := s.Peers.Reach(string(id)); up || id == s.Self {
-			connected++
-		}
+func (d *delivery) end() {
+	if d.opened {
+		d.s.requests.close(d.id)
 	}
-	return 2*connected <= len(primaries)
+	d.done(d)
 }
 
-// mayTakeEffect reports whether clients could notice the request if its response is lost.
-func (q *request) mayTakeEffect() bool {
-	return writes(q.commands) || (q.op == opCommit && len(q.changes) > 0)
-}
-
-// attempt sends a request to one node. This node gets an encoding too, so that a leader never uses a client's memory.
+// attempt sends a request to one node. If that is this one, its leader owns the request until it responds.
 func (s *Service) attempt(to ring.NodeID, q *request, done func(response)) {
-	payload := appendRequest(make([]byte, 0, requestOverhead+q.size()), q)
-	if to != s.Self {
-		s.ask(to, kindRequest, payload, done)
-	} else if err := s.submit(payload, dueAfter(payload).Add(s.timeout()), done); err != nil {
-		done(response{status: statusNotDone})
+	if to == s.Self {
+		s.submit(&pending{request: q, local: true, respond: done}, time.Now().Add(s.timeout()))
+	} else {
+		payload := appendRequest(make([]byte, 0, q.overhead()+q.size()), q)
+		s.ask(to, s.view.Load().groupOf(q.slots[0]), kindRequest, payload, done)
 	}
 }
 
 // backoff returns a random pause that grows with the attempts, up to a tick.
 func (s *Service) backoff(attempts int) time.Duration {
 	return rand.N(s.tick() * time.Duration(min(attempts, 10)) / 10)
-}
-
-func (s *Service) newID() (requestID, error) {
-	if entered := s.enter(); !entered {
-		return requestID{}, coordinator.ErrClosed
-	}
-	defer s.leave()
-	number, err := s.Store.Timestamp()
-	if err != nil {
-		return requestID{}, coordinator.ErrClosed
-	}
-	return requestID{s.Store.Node(), number}, nil
 }

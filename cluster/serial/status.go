@@ -10,17 +10,36 @@ import (
 )
 
 type counters struct {
-	commands, refused, inDoubt, rounds, takeovers atomic.Uint64
+	commands, refused, inDoubt, unordered, rounds, takeovers atomic.Uint64
 }
 
-// count counts n commands with one outcome.
-func (c *counters) count(n int, err error) {
-	c.commands.Add(uint64(n))
+// countFailure counts the outcome of a command or a transaction, if it is a failure of the cluster.
+func (c *counters) countFailure(err error) {
 	switch {
+	case errors.Is(err, coordinator.ErrUnordered):
+		c.unordered.Add(1)
 	case errors.Is(err, coordinator.ErrClusterDown):
-		c.refused.Add(uint64(n))
+		c.refused.Add(1)
 	case errors.Is(err, coordinator.ErrNoQuorum), errors.Is(err, coordinator.ErrIndeterminate):
-		c.inDoubt.Add(uint64(n))
+		c.inDoubt.Add(1)
+	}
+}
+
+// Counters count what a Service has done since the node started.
+type Counters struct {
+	// Commands counts the commands and transactions of this node's clients. Refused counts those that got CLUSTERDOWN,
+	// InDoubt those that got NOQUORUM, and Unordered those that were left to run as leaderless writes.
+	Commands, Refused, InDoubt, Unordered uint64
+	// Rounds counts the quorum rounds of this node as a leader, and Takeovers how often it became one.
+	Rounds, Takeovers uint64
+}
+
+// Counters returns the current Counters.
+func (s *Service) Counters() Counters {
+	c := &s.counters
+	return Counters{
+		Commands: c.commands.Load(), Refused: c.refused.Load(), InDoubt: c.inDoubt.Load(),
+		Unordered: c.unordered.Load(), Rounds: c.rounds.Load(), Takeovers: c.takeovers.Load(),
 	}
 }
 
@@ -36,34 +55,24 @@ type Status struct {
 	Closed int
 	// Busy is the number of registers that hold changes or transactions.
 	Busy int
-	// Commands counts the serial commands and transactions of this node's clients. Refused counts those that got
-	// CLUSTERDOWN, and InDoubt those that got NOQUORUM.
-	Commands, Refused, InDoubt uint64
-	// Rounds counts the quorum rounds of this node as a leader, and Takeovers how often it became one.
-	Rounds, Takeovers uint64
+	Counters
 }
 
 // Status returns the current Status.
 func (s *Service) Status() Status {
-	v, c := s.view.Load(), &s.counters
-	status := Status{
-		Patterns: v.patterns, Commands: c.commands.Load(), Refused: c.refused.Load(), InDoubt: c.inDoubt.Load(),
-		Rounds: c.rounds.Load(), Takeovers: c.takeovers.Load(),
-	}
-	for first, end := range v.table.Runs() {
-		if !s.hasMajority(v, first) {
-			status.WithoutMajority += int(end - first)
+	v := s.view.Load()
+	status := Status{Patterns: v.patterns, Busy: s.registers.countBusy(), Counters: s.Counters()}
+	for i := range v.groups() {
+		if g := &v.groups()[i]; !s.hasMajority(g) {
+			status.WithoutMajority += len(g.Slots)
 		}
 	}
-	s.registers.mu.Lock()
-	defer s.registers.mu.Unlock()
-	status.Busy = len(s.registers.busy)
-	for _, a := range s.registers.slots {
-		if a.promised.store == s.Store.Node() {
-			status.Led++
+	for _, r := range s.registers.rows() {
+		if r.promised.store == s.Store.Node() {
+			status.Led += len(r.slots)
 		}
-		if a.promised.closed() {
-			status.Closed++
+		if r.promised.closed() {
+			status.Closed += len(r.slots)
 		}
 	}
 	return status
@@ -72,7 +81,7 @@ func (s *Service) Status() Status {
 // Leader returns the node to which this one sends a slot's serial commands, or "" if it reaches no majority.
 func (s *Service) Leader(slot object.Slot) ring.NodeID {
 	v := s.view.Load()
-	if !s.hasMajority(v, slot) {
+	if !s.hasMajority(v.groupOf(slot)) {
 		return ""
 	}
 	return s.Peers.FirstOf(v.table.Primaries(slot), nil, silentTicks*s.tick())

@@ -7,41 +7,46 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// RunTxn runs a transaction with at least one key serially. It calls done once, later, from another goroutine.
+// RunTxn runs a transaction with at least one key. It calls done once, later, from another goroutine.
 func (s *Service) RunTxn(txn *transaction.Txn, done func()) {
-	j := &job{txn: txn, done: done}
-	for _, key := range txn.Keys {
-		j.slots = append(j.slots, key.Slot())
+	txn.Err = nil
+	s.schedule(&job{slots: slotsOfTxns(txn), txn: txn, done: done})
+}
+
+func slotsOfTxns(txns ...*transaction.Txn) (slots []object.Slot) {
+	for _, txn := range txns {
+		for _, key := range txn.Keys {
+			slots = append(slots, key.Slot())
+		}
 	}
-	slices.Sort(j.slots)
-	j.slots = slices.Compact(j.slots)
-	txn.Err, txn.AtFirstPrimary = nil, true
-	s.schedule(j)
+	slices.Sort(slots)
+	return slices.Compact(slots)
 }
 
 // errConflict means that an attempt has lost a lock, and has no effect.
 var errConflict = errors.New("a lock was revoked")
 
-// runTxns runs transactions on the same slots as one, and repeats that while it loses locks.
-func (s *Service) runTxns(group []*job) error {
+// runTxns runs transactions as one, and repeats that while it loses locks.
+func (s *Service) runTxns(jobs []*job) error {
 	for try, began := 0, time.Now(); time.Since(began) < s.timeout(); try++ {
-		id, err := s.newID()
-		if err != nil {
-			return err
+		a, err := s.newAttempt(jobs)
+		if err == nil {
+			err = a.run()
+			jobs[0].reran = a.runs > 0
 		}
-		a := &attempt{s: s, id: id, slots: group[0].slots, parts: make([]part, len(group[0].slots))}
-		for _, j := range group {
-			if j.txn.Err == nil {
-				a.txns = append(a.txns, j.txn)
-			}
+		if s.leavesUnordered(err) {
+			return coordinator.ErrUnordered
 		}
-		if err := a.run(); !errors.Is(err, errConflict) {
+		if !errors.Is(err, errConflict) {
 			return err
 		}
 		s.Peers.Sleep(s.backoff(try + 1))
@@ -49,74 +54,136 @@ func (s *Service) runTxns(group []*job) error {
 	return errBusy
 }
 
-// attempt is one try of a group of transactions: it locks their slots, runs their functions here, and commits.
+// attempt is one try of some transactions: it locks their slots, runs their functions here, and commits.
 type attempt struct {
-	s     *Service
-	id    requestID
-	txns  []*transaction.Txn // those that have not aborted
-	slots []object.Slot
-	parts []part // one for each slot
+	s      *Service
+	id     requestID
+	txns   []*transaction.Txn // those that have not aborted
+	quorum ring.Quorum
+	by     uint64 // the client, if there is only one
 
+	parts  []part // in the order of their groups
+	partOf map[object.Slot]*part
+	keys   map[object.Key]*part
+
+	runs    int              // that have failed
 	refused *transaction.Txn // the one that failed the latest run
-	events  []pubsub.Event   // of expired keys
+	engine.Proposed
+	events []pubsub.Event // of expired keys
 }
 
-// part is an attempt's state in one slot.
+// part is an attempt's state in one replica group.
 type part struct {
-	keys    []object.Key      // sorted
-	token   lockToken         // zero without the lock
-	read    bool              // the leader has returned the versions of all keys
-	overlay []engine.Proposal // those that the local store may miss
-	changes []engine.Proposal
+	slots []object.Slot
+	keys  []object.Key
+	token lockToken // zero without the lock
+	read  bool      // the leader has returned the versions of all keys, and the fields below
+
+	overlay        []engine.Proposal // the versions that the local store may miss
+	node           causal.Node
+	atFirstPrimary bool
+}
+
+func (s *Service) newAttempt(jobs []*job) (a *attempt, err error) {
+	a = &attempt{s: s, partOf: map[object.Slot]*part{}, keys: map[object.Key]*part{}}
+	writes := false
+	for _, j := range jobs {
+		if j.txn.Err == nil {
+			a.txns, writes = append(a.txns, j.txn), writes || !j.txn.ReadOnly
+		}
+	}
+	if len(jobs) == 1 {
+		a.by = jobs[0].txn.By
+	}
+	for slots := range s.view.Load().split(slotsOfTxns(a.txns...)) {
+		a.parts = append(a.parts, part{slots: slots})
+	}
+	for i := range a.parts {
+		for _, slot := range a.parts[i].slots {
+			a.partOf[slot] = &a.parts[i]
+		}
+	}
+	a.quorum = s.quorumOf(jobs[0].txn.Quorum, writes)
+	a.id, err = s.newID()
+	return a, err
 }
 
 func (a *attempt) run() error {
 	a.s.running.Store(a.id, true)
 	defer a.s.running.Delete(a.id)
+	defer a.s.InFlight.End(a.s.InFlight.Begin())
 	if err := a.execute(); err != nil || len(a.txns) == 0 {
-		a.unlockFrom(0)
+		a.unlock(a.parts)
 		return err
 	}
-	if err := a.commit(); err != nil {
+	var err error
+	if len(a.Changes) > 0 {
+		err = a.commit()
+	} else if err = a.validate(); err == nil {
+		a.announce()
+	}
+	if a.s.Ordinary && errors.Is(err, coordinator.ErrClusterDown) {
+		return errConflict // the next attempt finds out whether it can do without a majority
+	}
+	return err
+}
+
+func (a *attempt) commit() error {
+	s := a.s
+	d, committed, err := a.decide()
+	if !committed {
+		if errors.Is(err, coordinator.ErrNoQuorum) && s.Journal.On() {
+			s.Journal.AddProposals(journal.Omitted, a.Changes)
+		}
 		return err
 	}
+	if s.Journal.On() {
+		s.Journal.AddProposals(journal.Written, a.Changes)
+	}
+	a.announce()
+	if s.applyIntents(d, request{quorum: a.quorum, by: a.by}) != nil && s.Ordinary {
+		return coordinator.ErrNoQuorum // a leaderless read may miss a part
+	}
+	return err
+}
+
+func (a *attempt) announce() {
+	a.s.Store.LogProposed(a.Proposed)
 	a.s.PublishEvents(a.events)
 	for _, txn := range a.txns {
 		if txn.OnCommit != nil {
 			txn.OnCommit()
 		}
 	}
-	return nil
 }
 
 // maxExtensions bounds how often an attempt runs again for more keys.
-const maxExtensions = 8 * maxGroupTxns
+const maxExtensions = 8 * fewJoinedTxns
 
-// execute locks the slots and computes the changes. A transaction that aborts gets its error and leaves the group,
+// execute locks the slots and computes the changes. A transaction that aborts gets its error and leaves the attempt,
 // unless it only needs more keys of the locked slots.
-func (a *attempt) execute() error {
-	for runs := 0; len(a.txns) > 0; runs++ {
+func (a *attempt) execute() (err error) {
+	for ; len(a.txns) > 0; a.runs++ {
 		a.assignKeys()
 		if err := a.lock(); err != nil {
 			return err
 		}
-		changes, err := a.s.Store.Propose(a, a.inScope)
-		if key, found := oversized(changes); found {
+		a.Proposed, err = a.s.Store.Propose(a)
+		if key, found := a.s.oversized(a.Changes, err); found {
 			uses := func(txn *transaction.Txn) bool { return slices.Contains(txn.Keys, key) }
 			a.refused, err = a.txns[max(0, slices.IndexFunc(a.txns, uses))], errTooLarge
 		}
+		if a.s.leavesUnordered(err) {
+			err = coordinator.ErrUnordered
+		}
 		switch txn := a.refused; {
 		case err == nil:
-			for _, change := range changes {
-				p := a.partOf(change.Key)
-				p.changes = append(p.changes, change)
-			}
 			return nil
 		case errors.Is(err, engine.ErrDiskFull):
 			return coordinator.ErrNoRoom
 		case txn == nil || isLocal(err):
 			return fmt.Errorf("%w: %w", coordinator.ErrClusterDown, err)
-		case runs < maxExtensions && a.extend(txn):
+		case a.runs < maxExtensions && a.extend(txn):
 		default:
 			txn.Err = err
 			a.txns = slices.DeleteFunc(a.txns, func(o *transaction.Txn) bool { return o == txn })
@@ -128,51 +195,44 @@ func (a *attempt) execute() error {
 // extend lets an aborted transaction add the keys that it missed, and reports whether the attempt can go on with them.
 func (a *attempt) extend(txn *transaction.Txn) bool {
 	extended := txn.Extend != nil && txn.Extend()
-	return extended && !slices.ContainsFunc(txn.Keys, func(key object.Key) bool { return a.partOf(key) == nil })
+	return extended && !slices.ContainsFunc(txn.Keys, func(key object.Key) bool {
+		return a.partOf[key.Slot()] == nil || (a.s.Ordinary && a.s.Matches(key))
+	})
 }
 
 // assignKeys adds the transactions' keys to their parts.
 func (a *attempt) assignKeys() {
-	var added []object.Key
 	for _, txn := range a.txns {
 		for _, key := range txn.Keys {
-			if !a.inScope(key) {
-				added = append(added, key)
+			if a.keys[key] == nil {
+				p := a.partOf[key.Slot()]
+				a.keys[key], p.keys, p.read = p, append(p.keys, key), false
 			}
 		}
 	}
-	for _, key := range added {
-		p := a.partOf(key)
-		p.keys, p.read = append(p.keys, key), false
-	}
-	for i := range a.parts {
-		a.parts[i].keys = distinct(a.parts[i].keys)
-	}
 }
 
-func (a *attempt) partOf(key object.Key) *part {
-	if i, ok := slices.BinarySearch(a.slots, key.Slot()); ok {
-		return &a.parts[i]
+// NodeOf implements engine.Proposer.
+func (a *attempt) NodeOf(key object.Key) causal.Node {
+	if p := a.keys[key]; p != nil {
+		return p.node
 	}
-	return nil
-}
-
-func (a *attempt) inScope(key object.Key) (found bool) {
-	if p := a.partOf(key); p != nil {
-		_, found = slices.BinarySearchFunc(p.keys, key, compareKeys)
-	}
-	return found
+	return 0
 }
 
 // Run implements engine.Func.
 func (a *attempt) Run(access *engine.Access) {
 	a.refused, a.events = nil, nil
-	for i := range a.parts {
-		committed{changes: a.parts[i].overlay}.Run(access)
+	first := true
+	for _, p := range a.parts {
+		first = first && (p.atFirstPrimary || !a.s.Ordinary)
+		for i := range p.overlay {
+			mergeWhole(access, &p.overlay[i], nil)
+		}
 	}
 	for _, txn := range a.txns {
 		if access.Refused() == nil {
-			a.refused = txn
+			a.refused, txn.AtFirstPrimary = txn, first
 			txn.Func.Run(access)
 		}
 	}
@@ -180,7 +240,9 @@ func (a *attempt) Run(access *engine.Access) {
 		return
 	}
 	a.refused = nil
-	for i := range a.parts {
-		a.events = append(a.events, a.s.removeExpired(access, a.parts[i].keys)...)
+	for _, p := range a.parts {
+		for _, key := range p.keys {
+			a.events = a.s.removeExpired(a.events, access, key)
+		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine"
@@ -15,78 +13,66 @@ import (
 
 // The origin's side of two-phase locking and two-phase commit.
 
-// maxParallel bounds the goroutines of inParallel.
-const maxParallel = 64
-
-// inParallel calls f with each index in [from, to), and returns the error of the lowest that failed. After an error it
-// starts no more calls.
-func inParallel(from, to int, f func(i int) error) error {
-	errs := make([]error, to-from)
-	var taken atomic.Int64
-	work := func() {
-		for i := int(taken.Add(1)) - 1; i < len(errs); i = int(taken.Add(1)) - 1 {
-			errs[i] = f(from + i)
-			if errs[i] != nil {
-				taken.Store(int64(len(errs)))
-			}
-		}
-	}
-	var workers sync.WaitGroup
-	for range min(len(errs), maxParallel) - 1 {
-		workers.Go(work)
-	}
-	work()
-	workers.Wait()
-	return cmp.Or(errs...)
+func (a *attempt) request(o op, p *part) request {
+	return request{op: o, slots: p.slots, txn: a.id, token: p.token, quorum: a.quorum, by: a.by}
 }
 
-// errLocked means that another transaction holds a slot.
-var errLocked = errors.New("the slot is locked")
-
-// lock locks all slots and reads their keys. It tries all at once. To avoid deadlock, it waits for a slot only while it
-// holds no higher one.
+// lock locks all parts and reads their keys. It tries all at once. To avoid deadlock, it waits for a part only while it
+// holds no later one.
 func (a *attempt) lock() error {
+	unread := func(p part) bool { return !p.read }
 	for {
-		err := inParallel(0, len(a.parts), func(i int) error {
-			if len(a.parts) == 1 {
-				return a.lockPart(i, opLock)
+		if len(a.parts) > 1 {
+			if err := a.lockParts(opTryLock, a.parts); err != nil {
+				return err
 			}
-			return a.lockPart(i, opTryLock)
-		})
-		if !errors.Is(err, errLocked) {
-			return err
 		}
-		first := slices.IndexFunc(a.parts, func(p part) bool { return !p.read })
-		a.unlockFrom(first + 1)
-		if err := a.lockPart(first, opLock); err != nil {
+		first := slices.IndexFunc(a.parts, unread)
+		if first < 0 {
+			return nil
+		}
+		a.unlock(a.parts[first+1:])
+		if err := a.lockParts(opLock, a.parts[first:first+1]); err != nil {
 			return err
 		}
 	}
 }
 
-func (a *attempt) lockPart(i int, how op) error {
-	p := &a.parts[i]
-	if p.read {
-		return nil
+func (a *attempt) lockParts(how op, parts []part) (err error) {
+	var requests []request
+	var asked []*part
+	for i := range parts {
+		if p := &parts[i]; !p.read {
+			q := a.request(how, p)
+			q.keys = p.keys
+			requests, asked = append(requests, q), append(asked, p)
+		}
 	}
-	r, leader, err := a.s.send(request{op: how, slot: a.slots[i], id: a.id, keys: p.keys})
+	for i, d := range a.s.send(requests...) {
+		err = cmp.Or(err, a.readGrant(asked[i], d))
+	}
+	return err
+}
+
+func (a *attempt) readGrant(p *part, d *delivery) error {
 	switch {
-	case err != nil:
-		return err
-	case r.status == statusConflict:
-		return errLocked
-	case r.status == statusTooLarge:
+	case errors.Is(d.err, errRegrouped):
+		return errConflict
+	case d.err != nil || d.response.status == statusConflict:
+		return d.err
+	case d.response.status == statusTooLarge:
 		return engine.ErrTooLarge
 	}
-	g, err := decode(r.payload, readGrant)
+	g, err := decode(d.response.payload, readGrant)
 	if err != nil || len(g.versions) != len(p.keys) {
 		return coordinator.ErrMalformed
 	}
-	p.token, p.overlay = g.token, nil
+	p.token, p.node, p.overlay = g.token, g.node, nil
+	p.atFirstPrimary = d.group.view.nodes[g.token.ballot.store] == d.group.Primaries[0]
 	for k, v := range g.versions {
 		if len(v.whole) > 0 {
 			p.overlay = append(p.overlay, engine.Proposal{Key: p.keys[k], Encoding: v.whole})
-		} else if err := a.s.catchUp(leader, p.keys[k], v.context); err != nil {
+		} else if err := a.s.catchUp(d.leader, p.keys[k], v.context); err != nil {
 			return errConflict
 		}
 	}
@@ -94,65 +80,99 @@ func (a *attempt) lockPart(i int, how op) error {
 	return nil
 }
 
-// unlockFrom releases the locks of the parts from an index on. Leaders revoke those that it does not reach.
-func (a *attempt) unlockFrom(first int) {
-	_ = inParallel(first, len(a.parts), func(i int) error {
-		p := &a.parts[i]
+// unlock releases the locks of some parts. Leaders revoke those that it does not reach.
+func (a *attempt) unlock(parts []part) {
+	for i := range parts {
+		p := &parts[i]
 		if p.token != (lockToken{}) {
-			_ = a.s.step(request{op: opUnlock, slot: a.slots[i], id: a.id, token: p.token})
+			a.s.notify(a.request(opUnlock, p))
 		}
 		p.token, p.read = lockToken{}, false
-		return nil
-	})
+	}
 }
 
-// commit commits the changes. The first slot with changes is the home: all others prepare, and then it decides.
-func (a *attempt) commit() error {
-	home := max(0, slices.IndexFunc(a.parts, func(p part) bool { return len(p.changes) > 0 }))
-	var intents []object.Slot
-	for i := home + 1; i < len(a.parts); i++ {
-		if len(a.parts[i].changes) > 0 {
-			intents = append(intents, a.slots[i])
-		}
+// validate ends an attempt without changes: it has read one state if it has held all its locks until now.
+func (a *attempt) validate() error {
+	requests := make([]request, len(a.parts))
+	for i := range a.parts {
+		requests[i] = a.request(opCommit, &a.parts[i])
 	}
-	step := func(i int, o op, slots ...object.Slot) error {
+	return a.s.step(requests...)
+}
+
+// decide commits the changes, and returns the decision. The first slot with changes is the home: all others prepare,
+// and then it decides. Even those of its own group prepare, because a ring change may separate them during a vote.
+func (a *attempt) decide() (d decision, committed bool, err error) {
+	slots := slotsOf(a.Changes)
+	d = decision{a.id, slots[0], slots[1:]}
+	var prepares []request
+	for i := range a.parts {
 		p := &a.parts[i]
-		return a.s.step(request{op: o, slot: a.slots[i], id: a.id, token: p.token, changes: p.changes, slots: slots})
-	}
-	err := inParallel(0, len(a.parts), func(i int) error {
-		if i == home || (len(a.parts[i].changes) == 0 && mutant.Breaks("reads-not-validated")) {
-			return nil
+		q := a.request(opPrepare, p)
+		q.home = d.home
+		q.changes = changesIn(a.Changes, func(slot object.Slot) bool { return slot != d.home && a.partOf[slot] == p })
+		onlyHome := len(p.slots) == 1 && p.slots[0] == d.home
+		if !onlyHome && (len(q.changes) > 0 || !mutant.Breaks("reads-not-validated")) {
+			prepares = append(prepares, q)
 		}
-		return step(i, opPrepare, a.slots[home])
-	})
-	if err == nil {
-		err = step(home, opCommit, intents...)
 	}
-	switch {
-	case err == nil && len(intents) > 0:
-		a.s.applyIntents(a.slots[home], decision{a.id, intents})
-	case err != nil && !errors.Is(err, coordinator.ErrNoQuorum): // in doubt, the leaders ask the home slot
-		_ = a.s.stepAll(opAbort, a.id, a.slots)
+	if err = a.s.step(prepares...); err == nil {
+		q := a.request(opCommit, a.partOf[d.home])
+		q.slots, q.home, q.others = slots[:1], d.home, d.slots
+		q.changes = changesIn(a.Changes, func(slot object.Slot) bool { return slot == d.home })
+		sent := a.s.send(q)[0]
+		err = sent.outcome()
+		committed = err == nil || sent.response.status == statusUnderReplicated
+	}
+	if err != nil && !errors.Is(err, coordinator.ErrNoQuorum) { // in doubt, the leaders ask the home slot
+		for i := range a.parts {
+			a.s.notify(a.request(opAbort, &a.parts[i]))
+		}
+	}
+	return d, committed, err
+}
+
+// applyIntents completes a committed transaction, with requests like q. If that fails, its leaders repeat it.
+func (s *Service) applyIntents(d decision, q request) error {
+	if len(d.slots) == 0 {
+		return nil
+	}
+	q.op, q.txn, q.slots = opApply, d.txn, d.slots
+	err := s.stepEach(q)
+	if g := s.view.Load().groupOf(d.home); err == nil && q.recovers {
+		s.notify(request{op: opForget, slots: g.Slots[:1], txn: d.txn})
+	} else if err == nil {
+		g.finished.add(d.txn.number)
+		s.forget(g)
 	}
 	return err
 }
 
-// applyIntents completes a committed transaction. If that fails, recovery repeats it.
-func (s *Service) applyIntents(home object.Slot, d decision) {
-	if err := s.stepAll(opApply, d.txn, d.slots); err == nil {
-		s.deliver(request{op: opForget, slot: home, id: d.txn}, func(*delivery) {})
+// step sends requests whose responses have no payload, and returns the first failure.
+func (s *Service) step(requests ...request) (err error) {
+	for _, d := range s.send(requests...) {
+		err = cmp.Or(err, d.outcome())
 	}
+	return err
 }
 
-// step sends a request whose response has no payload.
-func (s *Service) step(q request) error {
-	r, _, err := s.send(q)
-	if err == nil && r.status != statusOK {
+func (d *delivery) outcome() error {
+	if errors.Is(d.err, errRegrouped) || (d.err == nil && d.response.status != statusOK) {
 		return errConflict
 	}
-	return err
+	return d.err
 }
 
-func (s *Service) stepAll(o op, txn requestID, slots []object.Slot) error {
-	return inParallel(0, len(slots), func(i int) error { return s.step(request{op: o, slot: slots[i], id: txn}) })
+// stepEach sends a request that needs no lock to each group of its slots.
+func (s *Service) stepEach(q request) error {
+	for {
+		v, part := s.view.Load(), q
+		var requests []request
+		for part.slots = range v.split(q.slots) {
+			requests = append(requests, part)
+		}
+		if err := s.step(requests...); !errors.Is(err, errConflict) || v == s.view.Load() {
+			return err
+		}
+	}
 }

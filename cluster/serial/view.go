@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -20,10 +22,19 @@ type view struct {
 	table    *ring.Table
 	nodes    map[causal.Node]ring.NodeID // by their stores
 	patterns []string                    // of all nodes, sorted
+	groups   func() []group              // in the order of the table's
 }
 
-func newView(table *ring.Table, records []membership.Record) *view {
+func (s *Service) newView(table *ring.Table, records []membership.Record) *view {
 	v := &view{table: table, nodes: map[causal.Node]ring.NodeID{}}
+	v.groups = sync.OnceValue(func() []group {
+		groups := make([]group, len(table.Groups().All))
+		for i := range groups {
+			g := &groups[i]
+			g.Group, g.view, g.leader = &table.Groups().All[i], v, &leader{s: s, group: g}
+		}
+		return groups
+	})
 	hash := fnv.New64a()
 	for i := range records {
 		r := &records[i]
@@ -52,13 +63,32 @@ func (v *view) matches(key object.Key) bool {
 	return false
 }
 
-func (v *view) matchesAll(keys []object.Key) bool {
-	return !slices.ContainsFunc(keys, func(key object.Key) bool { return !v.matches(key) })
+// group is a replica group in a view. Its replicas are the acceptors.
+type group struct {
+	*ring.Group
+	view       *view
+	leader     *leader
+	finished   mailbox[causal.Time] // for this node's next request: see request.finished
+	forgetting atomic.Bool          // see Service.forget
+	settling   atomic.Bool          // this node has an opSettle under way
 }
 
-// acceptors returns the primaries of a slot in both placements.
-func (v *view) acceptors(slot object.Slot) []ring.NodeID {
-	return append(slices.Clip(v.table.Primaries(slot)), v.table.Pending(slot)...)
+func (v *view) groupOf(slot object.Slot) *group { return &v.groups()[v.table.Groups().Of[slot]] }
+
+// groupOfAll returns the group of some slots, or nil if they are in several.
+func (v *view) groupOfAll(slots []object.Slot) *group {
+	of := &v.table.Groups().Of
+	if slices.ContainsFunc(slots, func(slot object.Slot) bool { return of[slot] != of[slots[0]] }) {
+		return nil
+	}
+	return v.groupOf(slots[0])
+}
+
+func (g *group) majority() int { return len(g.Primaries)/2 + 1 }
+
+// anyPairIsQuorum reports whether the leader and any other complete store make a quorum.
+func (g *group) anyPairIsQuorum() bool {
+	return g.majority() == 2 && len(g.Replicas) == len(g.Primaries) && len(g.Next) == len(g.Primaries)
 }
 
 // voter is an acceptor in a quorum.
@@ -70,8 +100,8 @@ type voter struct {
 
 // isQuorum reports whether distinct voters are a majority of both placements. Incomplete stores do not count in the
 // placement that serves reads.
-func (v *view) isQuorum(slot object.Slot, voters []voter) bool {
-	primaries, next := v.table.Primaries(slot), v.table.Next(slot)
+func (g *group) isQuorum(voters []voter) bool {
+	primaries, next := g.Primaries, g.Next
 	ofPrimaries, ofNext := 0, 0
 	for _, a := range voters {
 		if slices.Contains(primaries, a.node) && (!a.incomplete || mutant.Breaks("empty-store-votes")) {

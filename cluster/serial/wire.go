@@ -4,13 +4,13 @@ import (
 	"encoding/binary"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// The encodings of messages and of registers on disk. Decoded values share memory with their encoding.
+// The encodings of messages. Decoded values share memory with their encoding.
 
 // decode reads a value that is all of b.
 func decode[T any](b []byte, read func(*wire.Reader) T) (T, error) {
@@ -33,26 +33,12 @@ func appendList[T any](b []byte, list []T, item func([]byte, T) []byte) []byte {
 func readList[T any](r *wire.Reader, item func(*wire.Reader) T) (list []T) {
 	n := r.Uvarint()
 	if n > 0 {
-		list = make([]T, 0, min(n, 16))
+		list = make([]T, 0, min(n, uint64(r.Len()), 1024))
 	}
 	for ; n > 0 && !r.Failed(); n-- {
 		list = append(list, item(r))
 	}
 	return list
-}
-
-func appendOptional[T any](b []byte, v *T, item func([]byte, *T) []byte) []byte {
-	if v == nil {
-		return wire.AppendBool(b, false)
-	}
-	return item(wire.AppendBool(b, true), v)
-}
-
-func readOptional[T any](r *wire.Reader, item func(*wire.Reader) *T) *T {
-	if present := r.Bool(); !present {
-		return nil
-	}
-	return item(r)
 }
 
 func appendSlot(b []byte, slot object.Slot) []byte { return binary.AppendUvarint(b, uint64(slot)) }
@@ -93,85 +79,49 @@ func appendToken(b []byte, t lockToken) []byte {
 
 func readToken(r *wire.Reader) lockToken { return lockToken{readBallot(r), r.Uvarint()} }
 
-func appendChange(b []byte, p engine.Proposal) []byte {
-	return wire.AppendBytes(wire.AppendBool(appendKey(b, p.Key), p.IsDelta), p.Encoding)
+// usualOutcome is the memory that is reserved for the encoded outcome of a command.
+const usualOutcome = 16
+
+// overhead returns what the encoding of a request usually takes beyond its size.
+func (q *request) overhead() int {
+	return 96 + 20*len(q.commands) + 8*len(q.finished) + 32*(len(q.keys)+len(q.changes))
 }
 
-func readChange(r *wire.Reader) engine.Proposal {
-	return engine.Proposal{Key: readKey(r), IsDelta: r.Bool(), Encoding: r.Bytes()}
+func appendNumber[T ~uint64](b []byte, n T) []byte {
+	return binary.BigEndian.AppendUint64(b, uint64(n))
 }
-
-func appendIntent(b []byte, i *intent) []byte {
-	return appendList(appendSlot(appendID(b, i.txn), i.home), i.changes, appendChange)
-}
-
-func readIntent(r *wire.Reader) *intent {
-	return &intent{readID(r), readSlot(r), readList(r, readChange)}
-}
-
-func appendDecision(b []byte, d decision) []byte {
-	return appendList(appendID(b, d.txn), d.slots, appendSlot)
-}
-
-func readDecision(r *wire.Reader) decision { return decision{readID(r), readList(r, readSlot)} }
-
-func appendSession(b []byte, s session) []byte { return wire.AppendBytes(appendID(b, s.id), s.reply) }
-
-// readSession copies the reply, which may outlive the rest of a large entry.
-func readSession(r *wire.Reader) session {
-	return newSession(readID(r), append([]byte(nil), r.Bytes()...))
-}
-
-func appendEntry(b []byte, e *entry) []byte {
-	b = binary.AppendUvarint(appendBallot(b, e.ballot), e.seq)
-	b = appendList(b, e.previous, appendChange)
-	b = appendList(b, e.changes, appendChange)
-	b = appendOptional(b, e.intent, appendIntent)
-	b = appendList(b, e.decisions, appendDecision)
-	return appendList(b, e.sessions, appendSession)
-}
-
-func readEntry(r *wire.Reader) *entry {
-	return &entry{
-		ballot: readBallot(r), seq: r.Uvarint(), previous: readList(r, readChange), changes: readList(r, readChange),
-		intent: readOptional(r, readIntent), decisions: readList(r, readDecision), sessions: readList(r, readSession),
-	}
-}
-
-// row is a register with its slot.
-type row struct {
-	slot object.Slot
-	register
-}
-
-// What the encodings of a request and of an entry usually take beyond their size.
-const requestOverhead, entryOverhead = 80, 192
+func readNumber[T ~uint64](r *wire.Reader) T { return T(r.Uint64()) }
 
 // voteSize is the usual size of an encoded vote.
 const voteSize = 24
 
-func appendRow(b []byte, v row) []byte {
-	return appendEntry(appendBallot(appendSlot(b, v.slot), v.promised), v.accepted)
-}
-
-func readRow(r *wire.Reader) row    { return row{readSlot(r), register{readBallot(r), readEntry(r)}} }
-func readRows(r *wire.Reader) []row { return readList(r, readRow) }
-
 func appendRequest(b []byte, q *request) []byte {
-	b = appendID(appendSlot(append(b, byte(q.op)), q.slot), q.id)
+	b = appendID(append(b, byte(q.op), q.quorum.R, q.quorum.W, byte(q.quorum.Strict)), q.id)
+	b = appendList(appendNumber(b, q.floor), q.finished, appendNumber)
 	b = wire.AppendBool(wire.AppendBool(b, q.retry), q.relayed)
-	b = appendList(b, q.commands, coordinator.AppendCommand)
-	b = appendToken(appendList(b, q.keys, appendKey), q.token)
-	return appendList(appendList(b, q.changes, appendChange), q.slots, appendSlot)
+	if q.op == opRun {
+		return appendList(b, q.commands, coordinator.AppendCommand)
+	}
+	b = appendToken(appendID(appendList(b, q.slots, appendSlot), q.txn), q.token)
+	b = appendChanges(appendList(b, q.keys, appendKey), q.changes)
+	return wire.AppendBool(appendList(appendSlot(b, q.home), q.others, appendSlot), q.recovers)
 }
 
 func readRequest(r *wire.Reader) *request {
 	q := &request{
-		op: op(r.Byte()), slot: readSlot(r), id: readID(r), retry: r.Bool(), relayed: r.Bool(),
-		commands: readList(r, coordinator.ReadCommand), keys: readList(r, readKey), token: readToken(r),
-		changes: readList(r, readChange), slots: readList(r, readSlot),
+		op: op(r.Byte()), quorum: ring.Quorum{R: r.Byte(), W: r.Byte(), Strict: ring.Strictness(r.Byte())},
+		id: readID(r), floor: causal.Time(r.Uint64()), finished: readList(r, readNumber[causal.Time]),
+		retry: r.Bool(), relayed: r.Bool(),
 	}
-	if q.op >= ops || (q.op == opPrepare && len(q.slots) != 1) || (q.op == opRun && len(q.commands) == 0) {
+	if q.op == opRun {
+		q.commands = readList(r, coordinator.ReadCommand)
+		q.slots = slotsOfCommands(q.commands)
+	} else {
+		q.slots, q.txn, q.token = readList(r, readSlot), readID(r), readToken(r)
+		q.keys, q.changes = readList(r, readKey), readChanges(r)
+		q.home, q.others, q.recovers = readSlot(r), readList(r, readSlot), r.Bool()
+	}
+	if q.op >= ops || len(q.slots) == 0 {
 		r.Fail()
 	}
 	return q
@@ -184,33 +134,50 @@ func appendVersion(b []byte, v version) []byte {
 func readVersion(r *wire.Reader) version { return version{readContext(r), r.Bytes()} }
 
 func appendGrant(b []byte, g grant) []byte {
-	return appendList(appendToken(b, g.token), g.versions, appendVersion)
+	return appendList(appendNumber(appendToken(b, g.token), g.node), g.versions, appendVersion)
 }
 
-func readGrant(r *wire.Reader) grant { return grant{readToken(r), readList(r, readVersion)} }
-
-func appendVoteRequest(b []byte, q *voteRequest) []byte {
-	b = appendBallot(appendSlot(append(b, byte(q.phase)), q.slot), q.ballot)
-	return appendList(appendOptional(b, q.entry, appendEntry), q.keys, appendKey)
+func readGrant(r *wire.Reader) grant {
+	return grant{readToken(r), causal.Node(r.Uint64()), readList(r, readVersion)}
 }
 
-func readVoteRequest(r *wire.Reader) *voteRequest {
-	q := &voteRequest{phase(r.Byte()), readSlot(r), readBallot(r), readOptional(r, readEntry), readList(r, readKey)}
-	if q.phase >= phases || (q.phase == phaseAccept) != (q.entry != nil) {
+// encode returns the encoding, and caches that of the entry.
+func (q *voteRequest) encode() []byte {
+	size, e := 128+2*len(q.compare), q.entry
+	if e != nil {
+		size += e.size() + e.resultBytes() + 32*(len(e.previous)+len(e.changes)+len(e.results)+4*len(e.intents))
+	}
+	b := appendBallot(appendSlot(append(make([]byte, 0, size), byte(q.phase)), q.slot), q.ballot)
+	b = appendList(appendNumber(wire.AppendBool(b, q.leaderVoted), q.newest), q.compare, appendSlot)
+	if header := len(b); e != nil {
+		b = appendEntry(b, e)
+		e.encoded = b[header:]
+	}
+	return b
+}
+
+func readVoteRequest(r *wire.Reader) voteRequest {
+	q := voteRequest{
+		phase: phase(r.Byte()), slot: readSlot(r), ballot: readBallot(r), leaderVoted: r.Bool(),
+		newest: causal.Time(r.Uint64()), compare: readList(r, readSlot),
+	}
+	if q.phase == phaseAccept {
+		q.entry = readEntry(r)
+	} else if q.phase >= phases {
 		r.Fail()
 	}
 	return q
 }
 
 func appendVote(b []byte, v vote) []byte {
-	b = appendBallot(wire.AppendBool(wire.AppendBool(b, v.incomplete), v.granted), v.promised)
-	b = binary.BigEndian.AppendUint64(appendOptional(b, v.accepted, appendEntry), v.root)
-	return appendList(b, v.contexts, appendContext)
+	b = wire.AppendBool(wire.AppendBool(wire.AppendBool(b, v.incomplete), v.granted), v.full)
+	b = appendList(appendBallot(b, v.promised), v.rows, appendRow)
+	return appendList(appendList(b, v.missing, appendSlot), v.roots, appendNumber)
 }
 
 func readVote(r *wire.Reader) vote {
 	return vote{
-		voter: voter{incomplete: r.Bool()}, granted: r.Bool(), promised: readBallot(r),
-		accepted: readOptional(r, readEntry), root: r.Uint64(), contexts: readList(r, readContext),
+		voter: voter{incomplete: r.Bool()}, granted: r.Bool(), full: r.Bool(), promised: readBallot(r),
+		rows: readRows(r), missing: readList(r, readSlot), roots: readList(r, readNumber[uint64]),
 	}
 }

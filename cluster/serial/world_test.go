@@ -28,7 +28,9 @@ import (
 
 const machines = 5
 
-var settings = coordinator.Settings{HedgeDelay: 5 * time.Millisecond, Timeout: 300 * time.Millisecond}
+var settings = coordinator.Settings{
+	Quorum: ring.Quorum{R: 2, W: 2}, HedgeDelay: 5 * time.Millisecond, Timeout: 300 * time.Millisecond,
+}
 
 // machine is what outlasts a world, because opening a store takes longer than a schedule.
 type machine struct {
@@ -53,7 +55,8 @@ func openMachines(t *testing.T) (all [machines]*machine) {
 
 type funcOf func(*engine.Access)
 
-func (f funcOf) Run(access *engine.Access) { f(access) }
+func (f funcOf) Run(access *engine.Access)   { f(access) }
+func (funcOf) NodeOf(object.Key) causal.Node { return engine.SerialNode }
 
 func (m *machine) do(key object.Key, f funcOf) {
 	done := make(chan struct{})
@@ -82,7 +85,9 @@ type world struct {
 	t            *testing.T
 	nodes        [machines]*node
 	scripted     bool // there is no recovery in the background
+	ordinary     bool // Options.Ordinary
 	keepsExpired atomic.Bool
+	noFetches    atomic.Bool
 
 	mu    sync.Mutex // guards the fields below, and those of nodes and processes
 	rng   *rand.Rand
@@ -114,8 +119,8 @@ func idOf(index int) ring.NodeID { return ring.NodeID(strconv.Itoa(index)) }
 func indexOf[T ~string](id T) int { return int(id[0] - '0') }
 
 // newWorld starts the nodes. The seed 0 is for scripted tests.
-func newWorld(t *testing.T, all [machines]*machine, seed uint64, table *ring.Table) *world {
-	w := &world{t: t, scripted: seed == 0, rng: rand.New(rand.NewPCG(seed, 0))}
+func newWorld(t *testing.T, all [machines]*machine, seed uint64, table *ring.Table, ordinary bool) *world {
+	w := &world{t: t, ordinary: ordinary, scripted: seed == 0, rng: rand.New(rand.NewPCG(seed, 0))}
 	for i, m := range all {
 		m.erase()
 		m.skew.Store(0)
@@ -177,11 +182,13 @@ func (w *world) learn(n *node, view int) {
 
 func (w *world) start(n *node) {
 	p := &process{Store: n.store, w: w, n: n}
-	w.locked(func() { p.id, p.meta = n.storeID, maps.Clone(n.synced) })
+	w.locked(func() { p.id, p.number, p.meta = n.storeID, w.rng.Uint64(), maps.Clone(n.synced) })
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	s, err := New(Options{
 		Self: idOf(n.index), Settings: func() coordinator.Settings { return settings }, Peers: p, Store: p,
-		Runner: toyRunner{}, Fetch: p.fetch, Batching: p,
+		Runner: toyRunner{}, Fetch: p.fetch, Coordinator: p, Ordinary: w.ordinary,
+		InFlight: &coordinator.InFlight{}, Missed: func(ring.NodeID, *engine.SlotSet) {},
+		Routed:        func([]*coordinator.Command, ring.NodeID, bool) {},
 		PublishEvents: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
 		KeepsExpired:  w.keepsExpired.Load,
 		ExpireCommand: func(key object.Key) *coordinator.Command { return step{swap, key, ""}.command() },
@@ -213,22 +220,27 @@ func (w *world) restart(n *node, whileDown func()) {
 	<-n.restarting
 }
 
-// process is one run of a node. It implements Peers and Store.
+// process is one run of a node. It implements Peers, Store and Coordinator.
 type process struct {
 	*engine.Store
-	w       *world
-	n       *node
-	id      causal.Node
-	meta    map[string][]byte
-	service *Service
-	ctx     context.Context
-	cancel  func()
+	w                *world
+	n                *node
+	id               causal.Node
+	number           uint64
+	entered, blocked atomic.Int64 // slots and keys that are held at the coordinator
+	meta             map[string][]byte
+	service          *Service
+	ctx              context.Context
+	cancel           func()
 }
 
 func (p *process) Node() causal.Node { return p.id }
 
 func (p *process) EachMeta(_ string, visit func(string, []byte) error) error {
 	for name, value := range p.meta {
+		if value == nil {
+			continue
+		}
 		if err := visit(name, value); err != nil {
 			return err
 		}
@@ -241,8 +253,21 @@ func (p *process) WriteMeta(name string, value []byte) error {
 	return nil
 }
 
-func (p *process) Sync() (err error) {
+func (p *process) Sync() error {
 	p.Sleep(p.w.upTo(time.Millisecond))
+	return p.flush()
+}
+
+// Do makes the votes on ordinary keys survive a crash of the process.
+func (p *process) Do(tasks []*engine.Task, done func()) bool {
+	if p.w.ordinary && p.flush() != nil {
+		tasks[0].Err = engine.ErrClosed
+		return true
+	}
+	return p.Store.Do(tasks, done)
+}
+
+func (p *process) flush() (err error) {
 	p.w.locked(func() {
 		err = p.ctx.Err()
 		if err == nil {
@@ -332,7 +357,7 @@ func (p *process) CallBy(
 func (p *process) fetch(from ring.NodeID, key object.Key, done func(error)) {
 	p.service.start(func() {
 		p.Sleep(p.w.upTo(2 * time.Millisecond))
-		if p.w.chance(&p.w.odds.lost) {
+		if p.w.chance(&p.w.odds.lost) || p.w.noFetches.Load() {
 			done(transport.ErrLost)
 			return
 		}

@@ -18,7 +18,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +26,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Txn is a transaction: a function and the keys that it works on.
@@ -36,7 +34,9 @@ type Txn struct {
 	Keys []object.Key
 	// ReadOnly is set if Func changes nothing.
 	ReadOnly bool
-	Quorum   ring.Quorum
+	// Blind is set if neither its changes nor its result depend on the keys, as for MSET.
+	Blind  bool
+	Quorum ring.Quorum
 	// By identifies the client, as in coordinator.Command.
 	By uint64
 	// Func is the transaction function. It may run more than once; only the last run has an effect.
@@ -153,19 +153,20 @@ func (r *Runner) WithLocks(ctx context.Context, keys []object.Key, f func()) err
 func (r *Runner) whileLocked(
 	ctx context.Context, id coordinator.LockID, s *Txn, deadline time.Time, run func() error,
 ) error {
-	for ; time.Now().Before(deadline); id.Try++ {
+	l := &locks{r: r, id: id, txn: s, deadline: deadline}
+	for try := 1; time.Now().Before(deadline); try++ {
 		phase, writing := r.InFlight.Begin(), r.Coordinator.InFlight.Begin()
-		held, granted, err := r.lock(ctx, id, s, deadline)
+		granted, err := l.acquire(ctx)
 		if err == nil && granted {
 			err = run()
 		}
-		r.unlock(id, held)
+		l.release()
 		r.InFlight.End(phase)
 		r.Coordinator.InFlight.End(writing)
 		if !errors.Is(err, errLocksExpired) && (err != nil || granted) {
 			return err
 		}
-		pause := time.NewTimer(time.Duration(rand.Int64N(int64(min(id.Try+1, 10)) * int64(time.Millisecond))))
+		pause := time.NewTimer(time.Duration(rand.Int64N(int64(min(try, 10)) * int64(time.Millisecond))))
 		select {
 		case <-pause.C:
 		case <-ctx.Done():
@@ -202,65 +203,4 @@ func (t withDeadline) Run(access *engine.Access) {
 		return
 	}
 	t.Func.Run(access)
-}
-
-// lock requests locks from the coordinators of a transaction's keys, and waits until all are granted or one is refused.
-// held lists the nodes that may have granted one.
-func (r *Runner) lock(
-	ctx context.Context, id coordinator.LockID, s *Txn, deadline time.Time,
-) (held []ring.NodeID, granted bool, err error) {
-	of := map[ring.NodeID][]object.Key{}
-	s.AtFirstPrimary = true
-	for _, key := range s.Keys {
-		owner, first := r.CoordinatorOf(key.Slot())
-		s.AtFirstPrimary = s.AtFirstPrimary && first
-		if owner == "" {
-			return nil, false, coordinator.ErrClusterDown
-		}
-		if _, ok := of[owner]; !ok {
-			held = append(held, owner)
-		}
-		of[owner] = append(of[owner], key)
-	}
-	answers := make(chan bool, len(held))
-	for _, node := range held {
-		if node == r.Self {
-			if !r.Coordinator.LockKeys(id, of[node], func() { answers <- true }) {
-				answers <- false
-			}
-			continue
-		}
-		took := func(reply transport.Reply) {
-			lost := errors.Is(reply.Err, transport.ErrLost) || errors.Is(reply.Err, transport.ErrNotSent)
-			// If the node was lost, retry: another one now coordinates its keys. Any other failure counts as granted,
-			// so that the node blocks nobody; only the ordering at that node is lost.
-			answers <- (!lost || mutant.RunsWithLostLocks) &&
-				(reply.Err != nil || reply.Status != coordinator.StatusOK || !slices.Equal(reply.Payload, []byte{0}))
-		}
-		if !r.Call(node, coordinator.LockRequest(id, of[node]), time.Until(deadline), took) {
-			answers <- true
-		}
-	}
-	for range held {
-		select {
-		case ok := <-answers:
-			if !ok {
-				return held, false, nil
-			}
-		case <-ctx.Done():
-			return held, false, ctx.Err()
-		}
-	}
-	return held, true, nil
-}
-
-// unlock releases the locks of a transaction.
-func (r *Runner) unlock(id coordinator.LockID, held []ring.NodeID) {
-	for _, node := range held {
-		if node == r.Self {
-			r.Coordinator.UnlockKeys(id)
-		} else {
-			r.Call(node, coordinator.LockRequest(id, nil), r.Timeout(), func(transport.Reply) {})
-		}
-	}
 }

@@ -131,3 +131,15 @@ func duplicateOf(err error, remote bool) string {
 	}
 	return ""
 }
+
+// Process returns a random number that a node draws at each start. For a peer it is that of the latest connection, or 0
+// before the first. It changes before a new process can answer a call.
+func (t *Transport) Process(id string) uint64 {
+	if id == t.options.ID {
+		return t.process
+	}
+	if p := (*t.peers.Load())[id]; p != nil {
+		return p.process.Load()
+	}
+	return 0
+}

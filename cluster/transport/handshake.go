@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionRegions
+	maxVersion       = VersionOrdered
 )
 
 const (
@@ -43,6 +43,8 @@ const (
 	VersionSerial uint8 = 22
 	// VersionRegions adds the journal, and links between regions.
 	VersionRegions uint8 = 23
+	// VersionOrdered has one register for a replica group instead of a slot, and adds ordered writes.
+	VersionOrdered uint8 = 24
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

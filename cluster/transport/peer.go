@@ -15,6 +15,7 @@ type peer struct {
 	id        string
 	address   atomic.Pointer[string]
 	conn      atomic.Pointer[outgoing] // nil while down
+	process   atomic.Uint64            // see Transport.Process
 	roundTrip atomic.Int64             // the moving average as a time.Duration, 0 before the first reply
 	deviation atomic.Int64             // the moving average of its deviation
 	counters  counters
@@ -113,6 +114,7 @@ func (p *peer) use(conn *outgoing) {
 	logger := p.transport.options.Logger.With("peer", p.id, "address", conn.conn.RemoteAddr().String())
 	logger.Info("peer is up")
 	p.ahead.Store(0)
+	p.process.Store(conn.process)
 	p.conn.Store(conn)
 	p.transport.options.Events.Up(p.id)
 

@@ -21,6 +21,8 @@ type Task struct {
 	Barrier bool
 	// Origin identifies the writer to the observer; 0 if nobody needs it.
 	Origin uint64
+	// Unreported leaves merges out of Changes, which saves a copy of each record.
+	Unreported bool
 	// ChangeBuf is an optional buffer for Changes, for a task on several keys.
 	ChangeBuf []txn.Change
 
@@ -68,5 +70,5 @@ type taskScope Task
 
 // PartOf implements txn.Scope.
 func (t *taskScope) PartOf(object.Key) txn.Part {
-	return txn.Part{Changes: &t.Changes, FallbackFor: t.FallbackFor, Origin: t.Origin}
+	return txn.Part{Changes: &t.Changes, FallbackFor: t.FallbackFor, Origin: t.Origin, Unreported: t.Unreported}
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// format is the store format that this version writes. Package legacy converts formats 1 to 5.
-const format = 6
+// format is the store format that this version writes. Package legacy converts formats 1 to 5. Format 6 differs only in
+// the registers of serial keys, whose reader knows both.
+const format = 7
 
 // formatFile holds the format number and its checksum.
 //
@@ -26,23 +27,22 @@ func formatContent(number int) string {
 	return fmt.Sprintf(formatText, number, checksum([]byte(strconv.Itoa(number))))
 }
 
-// checkFormat reports whether the store has the current format, and refuses a later one.
-func (d *Disk) checkFormat() (current bool, err error) {
+// checkFormat returns the format of the store, or 0 if it is new or below 6. It refuses a later one.
+func (d *Disk) checkFormat() (number int, err error) {
 	content, err := d.readSmallFile(formatFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return 0, nil
 	}
 	if err != nil {
-		return false, err
+		return 0, err
 	}
-	var number int
 	if _, err := fmt.Sscanf(content, formatText, &number, new(uint32)); err != nil || content != formatContent(number) {
-		return false, fmt.Errorf("%w: the file %s is damaged", ErrBroken, formatFile)
+		return 0, fmt.Errorf("%w: the file %s is damaged", ErrBroken, formatFile)
 	}
 	if number > format {
-		return false, fmt.Errorf("%w: its format is %d, and this one knows formats up to %d", ErrLater, number, format)
+		return 0, fmt.Errorf("%w: its format is %d, and this one knows formats up to %d", ErrLater, number, format)
 	}
-	return true, nil
+	return number, nil
 }
 
 func (d *Disk) writeFormat() error {

@@ -74,11 +74,11 @@ func (d *Disk) openFiles() error {
 	if err != nil {
 		return err
 	}
-	current, err := d.checkFormat()
+	found, err := d.checkFormat()
 	if err != nil {
 		return err
 	}
-	legacy := !current && hasManifest(names) && d.options.RecoverLegacy != nil
+	legacy := found == 0 && hasManifest(names) && d.options.RecoverLegacy != nil
 	mark := d.readBrokenMark()
 	if mark.present && !(legacy && mark.doubtful()) {
 		return mark.err()
@@ -95,7 +95,7 @@ func (d *Disk) openFiles() error {
 			return err
 		}
 	}
-	if !current {
+	if found != format {
 		if err := d.writeFormat(); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package kind
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -162,14 +163,12 @@ func MakeStream(e *object.Edit) {
 	}
 }
 
-// AddEntry adds an entry whose ID is above the head's last ID. automatic means that the ID came from NextID, and home
-// is the argument that NextID was given.
-func AddEntry(e *object.Edit, id StreamID, values [][]byte, automatic, home bool) {
+// AddEntry adds an entry whose ID is above the head's last ID. home is the stream's home if that has generated the
+// ID, and otherwise 0.
+func AddEntry(e *object.Edit, id StreamID, values [][]byte, home causal.Node) {
 	h := headOfCell(e.Cell(headCell))
 	h.Last, h.first = laterID(h.Last, id), earlierID(h.first, id)
-	if automatic && home {
-		h.home = e.Dot().Node
-	}
+	h.home = cmp.Or(home, h.home)
 	w := h.writer(e.Dot().Actor)
 	w.last = laterID(w.last, id)
 	w.added++

@@ -16,7 +16,7 @@ func xadd(ids ...uint64) func(*object.Edit) {
 	return func(e *object.Edit) {
 		BeginStream(e)
 		for _, id := range ids {
-			AddEntry(e, StreamID{id, 0}, [][]byte{[]byte("f"), fmt.Append(nil, id)}, false, false)
+			AddEntry(e, StreamID{id, 0}, [][]byte{[]byte("f"), fmt.Append(nil, id)}, 0)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func TestIDsEnd(t *testing.T) {
 func TestEntriesOfOneIDAreBothShown(t *testing.T) {
 	a := at(nil, 1, 10, xadd(5))
 	b := at(nil, 2, 11, func(e *object.Edit) {
-		AddEntry(e, StreamID{5, 0}, [][]byte{[]byte("g"), []byte("other")}, false, false)
+		AddEntry(e, StreamID{5, 0}, [][]byte{[]byte("g"), []byte("other")}, 0)
 	})
 	same := at(nil, 3, 12, xadd(5))
 	o := object.Join(object.Join(a, b), same)

@@ -168,7 +168,11 @@ func (w *streamWorld) add(r *replica, automatic bool) {
 		}
 		s.value = fmt.Sprint("value", len(w.ops))
 		BeginStream(e)
-		AddEntry(e, s.id, [][]byte{[]byte("field"), []byte(s.value)}, automatic, home)
+		var by causal.Node
+		if automatic && home {
+			by = e.Dot().Node
+		}
+		AddEntry(e, s.id, [][]byte{[]byte("field"), []byte(s.value)}, by)
 		return true
 	})
 }

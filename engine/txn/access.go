@@ -56,7 +56,7 @@ type state struct {
 	replays      bool // see Replay
 	edited       bool // a key has an edit
 	slow         bool // see RunOptimistically
-	adopts       bool // its replacements take over data that is already stored
+	anySpace     bool // see UseReservedSpace
 }
 
 // ReadOnly reports whether the task is read-only. Strings above 4 KiB that it reads stay valid after it ends.
@@ -115,6 +115,17 @@ func (access *Access) Raw(key object.Key) *object.Object {
 	return e.current
 }
 
+// WithContext returns a result of Object or Raw with a context that covers the task's own edit of the key.
+func (access *Access) WithContext(key object.Key, o *object.Object) *object.Object {
+	e := access.Edited(key)
+	if e == nil || o == nil {
+		return o
+	}
+	current := *o
+	current.Context = e.Context()
+	return &current
+}
+
 // Before is Raw without the edits and removals of the task.
 func (access *Access) Before(key object.Key) *object.Object {
 	e := access.entry(key)
@@ -142,7 +153,7 @@ func (access *Access) Whole(key object.Key) *object.Object {
 		access.fail(err)
 		return nil
 	}
-	return o.Whole()
+	return access.WithContext(key, o.Whole())
 }
 
 // Encoding returns the encoding of a key's object, which must exist. If it is too large, the task fails with
@@ -167,7 +178,11 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 	access.write(e)
 	base := e.current
 	e.edit, access.edited = access.edits.New(), true
-	e.edit.Reset(base, access.newDot(base))
+	dot := access.newDot(base)
+	if access.opts.Propose {
+		dot = access.proposedDot(key, base, dot.Time)
+	}
+	e.edit.Reset(base, dot)
 	e.edit.In(&access.objects.Objects)
 	access.meter.note(e.edit)
 	if base != nil && access.Visible(base) == nil && !base.Tombstone() {
@@ -185,9 +200,6 @@ func (access *Access) newDot(of *object.Object) causal.Dot {
 	dot, err := access.base.NewDot(of, access.opts.Now)
 	if err != nil {
 		access.fail(err)
-	}
-	if access.opts.Propose {
-		return access.serialDot(of, dot.Time)
 	}
 	return dot
 }

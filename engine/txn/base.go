@@ -27,6 +27,7 @@ type Base struct {
 
 	Hints     Ledger
 	Watched   Watched
+	Forgotten Forgotten
 	Observer  Observer
 	ChangeLog changelog.Log
 	// Backlog gets the deltas of large collections while KeepsBacklog is set.

@@ -34,12 +34,12 @@ func NewChange(key object.Key, o *object.Object, delta []byte) Change {
 }
 
 // Encoding returns the encoding of the whole object after the change. It reports false if the object has a
-// tree, and the change is a merge or has a delta. Use Store.Whole then.
+// tree, and the change is a merge or has a delta, and for the delta of a proposal. Use Store.Whole then.
 func (c *Change) Encoding() (encoding []byte, ok bool) {
 	switch {
 	case c.whole != nil:
 		return c.whole, true
-	case c.Standalone || storage.TreeOf(c.record) != 0:
+	case c.db == nil || storage.TreeOf(c.record) != 0:
 		return nil, false
 	}
 	return object.Append(nil, c.Object()), true

@@ -33,8 +33,6 @@ func (access *Access) describeWrites() *changelog.Record {
 		case c.Source != nil:
 		case e.edit != nil:
 			c.Effect, c.Partial = describe(name, e.edit.Base(), after, e.edit.Delta(after))
-		case e.applied != nil:
-			c.Effect, c.Partial = describe(name, e.Object, after, e.applied)
 		case after.Outline == nil:
 			c.Effect, _ = describe(name, nil, after, nil)
 		}
@@ -50,18 +48,9 @@ func (access *Access) describeWrites() *changelog.Record {
 	return r
 }
 
-// LogAsWrite has the change log describe a delta that the function has just applied, as if the function had made it.
-// One store does so for each committed proposal.
-func (access *Access) LogAsWrite(key object.Key, d *object.Delta) {
-	if e := access.entry(key); e.origin == merged && e.Object != nil && e.Object.Context.Equal(d.Base) {
-		e.applied = d
-	}
-}
-
 // isOwnWrite reports whether a change originates here. A standalone store also writes by forgetting and moving objects.
 func (access *Access) isOwnWrite(e *entry) bool {
-	return e.edit != nil || e.applied != nil ||
-		(access.standalone && !e.isHint() && record.Digest(e.Object) != record.Digest(e.result))
+	return e.edit != nil || (access.standalone && !e.isHint() && record.Digest(e.Object) != record.Digest(e.result))
 }
 
 // appendLogged appends the encoding of writes, which may be nil, and a record for each other change.

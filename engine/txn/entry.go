@@ -17,7 +17,6 @@ type entry struct {
 	written bool           // it is in Access.writes
 	delta   []byte         // for other stores, if a replacement took over a local tree
 	source  *copied        // usually nil
-	applied *object.Delta  // see LogAsWrite; usually nil
 	result  *object.Object // the object after the function; empty if the key has none
 
 	// Set by prepare.

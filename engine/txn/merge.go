@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"sync/atomic"
+
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
@@ -65,10 +67,24 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 	return true
 }
 
-// Forget removes the key from this store without a tombstone, because it was handed to other replicas or is a tombstone
-// that all of them hold. The next local write starts a new actor epoch, since the store no longer knows what it wrote
-// under the old one.
+// Forget removes the key from this store without a tombstone, for example because it was handed to other replicas. The
+// next local write starts a new actor epoch, since the store no longer knows what it wrote under the old one.
 func (access *Access) Forget(key object.Key) {
+	if !access.standalone && access.Raw(key) != nil {
+		access.base.Forgotten.BySlot[key.Slot()].Add(1)
+		access.base.Forgotten.All.Add(1)
+	}
+	access.Reap(key)
+}
+
+// Forgotten counts the calls of Forget in a cluster. Proposals must start a new actor epoch after those, too.
+type Forgotten struct {
+	All    atomic.Uint64
+	BySlot [object.Slots]atomic.Uint32
+}
+
+// Reap is Forget for a tombstone that all replicas hold, so that no earlier version can return.
+func (access *Access) Reap(key object.Key) {
 	if access.Raw(key) != nil && access.failed == nil {
 		access.addMerged(key, nil)
 	}
@@ -149,7 +165,7 @@ func (access *Access) RollBack(key object.Key, o *object.Object, self causal.Nod
 func (access *Access) Adopt(key object.Key, o *object.Object, from *record.Builder) {
 	access.writer.Own(from)
 	access.addMerged(key, o)
-	access.adopts = true
+	access.UseReservedSpace() // the data is already stored
 }
 
 // Reindex moves a key whose deadline was extended to its place in the expiry index.

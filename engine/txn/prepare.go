@@ -23,12 +23,12 @@ func (r *Runner) prepare() {
 	clear(access.writes[len(kept):])
 	access.writes = kept
 	if access.opts.Propose {
-		return
+		access.refuseLongPatches()
 	}
 	if access.failed == nil {
 		r.logged = access.describeWrites()
 	}
-	if access.failed != nil {
+	if access.failed != nil || access.opts.Propose {
 		return
 	}
 	access.opts.MayRestart = false
@@ -140,7 +140,7 @@ const wholeOverhead = 32
 
 // reported reports whether the entry's task gets a Change.
 func (e *entry) reported() bool {
-	return e.edit != nil || e.origin == renamed || (e.origin == merged && !e.isHint())
+	return e.edit != nil || e.origin == renamed || (e.origin == merged && !e.isHint() && !e.part.Unreported)
 }
 
 // ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.
@@ -150,11 +150,14 @@ var ErrDiskFull = errors.New("the disk is nearly full")
 // caller, since only it knows which commands may add data.
 func (access *Access) checkSpace(e *entry) {
 	db := access.base.DB
-	if db.NearlyFull() && access.failed == nil && !access.adopts && content(e.result) > content(e.Object) {
+	if db.NearlyFull() && access.failed == nil && !access.anySpace && content(e.result) > content(e.Object) {
 		db.Disk().NoteRefused()
 		access.fail(ErrDiskFull)
 	}
 }
+
+// UseReservedSpace exempts the function's merges from checkSpace.
+func (access *Access) UseReservedSpace() { access.anySpace = true }
 
 // content estimates the bytes that an object holds for clients. Its context and deadline, which deletes write too, are
 // not counted.

@@ -1,34 +1,40 @@
 package txn
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
 )
 
-// SerialNode stands in for the store in the dots of proposals. Committed proposals of a key form one chain, whichever
-// nodes made them, so they share an actor. A proposal that is never committed then leaves no gap in a store's own dots.
+// Committed proposals of a key form one chain, whichever nodes made them, so they share an actor. A proposal that is
+// never committed then leaves no gap in a store's own dots.
+
+// SerialNode stands in for the store in the dots of serial writes.
 const SerialNode causal.Node = 0x5e21a1 << 40
 
-// SerialEntry returns the newest entry that proposals have left in an object's context, or the zero Entry.
-func SerialEntry(o *object.Object) (newest causal.Entry) {
+// NewestOf returns the newest entry of a node in an object's context, or the zero Entry.
+func NewestOf(o *object.Object, node causal.Node) (newest causal.Entry) {
 	if o == nil {
 		return newest
 	}
 	for _, e := range o.Context {
-		if e.Node == SerialNode && e.Time > newest.Time {
+		if e.Node == node && e.Time > newest.Time {
 			newest = e
 		}
 	}
 	return newest
 }
 
-// serialDot returns the dot of a proposed change to an object.
-func (access *Access) serialDot(of *object.Object, now causal.Time) causal.Dot {
-	last := SerialEntry(of)
+// proposedDot returns the dot of a proposed change to an object.
+func (access *Access) proposedDot(key object.Key, of *object.Object, now causal.Time) causal.Dot {
+	node := access.opts.Scope.PartOf(key).Node
+	last := NewestOf(of, node)
 	if last.Time == 0 {
-		last.Actor = causal.Actor{Node: SerialNode, Birth: now}
+		last.Actor = causal.Actor{Node: node, Birth: now}
 	}
 	// Other stores would refuse the times that a clock issues after it has been far ahead.
 	drift := access.base.MaxDrift + time.Duration(access.base.ClockLag.Load())
@@ -44,25 +50,90 @@ type Proposal struct {
 	// Encoding is that of a delta if IsDelta is set, and otherwise that of the whole object.
 	Encoding []byte
 	IsDelta  bool
+	Slot     object.Slot // of Key
 }
 
-// Proposals returns the changes of a successful Run with Options.Propose.
-func (r *Runner) Proposals() (list []Proposal) {
-	for _, e := range r.access.writes {
-		switch {
-		case e.edit == nil:
-		case r.access.proposesDelta(e):
-			list = append(list, Proposal{Key: e.Key.Key, Encoding: e.edit.AppendDelta(nil, e.result), IsDelta: true})
-		default:
-			list = append(list, Proposal{Key: e.Key.Key, Encoding: object.Append(nil, e.result)})
+// Change returns the proposal in the form in which a committed change is replicated.
+func (p *Proposal) Change() Change {
+	if p.IsDelta {
+		return Change{Key: p.Key, Delta: p.Encoding}
+	}
+	return Change{Key: p.Key, whole: p.Encoding}
+}
+
+// Proposed is the outcome of a successful Run with Options.Propose.
+type Proposed struct {
+	// Changes are sorted by slot.
+	Changes []Proposal
+	// Record describes them for the change log, once they are committed. It is nil while that is off.
+	Record []byte
+}
+
+// Proposed returns the outcome of the latest Run.
+func (r *Runner) Proposed() Proposed {
+	p := Proposed{Changes: r.proposals()}
+	if r.logged != nil {
+		p.Record = r.logged.Encode()
+	}
+	return p
+}
+
+func (r *Runner) proposals() []Proposal {
+	writes := r.access.writes
+	slices.SortFunc(writes, func(a, b *entry) int { return cmp.Compare(a.Key.Group, b.Key.Group) })
+	list, shared := make([]Proposal, 0, len(writes)), []byte(nil)
+	for i, e := range writes {
+		if e.edit == nil {
+			continue
 		}
+		if cap(shared) < usualProposal {
+			shared = make([]byte, 0, usualProposal*min(len(writes)-i, 32))
+		}
+		p := Proposal{Key: e.Key.Key, Slot: storage.SlotOf(e.Key.Group), IsDelta: r.access.proposesDelta(e)}
+		if p.IsDelta {
+			shared = e.edit.AppendDelta(shared, e.result)
+		} else {
+			shared = object.Append(shared, e.result)
+		}
+		p.Encoding, shared = slices.Clip(shared), shared[len(shared):]
+		list = append(list, p)
 	}
 	return list
 }
 
+// usualProposal is the memory that is reserved for the encoding of a proposal.
+const usualProposal = 128
+
 // proposesDelta reports whether a change is a delta. A committed proposal must stay applicable, which rules out a delta
-// of a tombstone, since that may be reaped, and a patch, since a concurrent write may replace its string.
+// of a tombstone, since that may be reaped, a patch, since a concurrent write may replace its string, and one that
+// needs writes which only a client has seen.
 func (access *Access) proposesDelta(e *entry) bool {
-	large := e.result.Outline != nil || e.result.Size() > access.base.InlineBytes
-	return large && e.current != nil && !e.current.Tombstone() && !e.edit.Patched()
+	large := access.base.sendsDelta(e.result) || e.result.Size() > access.base.InlineBytes
+	return large && e.current != nil && !e.current.Tombstone() && !e.edit.Patched() && e.edit.BuildsOnBase()
+}
+
+// maxPatched is the length up to which a string is proposed whole after a change of a part. Serial writes have no other
+// way, and so no such limit.
+const maxPatched = 64 << 10
+
+// LongPatchError refuses to propose a change of a part of a long string.
+type LongPatchError struct{ Key object.Key }
+
+func (LongPatchError) Error() string { return "a part of a long string cannot be proposed" }
+
+func (access *Access) refuseLongPatches() {
+	for _, e := range access.writes {
+		if e.edit != nil && e.edit.Patched() && e.part.Node != SerialNode && e.result.Size() > maxPatched {
+			access.fail(LongPatchError{e.Key.Key})
+		}
+	}
+}
+
+// Writer returns the store that makes an edit, or SerialNode for a serial write. Unlike the node in the dot of a
+// proposal, it outlasts restarts.
+func (access *Access) Writer(e *object.Edit) causal.Node {
+	if e.Dot().Node == SerialNode {
+		return SerialNode
+	}
+	return access.base.DB.Node()
 }

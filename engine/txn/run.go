@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
@@ -36,10 +37,14 @@ type Scope interface {
 type Part struct {
 	// Changes is where they are appended; nil if the key belongs to no task.
 	Changes *[]Change
+	// Unreported means that merges are left out.
+	Unreported bool
 	// FallbackFor lists the owners of the hint that stands in for the key's object, or is nil.
 	FallbackFor []record.Owner
 	// Origin identifies the writer to the observer.
 	Origin uint64
+	// Node stands in for the store in the dots of a proposal.
+	Node causal.Node
 }
 
 // Options describe how a txn function runs.
@@ -57,7 +62,7 @@ type Options struct {
 	MayRestart bool
 	// Optimistic means that it runs outside its shards, and must be validated.
 	Optimistic bool
-	// Propose means that its changes are returned by Proposals instead of being committed.
+	// Propose means that its changes are returned by Proposed instead of being committed.
 	Propose bool
 }
 

@@ -54,7 +54,7 @@ func (access *Access) assign(to object.Key, o *object.Object) {
 	dot, e := access.newDot(o), access.entry(to)
 	given := &object.Object{Context: o.Context.With(dot), Cells: o.Cells, Outline: o.Outline, Birth: dot.Birth}
 	access.replace(e, given, merged)
-	access.adopts = true
+	access.UseReservedSpace()
 	if o.Outline != nil {
 		e.delta = object.AppendDelta(nil, &object.Delta{Base: o.Context, Dot: dot})
 	}

@@ -30,7 +30,7 @@ type bitFieldOp struct {
 func bitFieldMode(args [][]byte) cluster.Mode {
 	for _, arg := range args[2:] {
 		if command.EqualFold(arg, "set") || command.EqualFold(arg, "incrby") {
-			return changes
+			return changes | cluster.Patches
 		}
 	}
 	return reads

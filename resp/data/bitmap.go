@@ -3,6 +3,7 @@ package data
 import (
 	"strings"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -57,7 +58,7 @@ func BitmapSpecs() []command.Spec {
 			Name: "setbit", Usage: "<key> <offset> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Since: "2.2.0",
-			Complexity: "O(1)", Mode: changes, Run: setBit,
+			Complexity: "O(1)", Mode: changes | cluster.Patches, Run: setBit,
 			Summary: "Sets or clears a bit of a string. Creates the key if it doesn't exist.",
 		},
 	}

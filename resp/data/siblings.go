@@ -59,6 +59,7 @@ func siblings(c *command.Call) {
 	// Read the values and the token together. A token that covered a value that is not shown would let the client
 	// supersede what it never saw.
 	o, raw := c.LookupRaw(key)
+	raw = c.Access.WithContext(key, raw)
 	switch {
 	case o == nil:
 	case len(c.Args) == 4 && !hasKind(o, object.Hash):

@@ -178,7 +178,8 @@ func xAdd(c *command.Call) {
 	kind.BeginStream(e)
 	// Each region has a first primary, so none becomes the home of a shared stream.
 	shared := c.Access.Shared(c.Key(1)) && !mutant.Breaks("region-untagged-ids")
-	home := h.IsHome(e.Dot().Node, c.Command.AtFirstPrimary && !shared)
+	writer := c.Access.Writer(e)
+	home := h.IsHome(writer, c.Command.AtFirstPrimary && !shared)
 	id := a.ID
 	switch {
 	case a.wholly:
@@ -186,7 +187,10 @@ func xAdd(c *command.Call) {
 	case a.automatic:
 		id, _ = h.NextIDIn(id.MS, e.Dot(), home)
 	}
-	kind.AddEntry(e, id, a.fields, a.automatic, home)
+	if !a.automatic || !home {
+		writer = 0
+	}
+	kind.AddEntry(e, id, a.fields, writer)
 	if a.producer != nil {
 		remember(c, o, kind.Message{Producer: a.producer, IID: a.iid, ID: id})
 	}

@@ -34,7 +34,7 @@ func StringSpecs() []command.Spec {
 			Name: "append", Usage: "<key> <value>",
 			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Since: "2.0.0",
-			Complexity: "O(N) where N is the length of the value", Mode: changes, Run: appendTo,
+			Complexity: "O(N) where N is the length of the value", Mode: changes | cluster.Patches, Run: appendTo,
 			Summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",
 		},
 		{
@@ -165,7 +165,8 @@ func StringSpecs() []command.Spec {
 			Name: "setrange", Usage: "<key> <offset> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "2.2.0",
-			Complexity: "O(M) with M being the length of the string", Mode: repeatable, Run: setRange,
+			Complexity: "O(M) with M being the length of the string",
+			Mode:       repeatable | cluster.Patches, Run: setRange,
 			Summary: "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't " +
 				"exist.",
 		},

@@ -103,7 +103,7 @@ func (g *optimisticReads) validate() flow {
 		args := append(p.scratch.Args.Take(len(c.Args))[:0], c.Args...)
 		args[len(args)-1] = nil
 		again[i] = p.add(p.h.Table().Find(args), args, c.Slot, c.Quorum)
-		again[i].DB, again[i].Mode = c.DB, cluster.Read|cluster.Idempotent|cluster.NoTouch
+		again[i].DB, again[i].Mode = c.DB, cluster.Read|cluster.Idempotent|cluster.NoTouch|cluster.Isolated
 	}
 	compare := func() flow {
 		for i := 0; i < g.consistent; i++ {

@@ -102,6 +102,7 @@ func beginTransaction(
 ) (completed bool, err error) {
 	a := acquireRunner(r, fn)
 	a.done, a.fn.missed, a.txn.ReadOnly = done, keys, readOnly
+	a.txn.Blind = r.Spec().Mode&(cluster.Read|cluster.Write) == cluster.Write
 	completed, err = a.run()
 	if completed {
 		a.release()

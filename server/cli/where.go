@@ -1,13 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/txn"
+	"github.com/kindredkv/kindred/engine"
 )
 
 // WhereCommand is kindred where.
@@ -64,9 +65,10 @@ func (c *WhereCommand) Run(out io.Writer) error {
 	if err := node.scan(&result, "RING", "WHERE", c.Key); err != nil {
 		return err
 	}
-	stores := map[string]string{fmt.Sprintf("%016x", uint64(txn.SerialNode)): "serial"}
+	stores := map[string]string{fmt.Sprintf("%016x", uint64(engine.SerialNode)): "serial"}
 	for i := range members {
 		stores[members[i].Store] = short(members[i].ID)
+		stores[storePrefix(members[i].Store)] = short(members[i].ID)
 		for j := range result.Replicas {
 			if r := &result.Replicas[j]; r.Node == members[i].ID {
 				r.Address = members[i].address()
@@ -79,6 +81,9 @@ func (c *WhereCommand) Run(out io.Writer) error {
 	}
 	return err
 }
+
+// storePrefix is engine.StorePrefix for an id in hexadecimal.
+func storePrefix(id string) string { return id[:len(id)/2] }
 
 // write prints the replicas, naming writers by their short node ids.
 func (a *whereResult) write(out io.Writer, stores map[string]string) error {
@@ -132,7 +137,7 @@ func dotText(dot string, stores map[string]string) string {
 	if err != nil {
 		return dot
 	}
-	who := stores[parts[0]]
+	who := cmp.Or(stores[parts[0]], stores[storePrefix(parts[0])])
 	if who == "" {
 		who = "store:" + short(parts[0])
 	}

@@ -62,6 +62,8 @@ type Config struct {
 	SerialKeys []string
 	// Region is the directives for links to other regions.
 	Region Region
+	// OrderedWrites has a majority vote on commands that read before they write.
+	OrderedWrites bool
 	// HedgeDelay is how long to wait for a replica before sending a hedged request. Less than RequestTimeout.
 	HedgeDelay time.Duration
 	// RequestTimeout is how long a command may wait for its quorum.

@@ -65,6 +65,9 @@ func ownRows() []Directive {
 			"Maximum number of siblings of a string, field or element after a write. The oldest beyond it are "+
 				"dropped.")),
 		serialKeysRow(),
+		mutable(row("ordered-writes", "yes", yesNo(), func(c *Config) *bool { return &c.OrderedWrites },
+			"yes: with a write quorum of 2 or more, a majority of the primaries agrees on the order of transactions "+
+				"and of commands that read before they write. no: during a partition they may be concurrent.")),
 		mutable(row("hedge-delay", "20ms", duration(time.Millisecond, time.Minute),
 			func(c *Config) *time.Duration { return &c.HedgeDelay },
 			"How long a read waits for a replica before it sends a hedged request to another. The delay adapts to "+

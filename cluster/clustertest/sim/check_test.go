@@ -85,7 +85,7 @@ func checkKey(key string, changes []*change, o *object.Object, gone map[*change]
 		}
 	}
 	for v, c := range written {
-		if !alive(o, v) && killer[v] == nil {
+		if !alive(o, v) && killer[v] == nil && !isRevisionBeforeProposal(changes, v) {
 			out = append(out, violation{key, fmt.Sprintf("%s is lost, nothing that had seen it removed it: %s", v, c)})
 		}
 	}
@@ -93,6 +93,7 @@ func checkKey(key string, changes []*change, o *object.Object, gone map[*change]
 		for i := range cell.Versions {
 			v := version{cell.Name, cell.Versions[i].Dot}
 			switch c := written[v]; {
+			case c == nil && isRevisionOfProposal(changes, v):
 			case c == nil:
 				out = append(out, violation{key, fmt.Sprintf("%s is alive and nobody wrote it", v)})
 			case c.wrote[v] != xxh3.Hash(cell.Versions[i].Value()):

@@ -114,6 +114,7 @@ func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	config.Backlog, config.LongBytes, config.SerialKeys = p.backlog, p.long, p.serialKeys
 	config.Settings = coordinator.Settings{
 		Quorum: ring.Quorum{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,
+		Unordered: p.unordered,
 	}
 	for i := range p.all() {
 		w.members = append(w.members, &member{index: i, held: make(chan struct{}, 1)})

@@ -109,6 +109,7 @@ type change struct {
 	killed []version
 	// buries means that it left a tombstone. atFallback means that the node is not a replica and ran it on a hint.
 	buries, atFallback bool
+	proposal           *proposal // nil unless it is an ordered write
 }
 
 func (c *change) String() string {

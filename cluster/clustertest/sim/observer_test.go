@@ -21,11 +21,12 @@ import (
 type observer struct {
 	start time.Time
 
-	mu      sync.Mutex // guards the fields below
-	changes map[string][]*change
-	byOp    map[int][]*change
-	latest  map[delivery]*change
-	tokens  map[string][]version
+	mu        sync.Mutex // guards the fields below
+	changes   map[string][]*change
+	byOp      map[int][]*change
+	latest    map[delivery]*change
+	tokens    map[string][]version
+	proposing map[*engine.Access]map[object.Key]*change // the latest change of each key in a running proposal
 }
 
 // delivery identifies one arrival of a command at a coordinator. A coordinator reuses the Command, but makes a new
@@ -43,7 +44,7 @@ func newObserver() *observer {
 	return &observer{
 		start: time.Now(), changes: map[string][]*change{}, byOp: map[int][]*change{},
 		latest: map[delivery]*change{},
-		tokens: map[string][]version{},
+		tokens: map[string][]version{}, proposing: map[*engine.Access]map[object.Key]*change{},
 	}
 }
 
@@ -69,6 +70,8 @@ type runner struct {
 
 // Run runs a command and records it.
 func (r runner) Run(access *engine.Access, c *cluster.Command) {
+	r.w.advanceProposals(access)
+	defer r.w.advanceProposals(access)
 	if strings.HasPrefix(string(c.Args[c.FirstKey]), account) {
 		r.product.Run(access, c) // see checkTransfers
 		return
@@ -82,6 +85,9 @@ func (r runner) Run(access *engine.Access, c *cluster.Command) {
 	}
 	key := inner.Key(inner.FirstKey)
 	before := access.Raw(key)
+	if access.Edited(key) != nil { // the command will change it in place
+		before, _ = object.Decode(object.Append(nil, access.WithContext(key, before)))
+	}
 	switch string(inner.Args[0]) {
 	case cmdAdd:
 		e := access.Edit(key)
@@ -146,20 +152,28 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 		atFallback: access.IsFallback(),
 	}
 	if before != nil {
-		ch.base = before.Context
+		ch.base = slices.Clone(before.Context)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if edit := access.Edited(key); edit != nil {
-		edit.KeepRevision() // as the store does when the txn function returns
+	if edit := access.Edited(key); edit != nil && c.Mode&cluster.Write != 0 {
+		proposed := edit.Dot().Node != access.Writer(edit)
+		if !proposed {
+			edit.KeepRevision() // as the store does when the txn function returns
+		}
 		ch.compare(before, edit)
+		if proposed {
+			w.noteProposal(access, key, ch)
+		}
 		if token := tokenOf(c.Args); token != "" {
 			ch.killed = append(ch.killed, w.tokens[token]...)
 		}
 	} else if token := tokenIn(c.Reply); token != "" && c.Mode&cluster.Write == 0 {
 		w.tokens[token] = versionsOf(before)
 	}
-	w.latest[deliveryOf(sent)] = ch
+	if ch.proposal == nil { // which may be committed although the command runs again
+		w.latest[deliveryOf(sent)] = ch
+	}
 	if ch.dot.Time != 0 {
 		w.changes[key.Name] = append(w.changes[key.Name], ch)
 	}
@@ -237,7 +251,7 @@ func tokenIn(reply []byte) string {
 }
 
 // history combines the observed changes with the outcomes that the clients saw.
-func (w *observer) history(ops []*op) *history {
+func (w *observer) history(ops []*op, f final) *history {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	h := &history{ops: ops, changes: map[string][]*change{}, tokens: w.tokens}
@@ -253,5 +267,6 @@ func (w *observer) history(ops []*op) *history {
 			o.run, o.atFallback = o.changes[0].run, o.changes[0].atFallback
 		}
 	}
+	h.dropUncommitted(f)
 	return h
 }

@@ -47,7 +47,7 @@ func newPauseHarness(t testing.TB, p *pausePlan) *pauseHarness {
 	w := &pauseHarness{plan: p, handlers: map[*clustertest.Node]*pipeline.Handler{}}
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Seed, config.Sync, config.RepairRate = p.nodes, p.seed, engine.SyncAlways, p.repair
-	config.Settings.HedgeDelay = p.hedge
+	config.Settings.HedgeDelay, config.Settings.Unordered = p.hedge, unordered(p.seed)
 	config.Runner = w.runner
 	w.c = clustertest.New(t, config)
 	for _, a := range w.c.Nodes {

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ type plan struct {
 	departures   []departure
 	r, w         int
 	strict       bool
+	unordered    bool // Settings.Unordered
 	loose        bool // half of the writes use W=1, so no store may be destroyed
 	sync         engine.SyncPolicy
 	timeout      time.Duration
@@ -39,6 +41,7 @@ type plan struct {
 	destructible []int         // nodes whose stores may be destroyed, fewer than W
 	events       []event
 	serialKeys   []string // only in the plans of TestSerial
+	ordersAll    bool     // there, no fault can make ordered writes concurrent
 }
 
 const replicas = 3
@@ -114,6 +117,7 @@ func drawPlan(seed uint64, size sizes) *plan {
 	p.long = pick(rng, 0, 0, 0, 150)
 	p.bankClients, p.accounts = pick(rng, 2, 4), pick(rng, 2, 6, 12)
 	p.delay = pick(rng, 0, 200*time.Microsecond, 2*time.Millisecond)
+	p.unordered = unordered(seed)
 	return p
 }
 
@@ -214,3 +218,6 @@ func (p *plan) String() string {
 func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
 	return time.Duration(rng.Int64N(int64(limit)))
 }
+
+// unordered reports whether a seed runs with leaderless writes only, as those do that are to catch their mutants.
+func unordered(seed uint64) bool { return seed%3 == 0 || os.Getenv("KINDRED_MUTANT") != "" }

@@ -20,7 +20,7 @@ func (w *harness) simulate() []violation {
 	w.safety()
 	w.calm()
 	f, differing := w.converge()
-	h := w.observer.history(w.recorded)
+	h := w.observer.history(w.recorded, f)
 	broken := w.broken
 	switch {
 	case differing != "":
@@ -67,7 +67,7 @@ func (w *harness) reap(before final) (final, []violation) {
 		w.wrong("after tombstones were reaped: %s", differing)
 		return before, w.broken
 	}
-	return f, append(w.broken, w.checkFinal(w.observer.history(w.recorded), f)...)
+	return f, append(w.broken, w.checkFinal(w.observer.history(w.recorded, f), f)...)
 }
 
 func (w *harness) tombstones() (n int64) {

@@ -15,10 +15,12 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/clustertest"
 	"github.com/kindredkv/kindred/cluster/rebalance"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// TestSerial checks that serial commands, transactions and scripts of whole nodes are linearizable under faults.
+// TestSerial checks that serial commands, transactions and scripts of whole nodes are linearizable under faults, and
+// so are ordered writes.
 func TestSerial(t *testing.T) {
 	n := *seeds
 	switch {
@@ -78,7 +80,9 @@ func drawSerialPlan(seed uint64, size sizes) *plan {
 	default:
 		p.destructible = []int{rng.IntN(p.nodes)}
 		p.drawDepartures(rng)
+		p.ordersAll = p.sync == engine.SyncAlways
 	}
+	p.unordered = false
 	p.drawEvents(rng, size)
 	for range rng.IntN(4) {
 		p.events = append(p.events, event{
@@ -99,12 +103,16 @@ type serialHistory struct {
 }
 
 // group returns the group that clients use now. They move on after a few unknown outcomes, because each doubles the
-// cost of the check. The keys of every other group are under no pattern.
+// cost of the check. Groups that begin with p are under a pattern, with q use QUORUM SERIAL, and with o are ordinary.
 func (h *serialHistory) group() keyGroup {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := h.counts[indeterminate]/3 + h.counts[acknowledged]/200
-	return keyGroup(fmt.Sprint([]string{"p", "q"}[n%2], n))
+	prefixes := []string{"p", "q"}
+	if h.w.plan.ordersAll {
+		prefixes = []string{"p", "o", "q", "o"}
+	}
+	return keyGroup(fmt.Sprint(prefixes[n%len(prefixes)], n))
 }
 
 // do sends one command, or several as a transaction, and records the outcome.
@@ -122,6 +130,8 @@ func (h *serialHistory) do(node int, g keyGroup, commands []serialCommand) outco
 	}
 	if g[0] == 'q' {
 		all = slices.Insert(all, 0, []string{"quorum", "serial"})
+	} else if g[0] == 'o' {
+		all = slices.Insert(all, 0, []string{"quorum", "r", "2", "w", "2", "strict"})
 	}
 	o := porcupine.Operation{Input: commands, Call: int64(h.w.nextOp()), Return: math.MaxInt64}
 	began := h.w.now()
@@ -154,7 +164,10 @@ func (h *serialHistory) work(rng *rand.Rand) {
 		for i := range commands {
 			commands[i] = g.draw(rng, "v"+strconv.Itoa(w.nextOp()))
 		}
-		h.do(rng.IntN(len(w.members)), g, commands)
+		isOrdered := func(c serialCommand) bool { return !slices.Contains([]string{"get", "set", "mget"}, c.words[0]) }
+		if g[0] != 'o' || slices.ContainsFunc(commands, isOrdered) {
+			h.do(rng.IntN(len(w.members)), g, commands)
+		}
 	}
 }
 

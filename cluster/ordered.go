@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// Transactions, and commands that read before they write, are ordered by a majority's vote whenever they need two
+// stores anyway. This file chooses them; all other commands on ordinary keys are leaderless.
+
+// ordersWrites reports whether writes with a quorum are ordered.
+func (n *Node) ordersWrites(choice ring.Quorum) bool {
+	settings := n.peers.Settings()
+	return !settings.Unordered && choice.Or(settings.Quorum).Within(len(n.peers.Ring().Primaries(0))).W > 1 &&
+		n.peers.AllSpeak(transport.VersionOrdered)
+}
+
+// ordersReads reports whether reads of several slots with a quorum wait for ordered transactions. With R=1 they must
+// work without a majority.
+func (n *Node) ordersReads(choice ring.Quorum) bool {
+	return choice.Or(n.peers.Settings().Quorum).R > 1 && n.ordersWrites(choice)
+}
+
+func needsOrder(c *Command) bool {
+	return c.Mode&(Read|Write|Replay) == Read|Write || c.Mode&Isolated != 0
+}
+
+// isBulky reports whether a command's change is known to be too large for a vote. A vote on a part of a string has the
+// whole string.
+func (n *Node) isBulky(c *Command) bool {
+	if c.Mode&Patches != 0 && n.store.HasLongString(c.Key(c.FirstKey)) {
+		return true
+	}
+	return c.Large()
+}
+
+// executeOrdered is Execute for ordinary commands of which some need order.
+func (n *Node) executeOrdered(batch []*Command, done func()) bool {
+	alike := func(a, b *Command) bool { return a.Quorum == b.Quorum && n.isBulky(a) == n.isBulky(b) }
+	return inTurns(batch, done, alike, func(run []*Command, ran func()) bool {
+		first := run[0]
+		if n.isBulky(first) || !n.ordersWrites(first.Quorum) ||
+			(first.Mode&Isolated != 0 && !n.ordersReads(first.Quorum)) {
+			return n.router.Execute(run, ran)
+		}
+		ordered, others := divide(run)
+		if len(ordered) == 0 {
+			return n.router.Execute(run, ran)
+		}
+		if len(others) > 0 {
+			ran = afterBoth(ran)
+			n.executeLeaderless(others, ran)
+		}
+		n.ordered.Execute(ordered, func() { n.executeLeaderless(takeUnordered(ordered), ran) })
+		return false
+	})
+}
+
+// divide separates the commands of the slots in which any command needs order.
+func divide(batch []*Command) (ordered, others []*Command) {
+	if !slices.ContainsFunc(batch, func(c *Command) bool { return !needsOrder(c) }) {
+		return batch, nil
+	}
+	var slots object.SlotSet
+	for _, c := range batch {
+		if needsOrder(c) {
+			slots.Add(c.Slot)
+		}
+	}
+	for _, c := range batch {
+		if slots.Has(c.Slot) {
+			ordered = append(ordered, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return ordered, others
+}
+
+// afterBoth returns a function whose second call calls done.
+func afterBoth(done func()) func() {
+	var first atomic.Bool
+	return func() {
+		if second := first.Swap(true); second {
+			done()
+		}
+	}
+}
+
+// takeUnordered returns the commands that could not be ordered, without their error.
+func takeUnordered(batch []*Command) (unordered []*Command) {
+	for _, c := range batch {
+		if errors.Is(c.Err, coordinator.ErrUnordered) {
+			c.Err, unordered = nil, append(unordered, c)
+		}
+	}
+	return unordered
+}
+
+func (n *Node) executeLeaderless(batch []*Command, done func()) {
+	if len(batch) == 0 {
+		done()
+	} else if finished := n.router.Execute(batch, done); finished {
+		done()
+	}
+}
+
+// maxOrderedKeys bounds an ordered transaction, which locks whole slots.
+const maxOrderedKeys = 10_000
+
+func (n *Node) isOrderedTxn(s *Txn) bool {
+	return !n.store.Standalone() && len(s.Keys) > 0 && len(s.Keys) <= maxOrderedKeys && !s.Blind &&
+		n.ordersWrites(s.Quorum) && (!s.ReadOnly || n.ordersReads(s.Quorum))
+}
+
+func (n *Node) runOrderedTxn(ctx context.Context, s *Txn, done func()) {
+	n.ordered.RunTxn(s, func() {
+		if !errors.Is(s.Err, coordinator.ErrUnordered) {
+			done()
+		} else if finished := n.txns.Start(ctx, s, done); finished {
+			done()
+		}
+	})
+}
+
+// copyRegisters merges a primary's registers of some slots into this node's.
+func (n *Node) copyRegisters(from ring.NodeID, slots *engine.SlotSet) error {
+	if err := n.serial.CopyFrom(from, slots); err != nil {
+		return err
+	}
+	return n.ordered.CopyFrom(from, slots)
+}

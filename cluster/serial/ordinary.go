@@ -1,0 +1,137 @@
+package serial
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// The Service for ordinary keys shares them with the leaderless writes of package coordinator. It syncs only as
+// appendfsync says, always reads from a majority first, and answers only when W stores have a change. What it cannot
+// order ends with coordinator.ErrUnordered, and the caller runs that as a leaderless write.
+
+// admitOrdinary lets a request wait for the leaderless writes of its slots, and then refreshes its keys.
+func (t *term) admitOrdinary(p *pending) {
+	switch w := int(p.quorum.W); {
+	case !p.retry && (t.full.Load() != 0 || t.s.Store.DiskNearlyFull()):
+		t.fail(statusUnordered, p)
+		t.entryDue = true // whose votes tell when there is space again
+		t.schedule()
+	case w > t.majority() && t.s.countConnected(t.Primaries)+t.s.countConnected(t.fallbacks(p.request)) < w:
+		t.fail(statusDown, p)
+	default:
+		p.entered = t.s.Coordinator.TryEnter(p.slots)
+		if p.entered {
+			t.refresh(p)
+		} else if p.op == opTryLock {
+			t.fail(statusConflict, p)
+		} else {
+			t.awaitGate(p)
+		}
+	}
+}
+
+func (t *term) awaitGate(p *pending) {
+	held := t.locks[p.slots[0]]
+	again := p.op == opLock && held != nil && held.txn == p.txn
+	p.entered = true
+	t.await(p)
+	t.s.Coordinator.Enter(p.slots, again, func() { t.resume(p, (*term).refresh) })
+}
+
+func (l *leader) noteFull(id ring.NodeID, full bool) {
+	if !full && l.full.Load() == 0 {
+		return
+	}
+	if bit := uint64(1) << (slices.Index(l.Replicas, id) % 64); full {
+		l.full.Or(bit)
+	} else {
+		l.full.And(^bit)
+	}
+}
+
+// replicate answers a request whose changes are in a majority of the stores. If its W is higher, or fallbacks should
+// get hints, they also go through the replicate phase of a leaderless write.
+func (t *term) replicate(p *pending) {
+	waits := int(p.quorum.W) > t.majority()
+	hints := t.s.Ordinary && len(t.fallbacks(p.request)) > 0 && t.s.countConnected(t.Replicas) < len(t.Replicas)
+	if !waits && (!hints || t.stopped) {
+		t.answer(p, response{})
+		return
+	}
+	switch changes := changesIn(p.wrote, setOf(p.slots).Has); {
+	case !waits:
+		t.s.Coordinator.Replicate(changes, p.quorum, func(bool) {})
+		t.answer(p, response{})
+	case p.recalled || t.stopped: // the changes of an earlier attempt are no longer known
+		t.fail(statusUnderReplicated, p)
+	default:
+		t.s.Coordinator.Replicate(changes, p.quorum, func(stored bool) {
+			if stored {
+				t.answer(p, response{})
+			} else {
+				t.fail(statusUnderReplicated, p)
+			}
+		})
+	}
+}
+
+func (g *group) fallbacks(q *request) []ring.NodeID {
+	if q.quorum.Strict >= ring.Strict {
+		return nil
+	}
+	return g.view.table.Fallbacks(q.slots[0])
+}
+
+// mayGoUnordered reports whether a request could meet its quorums as a leaderless write while no majority answers. With
+// the defaults on three nodes it cannot, and trying would only let two nodes run it concurrently.
+func (s *Service) mayGoUnordered(g *group, q *request) bool {
+	return s.Ordinary && q.readsKeys() && !q.retry && (len(g.fallbacks(q)) > 0 || int(q.quorum.R) < g.majority() ||
+		(q.quorum.W > 0 && int(q.quorum.W) < g.majority()))
+}
+
+// leavesUnordered reports whether a leaderless write may succeed where a proposal has failed.
+func (s *Service) leavesUnordered(err error) bool {
+	return s.Ordinary &&
+		(errors.Is(err, errTooLarge) || errors.Is(err, engine.ErrTooLarge) || errors.Is(err, engine.ErrDiskFull))
+}
+
+// quorumOf returns what a request needs besides a majority. W is 0 unless it may write.
+func (s *Service) quorumOf(choice ring.Quorum, writes bool) ring.Quorum {
+	if !s.Ordinary {
+		return ring.Quorum{R: 1}
+	}
+	choice = choice.Or(s.Settings().Quorum).Within(len(s.view.Load().table.Primaries(0)))
+	if !writes {
+		choice.W = 0
+	}
+	return choice
+}
+
+// dotNode returns what stands in for the store in the dots of this leader's changes. It must be called after their keys
+// were refreshed.
+//
+// Changes may share an actor only if each has seen the earlier ones. Otherwise one would be overwritten, although a
+// store still has it. So for ordinary keys each leader has its own actor, and begins another when a replica restarts,
+// which may lose unsynced votes, or when its store drops keys.
+func (l *leader) dotNode() causal.Node {
+	s := l.s
+	if !s.Ordinary || mutant.Breaks("leaders-share-actor") {
+		return engine.SerialNode
+	}
+	if counts := s.Store.Forgotten(); counts.All.Load() != l.forgotten.inAll {
+		l.forgotten.inAll, l.forgotten.inGroup = counts.All.Load(), 0
+		for _, slot := range l.Slots {
+			l.forgotten.inGroup += counts.BySlot[slot].Load()
+		}
+	}
+	epoch := l.forgotten.inGroup
+	for _, id := range l.Replicas {
+		epoch += uint32(s.Peers.Process(string(id)))
+	}
+	return engine.OrderedNode(s.Store.Node(), epoch)
+}

@@ -1,0 +1,313 @@
+package serial
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// term is this node's leadership of a group under one ballot and one view. A request passes through it like this:
+//
+//	admit ──▶ queue ──▶ batch ──▶ unsettled ──▶ answer
+//	  │         │         │           └ until a majority of the stores has its changes, if others may read them there
+//	  │         │         └ runs, and shares a round of votes; one batch at a time
+//	  │         └ while its slots are blocked
+//	  └ waits for leaderless writes, and reads its keys from a majority, unless the leader is known to have them
+type term struct {
+	*leader
+	ballot ballot
+	began  time.Time
+
+	// state is the next entry, without its new changes.
+	state    entry
+	finished map[requestID]bool // results that it can do without
+
+	admitting map[*pending]bool // the requests of other nodes
+	queue     []*pending
+	batch     *batch // being voted on, or nil
+	unsettled []*pending
+
+	locks  map[object.Slot]*lock
+	grants uint64 // counts them
+	txns   map[requestID]*openTxn
+
+	current  object.SlotSet // the local store has all committed changes
+	changing object.SlotSet // the batch may change them
+	blocked  object.SlotSet // by an intent, or because they are stuck
+	stuck    object.SlotSet // too few stores could apply their committed changes
+	behind   bool           // the local store may miss some of state.previous
+	offers   int            // for how many rounds there have been stuck slots
+
+	entryDue, scheduled, watched bool
+}
+
+func (t *term) ended() bool { return t.leader.term != t }
+
+// end ends the term, which must have no batch. Requests that are elsewhere for the moment fail when they return.
+func (t *term) end() {
+	t.leader.term = nil
+	for _, held := range t.locks {
+		t.release(held)
+	}
+	for _, txn := range t.txns {
+		txn.unblockReads()
+	}
+	t.refuseWaiting(statusNotDone, nil)
+	t.fail(statusUnknown, t.unsettled...)
+	t.unsettled = nil
+}
+
+// refuseWaiting refuses the requests that have not reached a batch, so that their origins can try another node. If
+// only is set, it selects among those in the queue.
+func (t *term) refuseWaiting(why status, only func(*pending) bool) {
+	for p := range t.admitting {
+		p.respond(response{status: why})
+		p.respond, p.deadline = func(response) {}, time.Time{}
+	}
+	t.queue = slices.DeleteFunc(t.queue, func(p *pending) bool {
+		if only != nil && !only(p) {
+			return false
+		}
+		t.release(p.lock)
+		t.fail(why, p)
+		return true
+	})
+	clear(t.admitting)
+}
+
+// await notes that a request waits outside of the term, until resume.
+func (t *term) await(p *pending) {
+	if !p.local {
+		t.admitting[p] = true
+		t.watch()
+	}
+}
+
+// resume continues a request on any goroutine: it posts next, or refuses the request if the term has ended.
+func (t *term) resume(p *pending, next func(*term, *pending)) {
+	t.post(func() {
+		delete(t.admitting, p)
+		if t.ended() || t.stopped {
+			t.fail(statusNotDone, p)
+		} else {
+			next(t, p)
+		}
+	})
+}
+
+func (t *term) refuseLater(p *pending, why status) {
+	t.resume(p, func(t *term, p *pending) { t.fail(why, p) })
+}
+
+// noteProgress takes from a request what its origin no longer needs. The next entry makes that durable.
+func (t *term) noteProgress(q *request) {
+	if q.floor != 0 {
+		t.state.raiseFloor(requestID{q.id.store, q.floor})
+	}
+	for _, number := range q.finished {
+		t.finished[requestID{q.id.store, number}] = true
+	}
+	t.state.decisions = slices.DeleteFunc(t.state.decisions, func(d decision) bool {
+		return t.finished[d.txn] || (q.op == opForget && d.txn == q.txn)
+	})
+	if q.op == opUnlock {
+		t.release(t.lockOf(q))
+		t.schedule()
+	}
+}
+
+func (t *term) admit(p *pending) {
+	switch {
+	case !p.readsKeys():
+		t.enqueue(p)
+	case t.s.Ordinary:
+		t.admitOrdinary(p)
+	case t.owns(p.request):
+		t.enqueue(p)
+	default:
+		t.refresh(p)
+	}
+}
+
+// owns reports whether the local store is known to have every acknowledged write of a request's keys.
+func (t *term) owns(q *request) bool {
+	stale := func(slot object.Slot) bool { return !t.current.Has(slot) && !mutant.Breaks("trusts-own-store") }
+	return !slices.ContainsFunc(q.slots, stale) && t.exclusive(q)
+}
+
+// exclusive reports whether a request's keys take only this Service's commands.
+func (t *term) exclusive(q *request) bool {
+	if t.s.Ordinary {
+		return false
+	}
+	for key := range q.allKeys {
+		if !t.view.matches(key) {
+			return false
+		}
+	}
+	return true
+}
+
+// refresh reads a request's keys from a majority into the local store, and then queues it.
+func (t *term) refresh(p *pending) {
+	reads := p.commands
+	if p.op != opRun {
+		reads = readsOf(p.keys)
+	}
+	for _, c := range reads {
+		c.Quorum.R = p.quorum.R
+	}
+	t.await(p)
+	t.s.Coordinator.Refresh(reads, func() {
+		switch i := slices.IndexFunc(reads, func(c *coordinator.Command) bool { return c.Err != nil }); {
+		case i < 0:
+			t.resume(p, (*term).enqueue)
+		case errors.Is(reads[i].Err, coordinator.ErrClusterDown):
+			t.refuseLater(p, statusDown)
+		default:
+			t.refuseLater(p, statusNotDone)
+		}
+	})
+}
+
+func readsOf(keys []object.Key) []*coordinator.Command {
+	reads, all := make([]*coordinator.Command, len(keys)), make([]coordinator.Command, len(keys))
+	for i, key := range keys {
+		c := &all[i]
+		c.Args, c.Known, c.Slot, c.DB = [][]byte{[]byte(key.Name)}, keys[i:i+1], key.Slot(), key.DB
+		reads[i] = c
+	}
+	return reads
+}
+
+func (t *term) enqueue(p *pending) {
+	t.queue = append(t.queue, p)
+	if t.batch == nil || p.locksSlots() {
+		t.schedule()
+	}
+	t.watch()
+}
+
+// schedule has step run when the event loop has served all that is ready, so that those requests share a batch.
+func (t *term) schedule() {
+	if !t.scheduled && !t.stopped {
+		t.scheduled = true
+		t.s.Store.After(t.Slots[0], func(error) { t.post(t.step) })
+	}
+}
+
+// step grants the locks that are free, and starts a batch unless one is being voted on.
+func (t *term) step() {
+	t.scheduled = false
+	switch {
+	case t.ended():
+		return
+	case t.batch == nil && !t.valid():
+		t.end()
+		return
+	case t.batch == nil:
+		b := &batch{term: t, needsEntry: t.entryDue}
+		t.take(b)
+		b.runCommands()
+		if len(b.requests) > 0 || b.needsEntry {
+			t.propose(b)
+		} else {
+			t.changing = object.SlotSet{}
+		}
+	case !t.stopped:
+		t.take(nil)
+	}
+	t.watch()
+}
+
+// take starts the queued requests whose slots are free, in order. Without a batch, it starts only those that need none.
+func (t *term) take(b *batch) {
+	var awaited object.SlotSet
+	now, queue := time.Now(), t.queue
+	t.queue = queue[:0]
+	for _, p := range queue {
+		waits := p.readsKeys() && t.mustWait(p, &awaited)
+		switch {
+		case now.After(p.deadline) && p.run == nil && (waits || !p.local):
+			t.fail(statusNotDone, p)
+		case waits && p.op == opTryLock:
+			t.fail(statusConflict, p)
+		case p.waited && p.entered && t.s.Coordinator.Awaited(p.slots): // by a leaderless write, which goes first
+			t.s.Coordinator.Leave(p.slots)
+			p.waited = false
+			t.awaitGate(p)
+		case !waits && p.locksSlots():
+			t.grantLock(p)
+		case !waits && p.op == opRun && p.run == nil && p.runsAlone():
+			t.runAlone(p)
+		case waits || b == nil || b.full():
+			addAll(&awaited, p.slots)
+			p.waited = waits
+			t.queue = append(t.queue, p)
+		default:
+			b.add(p)
+		}
+	}
+	clear(queue[len(t.queue):])
+}
+
+// mustWait reports whether a request cannot read its slots yet. awaited has those of the waiting requests before it.
+func (t *term) mustWait(p *pending, awaited *object.SlotSet) bool {
+	if p.run != nil || t.lockOf(p.request) != nil {
+		return false
+	}
+	sharesBatch := p.op == opRun && !p.runsAlone()
+	return slices.ContainsFunc(p.slots, func(slot object.Slot) bool {
+		if held := t.locks[slot]; held != nil {
+			return !p.locksSlots() || held.txn != p.txn // otherwise the grant was lost
+		}
+		return t.blocked.Has(slot) || awaited.Has(slot) || (t.changing.Has(slot) && !sharesBatch)
+	})
+}
+
+// watch has the term checked at the next tick, if anything in it may have to wait for long.
+func (t *term) watch() {
+	waiting := len(t.admitting) + len(t.queue) + len(t.unsettled) + len(t.locks) + len(t.txns) + len(t.state.decisions)
+	if !t.watched && waiting > 0 {
+		t.watched = true
+		t.s.watchdog.watch(t)
+	}
+}
+
+// probeIfSlow checks on the acceptors if reading from them takes long.
+func (t *term) probeIfSlow() {
+	since := time.Now()
+	for p := range t.admitting {
+		if p.arrived.Before(since) {
+			since = p.arrived
+		}
+	}
+	for i := 0; i < len(t.Replicas) && t.s.overdue(since); i++ {
+		t.s.probe(t.Replicas[i], since)
+	}
+}
+
+func (t *term) check() bool {
+	t.post(func() {
+		t.watched = false
+		t.probeIfSlow()
+		switch why := t.mayLead(); {
+		case t.ended():
+		case why == statusNoMajority && len(t.locks)+len(t.txns) == 0: // the acceptors may only be slow
+			t.refuseWaiting(why, func(p *pending) bool { return !p.local || t.s.mayGoUnordered(t.group, p.request) })
+			t.step()
+		case why != statusOK && t.batch == nil:
+			t.end()
+		case why != statusOK:
+			t.refuseWaiting(why, nil)
+		default:
+			t.checkTxns()
+			t.step()
+		}
+	})
+	return false
+}

@@ -1,0 +1,232 @@
+package serial
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// runsAlone reports whether a request's commands cannot share a run with those of others.
+func (p *pending) runsAlone() bool { return p.alone || p.retry }
+
+// runCommands runs the commands of the batch as one function, so that each key has one change. If that would block, or
+// fails, each request runs again alone.
+func (b *batch) runCommands() {
+	if len(b.toRun) == 0 {
+		return
+	}
+	run := b.newRun()
+	requests := slices.DeleteFunc(b.toRun, func(p *pending) bool {
+		if b.isStale(p.id) || b.state.hasResult(p.id) { // a retry has overtaken it
+			b.fail(statusUnknown, p)
+			return true
+		}
+		run.add(p, p.commands)
+		return false
+	})
+	if err := run.propose(b.s.Store.TryPropose); err != nil || sizeOf(run.Changes) > b.s.maxChanges() {
+		for _, p := range requests {
+			p.alone = true
+		}
+		b.queue = append(requests, b.queue...)
+		b.schedule()
+		return
+	}
+	b.addRun(run)
+	for _, p := range requests {
+		b.addResult(p, p.commands, run.Changes)
+	}
+}
+
+func (t *term) isStale(id requestID) bool {
+	return t.state.belowFloor(id) && !mutant.Breaks("ignores-floor")
+}
+
+func (b *batch) addRun(run *commandRun) {
+	b.addChanges(run.Changes, true)
+	b.newest, b.runs = max(b.newest, run.ended), append(b.runs, run)
+}
+
+// addResult adds a request of which some commands have run. A retry needs an entry even if it changes nothing, so that
+// an earlier attempt cannot take effect afterwards.
+func (b *batch) addResult(p *pending, commands []*coordinator.Command, changes []engine.Proposal) {
+	b.requests, p.wrote = append(b.requests, p), changes
+	if p.id != (requestID{}) && (len(changes) > 0 || (p.retry && !mutant.Breaks("idle-retry-unrecorded"))) {
+		b.state.record(p.id, commands)
+		b.needsEntry = true
+	}
+}
+
+// runAlone locks a request's slots, runs its commands on a worker, and queues it again with their changes.
+func (t *term) runAlone(p *pending) {
+	if t.isStale(p.id) {
+		t.fail(statusUnknown, p)
+		return
+	}
+	run := t.newRun()
+	p.waited = false
+	resetOutcomes(p.commands)
+	run.add(p, t.state.recall(p.id, p.commands))
+	p.recalled, p.lock = len(run.commands) < len(p.commands), t.newLock(requestID{}, p.slots)
+	started := t.s.start(func() {
+		if err := run.runSlowly(); err != nil {
+			t.resume(p, (*term).abstain)
+		} else {
+			p.run = run
+			t.resume(p, (*term).enqueue)
+		}
+	})
+	if !started {
+		t.fail(statusNotDone, p)
+	}
+}
+
+// abstain refuses a request that another node may be able to run, and makes way for that node.
+func (t *term) abstain(p *pending) {
+	t.abstains = time.Now().Add(2 * silentTicks * t.s.tick())
+	t.release(p.lock)
+	t.fail(statusNotDone, p)
+}
+
+// commandRun is the function that runs commands in order.
+type commandRun struct {
+	t        *term
+	node     causal.Node
+	commands []*coordinator.Command
+
+	refused *coordinator.Command // the one that failed the latest run
+	engine.Proposed
+	ended  causal.Time // follows the changes; 0 without any
+	events []pubsub.Event
+}
+
+func (t *term) newRun() *commandRun { return &commandRun{t: t, node: t.dotNode()} }
+
+func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
+	s := r.t.s
+	if !p.counted {
+		p.counted, p.phase = true, s.InFlight.Begin()
+	}
+	first := !s.Ordinary || r.t.Primaries[0] == s.Self
+	for _, c := range commands {
+		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, first
+	}
+	r.commands = append(r.commands, commands...)
+}
+
+func (r *commandRun) propose(how func(engine.Proposer) (engine.Proposed, error)) (err error) {
+	r.ended = 0
+	if r.Proposed, err = how(r); len(r.Changes) > 0 {
+		r.ended, err = r.t.s.Store.Timestamp()
+	}
+	return err
+}
+
+// runSlowly computes the changes. A command that the store refuses gets that error, and the others run again.
+func (r *commandRun) runSlowly() error {
+	for s := r.t.s; ; {
+		err := r.propose(s.Store.Propose)
+		if key, found := s.oversized(r.Changes, err); found {
+			r.refused, err = r.largestWriteOf(key), errTooLarge
+		}
+		switch {
+		case err == nil || r.refused == nil:
+			return err
+		case s.leavesUnordered(err): // with the later commands of its slot, which must not overtake it
+			for _, c := range r.commands[slices.Index(r.commands, r.refused):] {
+				if c.Slot == r.refused.Slot {
+					c.Reply, c.Err = c.Reply[:0], coordinator.ErrUnordered
+				}
+			}
+		case isLocal(err):
+			return err
+		default:
+			r.refused.Reply, r.refused.Err = r.refused.Reply[:0], err
+		}
+	}
+}
+
+// largestWriteOf returns the first command with the longest arguments among those that may have changed a key. For a
+// key that only expiry has changed, that is a read.
+func (r *commandRun) largestWriteOf(key object.Key) (largest *coordinator.Command) {
+	most := -1
+	for _, c := range r.commands {
+		size := 0
+		if c.Mode&coordinator.Write != 0 {
+			size = c.Size()
+		}
+		if c.Err == nil && size > most && slices.Contains(slices.Collect(c.Keys), key) {
+			largest, most = c, size
+		}
+	}
+	return largest
+}
+
+// isLocal reports whether an error is caused by this node rather than by the command, so that another may succeed.
+func isLocal(err error) bool {
+	return errors.Is(err, engine.ErrFailed) || errors.Is(err, engine.ErrDiskFull) || errors.Is(err, causal.ErrDrift)
+}
+
+// NodeOf implements engine.Proposer.
+func (r *commandRun) NodeOf(object.Key) causal.Node { return r.node }
+
+// Keys implements engine.Keyed.
+func (r *commandRun) Keys(yield func(object.Key) bool) {
+	(&request{commands: r.commands}).allKeys(yield)
+}
+
+// Run implements engine.Func.
+func (r *commandRun) Run(access *engine.Access) {
+	s := r.t.s
+	r.events, r.refused = nil, nil
+	for _, c := range r.commands {
+		if c.Err != nil {
+			continue
+		}
+		if c.Mode&coordinator.Replay == 0 {
+			for key := range c.Keys {
+				r.events = s.removeExpired(r.events, access, key)
+			}
+		}
+		c.Reply = c.Reply[:0]
+		access.NextCommand()
+		s.Runner.Run(access, c)
+		if access.Refused() != nil {
+			r.refused = c
+			return
+		}
+		r.events = append(r.events, c.Events...)
+	}
+}
+
+// removeExpired deletes what has expired of a serial key, and appends the events. Merely hiding it would let a node
+// with a slower clock show it again.
+func (s *Service) removeExpired(events []pubsub.Event, access *engine.Access, key object.Key) []pubsub.Event {
+	if s.Ordinary || mutant.Breaks("expiry-not-written") {
+		return events
+	}
+	for isDue(access, key) && access.Refused() == nil && !s.KeepsExpired() {
+		c := s.ExpireCommand(key)
+		access.NextCommand()
+		s.Runner.Run(access, c)
+		events = append(events, c.Events...)
+	}
+	return events
+}
+
+func isDue(access *engine.Access, key object.Key) bool {
+	o := access.Raw(key)
+	if o == nil || o.Tombstone() {
+		return false
+	}
+	field := kind.NextFieldDeadline(o)
+	return o.Expired(access.ExpiryTime()) || (field != object.NoDeadline && field <= access.ExpiryTime())
+}

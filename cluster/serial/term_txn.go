@@ -1,0 +1,247 @@
+package serial
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// The leader's side of two-phase locking and two-phase commit.
+
+// lock reserves slots. It exists only in the leader's memory. That of a transaction may be revoked at any time, and the
+// transaction then cannot commit.
+type lock struct {
+	txn      requestID // zero for commands that run alone
+	token    lockToken
+	slots    []object.Slot
+	entered  bool // it holds the coordinator's gate
+	prepared bool
+}
+
+// newLock locks slots, in place of any earlier locks.
+func (t *term) newLock(txn requestID, slots []object.Slot) *lock {
+	t.grants++
+	held := &lock{txn: txn, token: lockToken{t.ballot, t.grants}, slots: slots}
+	for _, slot := range slots {
+		t.release(t.locks[slot])
+	}
+	for _, slot := range slots {
+		t.locks[slot] = held
+	}
+	return held
+}
+
+// lockOf returns the lock that a request's token stands for, if it was held ever since it was granted.
+func (t *term) lockOf(q *request) *lock {
+	if held := t.locks[q.slots[0]]; held != nil && held.token == q.token {
+		return held
+	}
+	return nil
+}
+
+// release releases a lock that is held, or nil.
+func (t *term) release(held *lock) {
+	if held == nil {
+		return
+	}
+	for _, slot := range held.slots {
+		delete(t.locks, slot)
+	}
+	if held.entered {
+		t.s.Coordinator.Leave(held.slots)
+	}
+}
+
+// revoke releases a transaction's locks on some slots.
+func (t *term) revoke(txn requestID, slots []object.Slot) {
+	for _, slot := range slots {
+		if held := t.locks[slot]; held != nil && held.txn == txn {
+			t.release(held)
+		}
+	}
+}
+
+// grantLock locks a request's slots, and answers with the versions of its keys. The ballot is confirmed when the lock
+// is used.
+func (t *term) grantLock(p *pending) {
+	held := t.newLock(p.txn, p.slots)
+	held.entered, p.entered = p.entered, false
+	g := grant{token: held.token, node: t.dotNode(), versions: make([]version, len(p.keys))}
+	isReplica := slices.Contains(t.Replicas, t.view.nodes[p.txn.store])
+	answer := func() {
+		var err error
+		for i := 0; i < len(p.keys) && err == nil && !p.local; i++ {
+			g.versions[i], err = t.s.versionOf(p.keys[i], isReplica)
+		}
+		switch {
+		case errors.Is(err, engine.ErrTooLarge):
+			t.fail(statusTooLarge, p)
+		case err != nil:
+			t.fail(statusNotDone, p)
+		default:
+			t.answer(p, response{payload: appendGrant(nil, g)})
+		}
+	}
+	if isReplica && len(p.keys)*smallObject <= largeEntry {
+		answer()
+	} else if started := t.s.start(answer); !started {
+		t.fail(statusNotDone, p)
+	}
+}
+
+// smallObject is the size up to which a grant has the whole object even for a replica, which saves it a fetch.
+const smallObject = 4 << 10
+
+func (s *Service) versionOf(key object.Key, forReplica bool) (version, error) {
+	o, err := s.Store.Peek(key)
+	switch {
+	case o == nil:
+		return version{}, err
+	case o.Outline == nil && o.Cut == 0 && o.Size() <= smallObject:
+		return version{whole: object.Append(nil, o)}, nil
+	case forReplica:
+		return version{context: o.Context}, nil
+	}
+	whole, err := s.Store.WholeEncoding(key)
+	return version{whole: whole}, err
+}
+
+// transition adds a step of two-phase commit to the batch, and returns its outcome. Every step may be repeated.
+func (b *batch) transition(p *pending) status {
+	newest := newestOf(p.changes)
+	if err := b.s.Store.ObserveTime(newest); err != nil {
+		return statusNotDone // the acceptors would refuse the whole batch
+	}
+	b.newest = max(b.newest, newest)
+	if held := b.lockOf(p.request); held != nil {
+		b.requireBases(p, held)
+	}
+	switch p.op {
+	case opPrepare:
+		return b.addIntent(p)
+	case opCommit:
+		return b.commit(p)
+	case opOutcome:
+		if !mutant.Breaks("outcome-keeps-lock") {
+			b.revoke(p.txn, p.slots)
+		}
+		return okIf(b.state.decided(p.txn))
+	case opApply, opAbort:
+		b.resolveIntents(p)
+	case opSettle:
+		b.needsEntry = true
+	}
+	return statusOK
+}
+
+// requireBases revokes a lock if the origin has built a delta on writes that only its own store has, and fetches those
+// for the next attempt.
+func (t *term) requireBases(p *pending, held *lock) {
+	for _, change := range p.changes {
+		if base, _, _ := contextsOf(change); !t.s.covers(change.Key, base) {
+			t.revoke(held.txn, held.slots)
+			t.s.Fetch(t.view.nodes[p.txn.store], change.Key, func(error) {})
+		}
+	}
+}
+
+// addIntent turns a lock into an intent. If the lock includes the home slot, it is kept for the commit.
+func (b *batch) addIntent(p *pending) status {
+	held := b.lockOf(p.request)
+	if held == nil && mutant.Breaks("intent-without-lock") {
+		held = &lock{}
+	}
+	if held == nil || held.prepared {
+		return okIf(held != nil)
+	}
+	held.prepared = true
+	if len(p.changes) > 0 {
+		b.state.intents, b.needsEntry = append(b.state.intents, intent{p.txn, p.home, p.changes}), true
+	}
+	if !slices.Contains(held.slots, p.home) {
+		b.handOver(held)
+	}
+	return statusOK
+}
+
+// handOver releases a lock, but keeps leaderless writes out of its slots until the batch has ended.
+func (b *batch) handOver(held *lock) {
+	if held != nil && held.entered {
+		b.entered, held.entered = append(b.entered, held.slots...), false
+	}
+	b.release(held)
+}
+
+func (b *batch) commit(p *pending) status {
+	held := b.lockOf(p.request)
+	switch {
+	case b.isStale(p.id):
+		return statusUnknown
+	case b.state.hasResult(p.id):
+		p.recalled = true
+		return statusOK
+	case held == nil && !mutant.Breaks("commit-without-lock"):
+		return statusConflict
+	}
+	b.handOver(held)
+	if len(p.changes) > 0 {
+		p.wrote = p.changes
+		b.addChanges(p.changes, false)
+		b.state.record(p.id, []*coordinator.Command{{Slot: p.home}})
+	}
+	if len(p.others) > 0 {
+		b.state.decisions = append(b.state.decisions, decision{p.txn, p.home, p.others})
+	}
+	return statusOK
+}
+
+// resolveIntents commits or drops all of a transaction's intents in the group.
+func (b *batch) resolveIntents(p *pending) {
+	b.revoke(p.txn, p.slots)
+	b.state.intents = slices.DeleteFunc(b.state.intents, func(i intent) bool {
+		if i.txn == p.txn && p.op == opApply {
+			p.wrote = append(p.wrote, i.changes...)
+		}
+		b.needsEntry = b.needsEntry || i.txn == p.txn
+		return i.txn == p.txn
+	})
+	p.recalled = len(p.wrote) == 0
+	b.addChanges(p.wrote, p.recovers)
+}
+
+func okIf(ok bool) status {
+	if ok {
+		return statusOK
+	}
+	return statusConflict
+}
+
+// updateBlocked makes the intents of the committed entry block their slots, and leaderless commands on their keys.
+func (t *term) updateBlocked() {
+	t.blocked = t.stuck
+	if len(t.state.intents)+len(t.txns) == 0 {
+		return
+	}
+	open := map[requestID][]engine.Proposal{}
+	for _, i := range t.state.intents {
+		open[i.txn] = append(open[i.txn], i.changes...)
+		for j := 0; j < len(i.changes) && !mutant.Breaks("intent-does-not-block"); j++ {
+			t.blocked.Add(i.changes[j].Slot)
+		}
+	}
+	for id, changes := range open {
+		if txn := t.txn(id); txn.unblock == nil && t.s.Ordinary {
+			txn.unblock = t.s.Coordinator.Block(keysOf(changes))
+		}
+	}
+	for id, txn := range t.txns {
+		if txn.unblock != nil && open[id] == nil {
+			txn.unblockReads()
+			delete(t.txns, id)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package serial
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+func (p *process) Process(id string) uint64 { return p.w.processOf(indexOf(id)).number }
+
+// Refresh reads from the smallest majority, of random primaries that have the same ring and a complete store.
+func (p *process) Refresh(commands []*coordinator.Command, done func()) {
+	table := p.service.view.Load().table
+	p.service.resume(func() {
+		defer done()
+		primaries := table.Primaries(commands[0].Slot)
+		needed, first := len(primaries)/2, p.w.intN(len(primaries))
+		for i := 0; i < len(primaries) && needed > 0 && p.Sleep(p.w.upTo(time.Millisecond)); i++ {
+			id := primaries[(first+i)%len(primaries)]
+			from, answers := p.w.nodes[indexOf(id)], false
+			p.w.locked(func() {
+				answers = from != p.n && !from.incomplete && !p.w.cut[p.n.index][from.index]
+			})
+			if !answers {
+				continue
+			}
+			p.Agree(id, func(bool) {})
+			if p.service.view.Load().table != table {
+				break
+			}
+			for _, c := range commands {
+				p.n.mergeFrom(from.machine, c.Key(c.FirstKey))
+			}
+			p.w.locked(func() { answers = !from.incomplete })
+			if answers {
+				needed--
+			}
+		}
+		if needed > 0 {
+			commands[0].Err = coordinator.ErrNoQuorum
+		}
+	})
+}
+
+func (p *process) Replicate(_ []engine.Proposal, _ ring.Quorum, done func(bool)) { done(true) }
+func (p *process) Merging(ring.NodeID, int64)                                    {}
+
+func (p *process) TryEnter(slots []object.Slot) bool {
+	free := !p.w.chance(&p.w.odds.late)
+	if free {
+		p.entered.Add(int64(len(slots)))
+	}
+	return free
+}
+
+func (p *process) Enter(slots []object.Slot, _ bool, entered func()) {
+	p.entered.Add(int64(len(slots)))
+	time.AfterFunc(p.w.upTo(10*time.Millisecond), entered)
+}
+
+func (p *process) Awaited([]object.Slot) bool { return p.w.chance(&p.w.odds.late) }
+func (p *process) Leave(slots []object.Slot)  { p.entered.Add(-int64(len(slots))) }
+
+func (p *process) Block(keys []object.Key) func() {
+	p.blocked.Add(int64(len(keys)))
+	return func() { p.blocked.Add(-int64(len(keys))) }
+}
+
+// busy reports whether the process has a register that is not idle, or still holds something for a request.
+func (p *process) busy() bool {
+	var drained atomic.Bool
+	p.service.InFlight.AfterCurrent(func() { drained.Store(true) })
+	return p.service.registers.countBusy() > 0 || p.entered.Load() != 0 || p.blocked.Load() != 0 || !drained.Load()
+}
