@@ -85,7 +85,9 @@ func (r runner) Run(access *engine.Access, c *cluster.Command) {
 	}
 	key := inner.Key(inner.FirstKey)
 	before := access.Raw(key)
-	if access.Edited(key) != nil { // the command will change it in place
+	touches := -1
+	if edit := access.Edited(key); edit != nil { // by an earlier command of a proposal; it will change in place
+		touches = edit.Touches()
 		before, _ = object.Decode(object.Append(nil, access.WithContext(key, before)))
 	}
 	switch string(inner.Args[0]) {
@@ -112,7 +114,7 @@ func (r runner) Run(access *engine.Access, c *cluster.Command) {
 		r.w.drop(c)
 		return
 	}
-	r.note(access, id, c, &inner, key, before)
+	r.note(access, id, c, &inner, key, before, touches)
 }
 
 func memberCell(member []byte) object.CellName {
@@ -143,8 +145,10 @@ func (w *observer) drop(sent *cluster.Command) {
 	w.changes[ch.key], w.byOp[ch.opID] = without(w.changes[ch.key]), without(w.byOp[ch.opID])
 }
 
-// note records the effect of a run; sent is the command in its envelope.
-func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, key object.Key, before *object.Object) {
+// note records the effect of a run; sent is the command in its envelope, and touches those of the key's edit before.
+func (r runner) note(
+	access *engine.Access, id int, sent, c *cluster.Command, key object.Key, before *object.Object, touches int,
+) {
 	r.w.drop(sent)
 	w := r.w
 	ch := &change{
@@ -156,7 +160,7 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if edit := access.Edited(key); edit != nil && c.Mode&cluster.Write != 0 {
+	if edit := access.Edited(key); edit != nil && edit.Touches() != touches {
 		proposed := edit.Dot().Node != access.Writer(edit)
 		if !proposed {
 			edit.KeepRevision() // as the store does when the txn function returns
