@@ -3,6 +3,7 @@ package clustertest
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -158,5 +159,32 @@ func TestTokenCoversWriteOfItsPipeline(t *testing.T) {
 	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
 		token := c.pipeline(0, [][]string{{"SETNX", "k", "old"}, {"SIBLINGS", "k"}})[1]
 		c.wantWords(t, 1, "RESOLVE k "+token+" new", "(integer) 1")
+	})
+}
+
+// Every wait between the two kinds of writes ends after half a timeout, so a deadlock shows as a slow command.
+func TestOrderedAndLeaderlessTransactionsDoNotDeadlock(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.slowLinks(100 * time.Microsecond)
+		var running sync.WaitGroup
+		lines := []string{
+			"SET @ 1; SET @ 2", "INCR @; INCR @", "MSET @ 1 @ 2 @ 3", "DEL @ @", "GET @; GET @; MGET @ @ @",
+		}
+		for client, pattern := range slices.Repeat(lines, 4) {
+			running.Go(func() {
+				rng := rand.New(rand.NewPCG(uint64(client), 0))
+				for end := time.Now().Add(time.Second); time.Now().Before(end); {
+					line, began := pattern, time.Now() // of fake time
+					for strings.Contains(line, "@") {
+						line = strings.Replace(line, "@", fmt.Sprint("k", rng.IntN(10)), 1)
+					}
+					got := fmt.Sprint(c.pipeline(client%3, commandsOf(line)))
+					if took := time.Since(began); strings.Contains(got, "error") || took >= time.Second {
+						t.Errorf("%s: %s after %s", line, got, took)
+					}
+				}
+			})
+		}
+		running.Wait()
 	})
 }

@@ -32,10 +32,13 @@ type gate struct {
 }
 
 type gateWaiter struct {
-	side    side
-	slots   []object.Slot
-	entered func(inTime bool)
-	timer   *time.Timer
+	side      side
+	slots     []object.Slot
+	entered   func(inTime bool)
+	timer     *time.Timer
+	overtakes bool
+	// missedTurn is set once one of its slots was free, but it could not enter. Later waiters stay behind it.
+	missedTurn bool
 }
 
 // tryEnter enters slots unless the other side holds or awaits one of them. Slots may repeat.
@@ -66,7 +69,7 @@ func (g *gate) enter(s side, slots []object.Slot, overtakes bool, patience time.
 	for _, slot := range slots {
 		g.queued[s][slot]++
 	}
-	w := &gateWaiter{side: s, slots: slots, entered: entered}
+	w := &gateWaiter{side: s, slots: slots, entered: entered, overtakes: overtakes}
 	g.waiters = append(g.waiters, w)
 	w.timer = time.AfterFunc(patience, func() {
 		g.mu.Lock()
@@ -82,12 +85,21 @@ func (g *gate) leave(s side, slots []object.Slot) {
 		g.mu.Unlock()
 		return
 	}
-	var left object.SlotSet
+	var freed, reserved object.SlotSet
 	for _, slot := range slots {
-		left.Add(slot)
+		if g.holders[slot][s] == 0 {
+			freed.Add(slot)
+		}
 	}
 	g.admitAndUnlock(true, func(w *gateWaiter) bool {
-		return w.side != s && slices.ContainsFunc(w.slots, left.Has) && !g.held(s, w.slots)
+		for i := 0; w.side == s && w.missedTurn && i < len(w.slots); i++ {
+			reserved.Add(w.slots[i])
+		}
+		if w.side == s || !slices.ContainsFunc(w.slots, freed.Has) {
+			return false
+		}
+		w.missedTurn = true
+		return !g.held(s, w.slots) && (w.overtakes || !slices.ContainsFunc(w.slots, reserved.Has))
 	})
 }
 

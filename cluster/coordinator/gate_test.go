@@ -45,3 +45,24 @@ func TestGateAlternatesItsSides(t *testing.T) {
 		want("last set false")
 	})
 }
+
+// Two busy slots that alternate out of step must not starve a waiter that needs both.
+func TestGateAdmitsWaiterForSeveralSlots(t *testing.T) {
+	g, a, b := &gate{}, []object.Slot{1}, []object.Slot{2}
+	var entered []string
+	enter := func(name string, s side, slots ...object.Slot) {
+		g.enter(s, slots, false, time.Hour, func(bool) { entered = append(entered, name) })
+	}
+	enter("incr a", ordered, a...)
+	enter("incr b", ordered, b...)
+	enter("mset", leaderless, a[0], b[0])
+	enter("set a", leaderless, a...)
+	enter("incr a again", ordered, a...)
+	g.leave(ordered, a)
+	g.leave(leaderless, a)
+	g.leave(ordered, b)
+	g.leave(leaderless, slices.Concat(a, b))
+	if want := []string{"incr a", "incr b", "set a", "mset", "incr a again"}; !slices.Equal(entered, want) {
+		t.Errorf("%q have entered, want %q", entered, want)
+	}
+}

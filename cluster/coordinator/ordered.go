@@ -127,14 +127,8 @@ func appendWrittenSlots(slots []object.Slot, commands []*Command) []object.Slot 
 // passGate is Execute from the gate on. If anything is in the way, each slot's commands wait on their own. A batch that
 // held or awaited several slots could deadlock with a transaction that takes them one by one.
 func (c *Coordinator) passGate(commands []*Command, done func()) bool {
-	slots := appendWrittenSlots(make([]object.Slot, 0, usualWrites), commands)
-	if len(slots) == 0 {
-		return c.passLocks(commands, done)
-	}
-	if !c.locks.Busy() || !slices.ContainsFunc(commands, func(o *Command) bool { return c.locks.Has(o.Keys) }) {
-		if entered := c.gate.tryEnter(leaderless, slots); entered {
-			return c.passLocks(commands, done)
-		}
+	if passed := c.tryPass(commands); passed {
+		return c.begin(commands, nil, true, done)
 	}
 	bySlot := map[object.Slot][]*Command{}
 	for _, command := range commands {
@@ -154,6 +148,28 @@ func (c *Coordinator) passGate(commands []*Command, done func()) bool {
 		}
 	}
 	return left.Add(-1) == 0
+}
+
+// tryPass does what passGate and waitForLocks do for commands that need not wait, and otherwise nothing.
+func (c *Coordinator) tryPass(commands []*Command) bool {
+	slots := appendWrittenSlots(make([]object.Slot, 0, usualWrites), commands)
+	if len(slots) > 0 {
+		if entered := c.gate.tryEnter(leaderless, slots); !entered {
+			return false
+		}
+	}
+	for _, slot := range slots {
+		c.drains.planned[slot].Add(1)
+	}
+	if !c.locks.Busy() || !slices.ContainsFunc(commands, func(o *Command) bool { return c.locks.Has(o.Keys) }) {
+		return true
+	}
+	for _, slot := range slots {
+		c.drains.planned[slot].Add(-1)
+	}
+	c.drains.notify()
+	c.gate.leave(leaderless, slots)
+	return false
 }
 
 // leaveGate undoes passGate for a batch that has finished.
