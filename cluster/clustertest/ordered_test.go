@@ -104,15 +104,15 @@ func TestOrderedWritesKeepTheirQuorums(t *testing.T) {
 			t.Error("after a write with W=3, the primaries differ")
 		}
 		c.Crash(nodes[2])
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // of fake time
 		c.wantWords(t, first, "INCR n", "(integer) 3")
 		reply := c.do(first, strings.Fields("QUORUM W 3 STRICT -- INCR n"))[0]
 		if !strings.Contains(reply, "CLUSTERDOWN") {
 			t.Errorf("with W=3 and two primaries: %s", reply)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // of fake time
 		c.Crash(nodes[1])
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // of fake time
 		before := c.Nodes[first].Stats().Ordered.Unordered
 		c.wantWords(t, first, "INCR n", "(integer) 4") // it reads the hint of the previous write
 		if after := c.Nodes[first].Stats().Ordered.Unordered; before != 0 || after != 1 {
@@ -128,9 +128,9 @@ func TestOrderedTransactionOutlivesItsNode(t *testing.T) {
 			one, two, _, _ := keysOfOthers(c.Cluster, 0)
 			c.pipeline(1, [][]string{{"incr", one}, {"incr", two}})
 			go c.pipeline(0, [][]string{{"multi"}, {"incr", one}, {"incr", two}, {"exec"}})
-			time.Sleep(dies)
+			time.Sleep(dies) // of fake time
 			c.Crash(0)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // of fake time
 			outcomes[fmt.Sprint(c.pipeline(1, [][]string{{"get", one}, {"get", two}}))] = true
 		})
 	}
@@ -142,7 +142,7 @@ func TestOrderedTransactionOutlivesItsNode(t *testing.T) {
 func TestLongStringsAreNotSentWholeForAVote(t *testing.T) {
 	onOrderedCluster(t, 5, func(t *testing.T, c *clients) {
 		c.wantWords(t, 0, "SETBIT b 8000000 1", "(integer) 0")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // of fake time
 		before := c.Net.Sent()
 		for node := range c.Nodes {
 			c.wantWords(t, node, "SETBIT b 7 1; MULTI; SETBIT b 7 0; EXEC; GETBIT b 7",
