@@ -280,6 +280,10 @@ func (d *delivery) received(r *wire.Reader, err error) {
 	var renewed []*delivery
 	var hintRequests []*hintRequest
 	replan := errors.Is(err, errOtherRing) && b.mayReplace()
+	var again *delivery
+	if replan {
+		again = d.repeatAcknowledged()
+	}
 	for rest := d.items; len(rest) > 0; {
 		item, n := rest[0], 1
 		for n < len(rest) && rest[n].op == item.op {
@@ -307,6 +311,9 @@ func (d *delivery) received(r *wire.Reader, err error) {
 	}
 	if replan && !last {
 		renewed, hintRequests, last = b.readdress(hintRequests)
+	}
+	if again != nil {
+		renewed = slices.Insert(renewed, 0, again)
 	}
 	b.ref(int32(len(renewed)))
 	b.mu.Unlock()
@@ -356,6 +363,24 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *resends)
 
 // outdated reports whether the ring has changed since the op was planned.
 func (o *op) outdated() bool { return o.table.Version() != o.b.c.Ring().Version() }
+
+// repeatAcknowledged returns a delivery under the current ring, or nil. It has the changes that met their quorum before
+// the peer refused them, and that it still replicates. mu must be held.
+func (d *delivery) repeatAcknowledged() (again *delivery) {
+	table := d.b.c.Ring()
+	for _, item := range d.items {
+		o := item.op
+		needed := slices.Contains(table.Primaries(o.Slot), d.peer) || slices.Contains(table.Next(o.Slot), d.peer)
+		if o.state != opDone || table.Version() == d.ring || o.table.Version() == table.Version() || !needed {
+			continue
+		}
+		if again == nil {
+			again = d.b.newDelivery(d.peer, table.Version())
+		}
+		again.add(item)
+	}
+	return again
+}
 
 // readdress replans open writes with the current ring, and appends new hint requests to before. Responses to the
 // earlier requests no longer count. It reports whether the replicate phase has ended. mu must be held.
