@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"iter"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -142,4 +143,15 @@ func (s *Store) sample(
 func (s *Store) HasLongString(key object.Key) bool {
 	o, _ := s.Peek(key)
 	return o != nil && o.Outline == nil && (o.Cut > 0 || o.Size() > object.LongString)
+}
+
+// EachContext looks up keys together, and visits their contexts. It reports false if visit does, or a read fails.
+func (s *Store) EachContext(keys iter.Seq[object.Key], visit func(causal.Context) bool) bool {
+	v := s.OpenView()
+	defer v.Close()
+	for key := range keys {
+		v.Prefetch(key)
+	}
+	v.LookUp()
+	return v.EachContext(visit)
 }

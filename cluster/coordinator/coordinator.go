@@ -187,10 +187,14 @@ func (c *Coordinator) Hold() {
 
 // Release ends a Hold. It runs the queued work on this goroutine, and then sends the queued messages.
 func (c *Coordinator) Release() {
+	c.outbox.runDeferred()
 	c.Store.Release()
 	c.outbox.release()
 	c.Peers.Release()
 }
+
+// AtRelease calls f in the next Release, or at once without a Hold. What it queues is still part of that Hold.
+func (c *Coordinator) AtRelease(f func()) { c.outbox.atRelease(f) }
 
 // MayBlock reports whether commands may have to wait here before they run. The ring may change during that wait, so
 // that this node is no longer a replica of their slots.

@@ -57,6 +57,11 @@ func (o *op) planRefresh(b *batch, command *Command, table *ring.Table) {
 	}
 }
 
+// CountsForReads reports whether the local store counts towards the read quorum of all its keys, without waiting.
+func (c *Coordinator) CountsForReads() bool {
+	return !c.Incomplete() && !c.replica.inDoubt.overdue() && !c.replica.refusals.some.Load()
+}
+
 // Replicate runs only the replicate phase, for changes that the local store has. It calls done, possibly before it
 // returns, with whether they have their write quorum.
 func (c *Coordinator) Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool)) {

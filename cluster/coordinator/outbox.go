@@ -26,12 +26,13 @@ import (
 type outbox struct {
 	c *Coordinator
 
-	mu   sync.Mutex // guards the fields below, and slots and waiting of envelopes
-	held int
-	open []*envelope
-	full []*envelope // too large to add to
-	long []*envelope // long requests with changes, in flight
-	free []*envelope
+	mu       sync.Mutex // guards the fields below, and slots and waiting of envelopes
+	held     int
+	deferred []func() // see Coordinator.AtRelease
+	open     []*envelope
+	full     []*envelope // too large to add to
+	long     []*envelope // long requests with changes, in flight
+	free     []*envelope
 }
 
 // envelope is one request on the wire, made of the posts of several receivers.
@@ -192,8 +193,36 @@ func (o *outbox) hold() {
 	o.mu.Unlock()
 }
 
+// atRelease calls f before the next release, or at once if there is no hold.
+func (o *outbox) atRelease(f func()) {
+	o.mu.Lock()
+	o.deferred = append(o.deferred, f)
+	if o.held == 0 {
+		o.runDeferredLocked()
+	}
+	o.mu.Unlock()
+}
+
+func (o *outbox) runDeferred() {
+	o.mu.Lock()
+	o.runDeferredLocked()
+	o.mu.Unlock()
+}
+
+// runDeferredLocked releases mu during each call.
+func (o *outbox) runDeferredLocked() {
+	for len(o.deferred) > 0 {
+		f := o.deferred[0]
+		o.deferred = slices.Delete(o.deferred, 0, 1)
+		o.mu.Unlock()
+		f()
+		o.mu.Lock()
+	}
+}
+
 func (o *outbox) release() {
 	o.mu.Lock()
+	o.runDeferredLocked()
 	o.held--
 	send := o.take(make([]*envelope, 0, usualPeers))
 	o.mu.Unlock()

@@ -78,7 +78,7 @@ func (s *Service) decideAndApply(p *pendingVote) {
 			(p.phase == phaseAccept && mutant.Breaks("accept-not-synced")) {
 			s.sendVote(p)
 		} else if first := s.unsynced.add(p); first {
-			s.resume(s.syncVotes)
+			s.Coordinator.AtRelease(func() { s.resume(s.syncVotes) }) // with the other votes of this round
 		}
 	})
 }

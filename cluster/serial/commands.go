@@ -2,8 +2,6 @@ package serial
 
 import (
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -29,7 +27,7 @@ func (s *Service) Execute(batch []*coordinator.Command, done func()) {
 		writing = 1
 	}
 	s.writing.Add(writing)
-	s.sendCommands(request{op: opRun, commands: batch, by: batch[0].By}, time.Now(), func() {
+	u := newSubmission(batch, func() {
 		for _, c := range batch {
 			if c.Err != nil {
 				s.counters.countFailure(c.Err)
@@ -39,26 +37,12 @@ func (s *Service) Execute(batch []*coordinator.Command, done func()) {
 		s.writing.Add(-writing)
 		done()
 	})
-}
-
-// sendCommands sends each group's leader its part of a request's commands.
-func (s *Service) sendCommands(all request, began time.Time, done func()) {
-	var left atomic.Int64
-	left.Store(1)
-	ended := func(d *delivery) {
-		d.readOutcomes()
-		if left.Add(-1) == 0 {
-			done()
-		}
+	u.left.Add(1)
+	if first := s.submitted.add(u); first {
+		s.Coordinator.AtRelease(s.sendSubmitted)
 	}
-	for part := range byGroup(s.view.Load(), all.commands, func(c *coordinator.Command) object.Slot { return c.Slot }) {
-		d := &delivery{s: s, request: all, done: ended, began: began}
-		d.commands, d.slots, d.quorum = part, slotsOfCommands(part), s.quorumOf(part[0].Quorum, writes(part))
-		left.Add(1)
-		d.start()
-	}
-	if left.Add(-1) == 0 {
-		s.resume(done)
+	if u.left.Add(-1) == 0 {
+		s.resume(u.done)
 	}
 }
 

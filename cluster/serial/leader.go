@@ -40,13 +40,14 @@ type pending struct {
 	deadline time.Time // it is not started afterwards
 	respond  func(response)
 
-	entered bool   // the request has entered the coordinator's gate
-	waited  bool   // it has since found its slots blocked
-	counted bool   // it is counted in Options.InFlight
-	phase   uint32 // of that count
-	alone   bool   // its commands run on a worker
-	run     *commandRun
-	lock    *lock // held for that run
+	entered   bool   // the request has entered the coordinator's gate
+	waited    bool   // it has since found its slots blocked
+	unchecked bool   // it relies on request.read, which is yet to be compared
+	counted   bool   // it is counted in Options.InFlight
+	phase     uint32 // of that count
+	alone     bool   // its commands run on a worker
+	run       *commandRun
+	lock      *lock // held for that run
 
 	outcome  status            // once its round is won
 	recalled bool              // an earlier attempt has made its changes

@@ -65,7 +65,10 @@ type request struct {
 	retry    bool          // an earlier attempt may still take effect
 	relayed  bool          // another primary has passed it on
 
+	read originRead // if it reads keys
+
 	commands []*coordinator.Command // opRun
+	joined   int                    // opRun: the number of clients besides the first
 
 	txn      requestID
 	token    lockToken
@@ -110,7 +113,7 @@ const (
 	statusNotDone                // nothing was proposed; another attempt may succeed
 	statusNoMajority             // nothing was proposed, because too few acceptors respond
 	statusUnknown                // it may take effect
-	statusConflict               // the transaction does not hold the lock, or has aborted
+	statusConflict               // a lock is not held, or the request would have to wait and must not
 	statusTooLarge               // opLock: a key does not fit in a message
 	statusOtherView              // the nodes must exchange their member records first
 	statusClosed                 // nothing was proposed, because the slot is closed: see loss.go

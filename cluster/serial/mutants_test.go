@@ -28,7 +28,7 @@ func TestMutants(t *testing.T) {
 			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded", "votes-first-after-jump",
 			"intent-without-lock", "reads-not-validated", "outcome-keeps-lock", "outcome-not-confirmed",
 			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
-			"lost-store-same-view",
+			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

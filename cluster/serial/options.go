@@ -2,6 +2,7 @@ package serial
 
 import (
 	"context"
+	"iter"
 	"log/slog"
 	"time"
 
@@ -49,6 +50,8 @@ type Options struct {
 type Coordinator interface {
 	Hold()
 	Release()
+	AtRelease(func())
+	CountsForReads() bool
 	Refresh(commands []*coordinator.Command, done func())
 	Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool))
 	Merging(peer ring.NodeID, by int64)
@@ -95,6 +98,7 @@ type Store interface {
 	After(slot object.Slot, done func(error))
 	DiskNearlyFull() bool
 	Peek(object.Key) (*object.Object, error)
+	EachContext(keys iter.Seq[object.Key], visit func(causal.Context) bool) bool
 	WholeEncoding(object.Key) ([]byte, error)
 	Tree(object.Slot) object.MerkleTree
 

@@ -26,12 +26,21 @@ func (t *term) admitOrdinary(p *pending) {
 	default:
 		p.entered = t.s.Coordinator.TryEnter(p.slots)
 		if p.entered {
-			t.refresh(p)
-		} else if p.op == opTryLock {
+			t.enterQueue(p)
+		} else if p.op == opTryLock || p.separable() {
 			t.fail(statusConflict, p)
 		} else {
 			t.awaitGate(p)
 		}
+	}
+}
+
+// enterQueue queues a request that has entered the gate, after a round of reads unless its origin has saved that.
+func (t *term) enterQueue(p *pending) {
+	if p.unchecked = t.countsRead(&p.read); p.unchecked {
+		t.enqueue(p)
+	} else {
+		t.refresh(p)
 	}
 }
 
@@ -40,7 +49,7 @@ func (t *term) awaitGate(p *pending) {
 	again := p.op == opLock && held != nil && held.txn == p.txn
 	p.entered = true
 	t.await(p)
-	t.s.Coordinator.Enter(p.slots, again, func() { t.resume(p, (*term).refresh) })
+	t.s.Coordinator.Enter(p.slots, again, func() { t.resume(p, (*term).enterQueue) })
 }
 
 func (l *leader) noteFull(id ring.NodeID, full bool) {

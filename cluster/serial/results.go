@@ -25,23 +25,23 @@ type result struct {
 const (
 	// shortResult is the size up to which results may stay until the next request.
 	shortResult = 1 << 10
-	// longResult bounds the replies that one result keeps, apart from those up to shortReply.
+	// longResult bounds the replies that a result keeps for each client, apart from those up to shortReply.
 	longResult, shortReply = 64 << 10, 128
 )
 
 var replyNotKept = &coordinator.Command{Err: coordinator.ErrIndeterminate}
 
-// record adds the result of commands.
-func (e *entry) record(id requestID, commands []*coordinator.Command) {
+// record adds the result of some of a request's commands.
+func (e *entry) record(q *request, commands []*coordinator.Command) {
 	b := make([]byte, 0, usualOutcome*len(commands))
 	for _, c := range commands {
 		b = appendSlot(b, c.Slot)
-		if len(c.Reply) > shortReply && len(b)+len(c.Reply) > longResult {
+		if len(c.Reply) > shortReply && len(b)+len(c.Reply) > longResult*(1+q.joined) {
 			c = replyNotKept
 		}
 		b = coordinator.AppendOutcome(b, c)
 	}
-	e.results = append(e.results, result{id: id, outcomes: b})
+	e.results = append(e.results, result{id: q.id, outcomes: b})
 }
 
 // all yields each command's slot and encoded outcome.

@@ -102,6 +102,8 @@ func TestOrdinaryScenarios(t *testing.T) {
 		"three replicas store a write in one round":    {three, storedOnReply(1)},
 		"five replicas take two":                       {five, storedOnReply(2)},
 		"a write that a power failure hides is merged": {three, forgottenWrite},
+		"an origin's read saves the leader's":          {three, originReads},
+		"a read from before the term does not count":   {three, earlyRead},
 		"a large write is left to the coordinator":     {three, unorderedWrite},
 	} {
 		t.Run(name, func(t *testing.T) {

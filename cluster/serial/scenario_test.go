@@ -33,6 +33,8 @@ func TestScenarios(t *testing.T) {
 		"a ring change does not tear a transaction":      regroupedTxn,
 		"a write above the limit is refused alone":       oversizedWrite,
 		"a blocked slot delays no other":                 blockedSlot,
+		"clients share a request, but not a wait":        sharedRequest,
+		"a shared request is retried as a whole":         sharedRetry,
 		"a command takes one round":                      oneRound,
 		"a clock far ahead does not block a slot":        clockFarAhead,
 		"a leader keeps no entry from the future":        clockJumps,

@@ -144,10 +144,17 @@ func (h *history) doRandom(used []object.Key, longest int) {
 			steps[i] = step{get, key, ""}
 		}
 	}
-	if w.intN(3) == 0 {
-		h.pipeline(w.intN(machines), steps)
-	} else {
-		_ = h.do(w.intN(machines), steps...)
+	switch node := w.intN(machines); w.intN(5) {
+	case 0:
+		h.pipeline(node, steps)
+	case 1: // as clients that share a request
+		var clients sync.WaitGroup
+		for _, s := range steps {
+			clients.Go(func() { _ = h.do(node, s) })
+		}
+		clients.Wait()
+	default:
+		_ = h.do(node, steps...)
 	}
 }
 

@@ -30,7 +30,8 @@ const majorityTicks = 10
 type delivery struct {
 	s *Service
 	request
-	done func(*delivery)
+	done   func(*delivery)
+	shares []share // of its commands
 
 	began    time.Time
 	opened   bool // the request has got its id here
@@ -155,6 +156,10 @@ func (d *delivery) attempt() {
 	if d.op == opRun {
 		d.s.Routed(d.commands, d.leader, d.retry)
 	}
+	d.read = originRead{}
+	if d.leader != d.s.Self {
+		d.read = d.s.readAtOrigin(d.group, &d.request)
+	}
 	d.s.attempt(d.leader, &d.request, d.answered)
 }
 
@@ -164,10 +169,10 @@ func (d *delivery) regroup() {
 		d.fail(errRegrouped)
 		return
 	}
-	d.s.sendCommands(d.request, d.began, func() {
+	d.s.sendCommands(d.request, d.began, newSubmission(d.commands, func() {
 		d.err = nil
 		d.end()
-	})
+	}))
 }
 
 func (d *delivery) answered(r response) {

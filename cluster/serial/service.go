@@ -22,6 +22,7 @@ type Service struct {
 	registers registers
 	unsynced  mailbox[*pendingVote]
 	outbox    mailbox[*delivery]
+	submitted mailbox[*submission]
 	gaps      gaps
 	requests  openRequests
 	scheduler scheduler

@@ -71,13 +71,9 @@ func keysOf(changes []engine.Proposal) []object.Key {
 	return keys
 }
 
-// byGroup yields copies of the items of each replica group, in the order of the groups. Items keep their order.
-func byGroup[T any](v *view, items []T, slotOf func(T) object.Slot) iter.Seq[[]T] {
-	of, sorted := &v.table.Groups().Of, slices.Clone(items)
-	slices.SortStableFunc(sorted, func(a, b T) int { return cmp.Compare(of[slotOf(a)], of[slotOf(b)]) })
-	return runsOf(sorted, func(item *T) uint16 { return of[slotOf(*item)] })
-}
-
+// split yields copies of the slots of each replica group, in the order of the groups. Slots keep their order.
 func (v *view) split(slots []object.Slot) iter.Seq[[]object.Slot] {
-	return byGroup(v, slots, func(slot object.Slot) object.Slot { return slot })
+	of, sorted := &v.table.Groups().Of, slices.Clone(slots)
+	slices.SortStableFunc(sorted, func(a, b object.Slot) int { return cmp.Compare(of[a], of[b]) })
+	return runsOf(sorted, func(slot *object.Slot) uint16 { return of[*slot] })
 }

@@ -231,23 +231,27 @@ func (t *term) take(b *batch) {
 	t.queue = queue[:0]
 	for _, p := range queue {
 		waits := p.readsKeys() && t.mustWait(p, &awaited)
+		alone := p.op == opRun && p.run == nil && p.runsAlone()
+		starts := !waits && (p.locksSlots() || alone || (b != nil && !b.full()))
 		switch {
 		case now.After(p.deadline) && p.run == nil && (waits || !p.local):
 			t.fail(statusNotDone, p)
-		case waits && p.op == opTryLock:
+		case waits && p.op == opTryLock, p.separable() && (alone || (waits && b != nil && !b.full())):
 			t.fail(statusConflict, p)
 		case p.waited && p.entered && t.s.Coordinator.Awaited(p.slots): // by a leaderless write, which goes first
 			t.s.Coordinator.Leave(p.slots)
 			p.waited = false
 			t.awaitGate(p)
-		case !waits && p.locksSlots():
-			t.grantLock(p)
-		case !waits && p.op == opRun && p.run == nil && p.runsAlone():
-			t.runAlone(p)
-		case waits || b == nil || b.full():
+		case !starts:
 			addAll(&awaited, p.slots)
 			p.waited = waits
 			t.queue = append(t.queue, p)
+		case t.missesRead(p):
+			t.refresh(p)
+		case p.locksSlots():
+			t.grantLock(p)
+		case alone:
+			t.runAlone(p)
 		default:
 			b.add(p)
 		}

@@ -60,7 +60,7 @@ func (b *batch) addRun(run *commandRun) {
 func (b *batch) addResult(p *pending, commands []*coordinator.Command, changes []engine.Proposal) {
 	b.requests, p.wrote = append(b.requests, p), changes
 	if p.id != (requestID{}) && (len(changes) > 0 || (p.retry && !mutant.Breaks("idle-retry-unrecorded"))) {
-		b.state.record(p.id, commands)
+		b.state.record(p.request, commands)
 		b.needsEntry = true
 	}
 }

@@ -191,7 +191,7 @@ func (b *batch) commit(p *pending) status {
 	if len(p.changes) > 0 {
 		p.wrote = p.changes
 		b.addChanges(p.changes, false)
-		b.state.record(p.id, []*coordinator.Command{{Slot: p.home}})
+		b.state.record(p.request, []*coordinator.Command{{Slot: p.home}})
 	}
 	if len(p.others) > 0 {
 		b.state.decisions = append(b.state.decisions, decision{p.txn, p.home, p.others})

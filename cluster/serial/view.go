@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -68,9 +69,10 @@ type group struct {
 	*ring.Group
 	view       *view
 	leader     *leader
-	finished   mailbox[causal.Time] // for this node's next request: see request.finished
-	forgetting atomic.Bool          // see Service.forget
-	settling   atomic.Bool          // this node has an opSettle under way
+	finished   mailbox[causal.Time]      // for this node's next request: see request.finished
+	forgetting atomic.Bool               // see Service.forget
+	contended  atomic.Pointer[time.Time] // until when this node combines no requests
+	settling   atomic.Bool               // this node has an opSettle under way
 }
 
 func (v *view) groupOf(slot object.Slot) *group { return &v.groups()[v.table.Groups().Of[slot]] }

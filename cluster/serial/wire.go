@@ -84,7 +84,7 @@ const usualOutcome = 16
 
 // overhead returns what the encoding of a request usually takes beyond its size.
 func (q *request) overhead() int {
-	return 96 + 20*len(q.commands) + 8*len(q.finished) + 32*(len(q.keys)+len(q.changes))
+	return 128 + len(q.read.contexts) + 20*len(q.commands) + 8*len(q.finished) + 32*(len(q.keys)+len(q.changes))
 }
 
 func appendNumber[T ~uint64](b []byte, n T) []byte {
@@ -99,8 +99,9 @@ func appendRequest(b []byte, q *request) []byte {
 	b = appendID(append(b, byte(q.op), q.quorum.R, q.quorum.W, byte(q.quorum.Strict)), q.id)
 	b = appendList(appendNumber(b, q.floor), q.finished, appendNumber)
 	b = wire.AppendBool(wire.AppendBool(b, q.retry), q.relayed)
+	b = appendOriginRead(b, &q.read)
 	if q.op == opRun {
-		return appendList(b, q.commands, coordinator.AppendCommand)
+		return appendList(binary.AppendUvarint(b, uint64(q.joined)), q.commands, coordinator.AppendCommand)
 	}
 	b = appendToken(appendID(appendList(b, q.slots, appendSlot), q.txn), q.token)
 	b = appendChanges(appendList(b, q.keys, appendKey), q.changes)
@@ -111,9 +112,10 @@ func readRequest(r *wire.Reader) *request {
 	q := &request{
 		op: op(r.Byte()), quorum: ring.Quorum{R: r.Byte(), W: r.Byte(), Strict: ring.Strictness(r.Byte())},
 		id: readID(r), floor: causal.Time(r.Uint64()), finished: readList(r, readNumber[causal.Time]),
-		retry: r.Bool(), relayed: r.Bool(),
+		retry: r.Bool(), relayed: r.Bool(), read: readOriginRead(r),
 	}
 	if q.op == opRun {
+		q.joined = int(r.UvarintMax(maxSharedCommands))
 		q.commands = readList(r, coordinator.ReadCommand)
 		q.slots = slotsOfCommands(q.commands)
 	} else {
@@ -125,6 +127,20 @@ func readRequest(r *wire.Reader) *request {
 		r.Fail()
 	}
 	return q
+}
+
+func appendOriginRead(b []byte, read *originRead) []byte {
+	if b = wire.AppendBytes(b, read.contexts); len(read.contexts) == 0 {
+		return b
+	}
+	return appendBallot(appendNumber(appendNumber(b, read.store), read.process), read.ballot)
+}
+
+func readOriginRead(r *wire.Reader) originRead {
+	if contexts := r.Bytes(); len(contexts) > 0 {
+		return originRead{causal.Node(r.Uint64()), r.Uint64(), readBallot(r), contexts}
+	}
+	return originRead{}
 }
 
 func appendVersion(b []byte, v version) []byte {

@@ -58,6 +58,7 @@ func FuzzDecode(f *testing.F) {
 	context := causal.Context{}.With(causal.Dot{Actor: causal.Actor{Node: 1, Birth: 2}, Time: 3})
 	f.Add(appendRow(nil, sampleRow))
 	f.Add(appendRequest(nil, &request{commands: []*coordinator.Command{setA.command()}}))
+	f.Add(appendRequest(nil, &request{op: opLock, slots: slotA, read: originRead{1, 2, ballot{3, 4}, []byte{0}}}))
 	f.Add(appendRequest(nil, &request{op: opCommit, slots: slotA, changes: sampleChanges}))
 	f.Add((&voteRequest{phase: phaseAccept, entry: sampleEntry.snapshot(), compare: slotA}).encode())
 	f.Add(appendVote(nil, vote{rows: []row{sampleRow}, missing: slotA, roots: []uint64{1}}))

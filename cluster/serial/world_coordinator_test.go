@@ -15,6 +15,7 @@ func (p *process) Process(id string) uint64 { return p.w.processOf(indexOf(id)).
 // Refresh reads from the smallest majority, of random primaries that have the same ring and a complete store.
 func (p *process) Refresh(commands []*coordinator.Command, done func()) {
 	table := p.service.view.Load().table
+	p.refreshes.Add(1)
 	p.service.resume(func() {
 		defer done()
 		primaries := table.Primaries(commands[0].Slot)
@@ -76,3 +77,8 @@ func (p *process) busy() bool {
 	p.service.InFlight.AfterCurrent(func() { drained.Store(true) })
 	return p.service.registers.countBusy() > 0 || p.entered.Load() != 0 || p.blocked.Load() != 0 || !drained.Load()
 }
+
+func (p *process) CountsForReads() bool { return !p.NeedsBootstrap() }
+
+// AtRelease waits long enough for the commands of several clients to share a request.
+func (p *process) AtRelease(f func()) { time.AfterFunc(1+p.w.upTo(time.Millisecond), f) }

@@ -228,6 +228,7 @@ type process struct {
 	id               causal.Node
 	number           uint64
 	entered, blocked atomic.Int64 // slots and keys that are held at the coordinator
+	refreshes        atomic.Int64
 	meta             map[string][]byte
 	service          *Service
 	ctx              context.Context

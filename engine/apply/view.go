@@ -106,6 +106,24 @@ func (v *View) Digest(i int) causal.Digest {
 	return digest
 }
 
+// EachContext visits the contexts of the keys that were looked up, and reports whether it got through all. Each is
+// valid during its visit.
+func (v *View) EachContext(visit func(causal.Context) bool) bool {
+	defer v.objects.Clear()
+	for i := range v.Prefetched() {
+		var context causal.Context
+		o, err := v.peek(i, &v.objects)
+		if o != nil {
+			context = o.Context
+		}
+		if err != nil || !visit(context) {
+			return false
+		}
+		v.objects.Clear()
+	}
+	return true
+}
+
 // Object returns the object of the i-th key that was looked up, which is empty for an absent key. It is valid until the
 // view is closed, and lacks its tree: see record.Codec.Decode.
 func (v *View) Object(i int) (*object.Object, error) {
