@@ -5,12 +5,36 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/kindredkv/kindred/server/config"
 )
 
 // shards returns the number of store shards. More than one per two CPUs would compete with the connections they serve.
 func shards() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+
+// syncsVotes reports whether the log is synced all the time, while the event loop goes on.
+func syncsVotes(c *config.Config) bool { return c.Dir != "" && len(c.SerialKeys) > 0 }
+
+// spareProcessor raises GOMAXPROCS by one on a small machine, for the goroutine that syncs. While no processor is idle,
+// the runtime takes that of every blocked system call away, and polls for this every 20 µs.
+type spareProcessor struct {
+	mu    sync.Mutex // guards added
+	added bool
+}
+
+func (s *spareProcessor) set(wanted bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch n := runtime.GOMAXPROCS(0); {
+	case s.added && !wanted:
+		runtime.SetDefaultGOMAXPROCS()
+		s.added = false
+	case !s.added && wanted && n <= 2 && os.Getenv("GOMAXPROCS") == "":
+		runtime.GOMAXPROCS(n + 1)
+		s.added = true
+	}
+}
 
 // Without maxmemory, a store on disk keeps data in up to a third of the machine's memory.
 const (

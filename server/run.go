@@ -79,9 +79,13 @@ func (p *process) run() (again bool, err error) {
 	memory := manageHeap(n.store.DataInMemory)
 	defer memory.close()
 	memory.bound(c)
+	spare := spareProcessor{}
+	defer spare.set(false)
+	spare.set(syncsVotes(c))
 	n.live.Subscribe(func(change config.Change) {
 		p.level.Set(change.Config.LogLevel.Level())
 		memory.bound(change.Config)
+		spare.set(syncsVotes(change.Config))
 	})
 	if c.Console && c.HTTPPort() != 0 {
 		p.log.Info("the console is served", "url", consoleURL(c, n.host))
