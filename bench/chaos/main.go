@@ -34,7 +34,7 @@ type options struct {
 	duration            time.Duration
 	seed                uint64
 	skip, planOnly      bool
-	once                bool
+	once, cuts          bool
 	regions             int
 }
 
@@ -50,6 +50,7 @@ func main() {
 	flag.BoolVar(&o.once, "once", runsOnce, "check that each command takes effect exactly once despite faults")
 	flag.BoolVar(&o.planOnly, "plan", false, "print the plan and exit")
 	flag.IntVar(&o.regions, "regions", 0, "measure three regions at so many writes per second instead")
+	flag.BoolVar(&o.cuts, "cuts", false, "measure the pause of serial keys behind one-way cuts instead")
 	flag.Parse()
 	code, err := run(o)
 	if errors.Is(err, errSkipped) && o.skip {
@@ -117,9 +118,14 @@ func inside(o options, folder string) (int, error) {
 	if err := setUpMounts(); err != nil {
 		return exitUnable, err
 	}
-	if o.regions > 0 {
+	if o.regions > 0 || o.cuts {
 		defer context.AfterFunc(ctx, func() { os.Exit(exitError) })()
-		if err := measureRegions(binary, folder, o.regions, o.duration); err != nil {
+		if o.cuts {
+			err = measureCuts(binary, folder)
+		} else {
+			err = measureRegions(binary, folder, o.regions, o.duration)
+		}
+		if err != nil {
 			return exitError, err
 		}
 		return exitOK, nil

@@ -94,16 +94,23 @@ func callRegion(cluster, node int, command string, args ...any) (any, error) {
 }
 
 // awaitInfo waits until the INFO of every node of a cluster has some lines.
-func awaitInfo(cluster int, lines ...string) error {
-	for node, began := 0, time.Now(); node < regionNodes; time.Sleep(50 * time.Millisecond) {
-		info, err := redis.String(callRegion(cluster, node, "INFO", "kindred"))
+func awaitInfo(cluster int, lines ...string) (err error) {
+	for node := 0; err == nil && node < regionNodes; node++ {
+		err = awaitNode(cluster, node, lines...)
+	}
+	return err
+}
+
+func awaitNode(namespace, node int, lines ...string) error {
+	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		info, err := redis.String(callRegion(namespace, node, "INFO", "kindred"))
 		if !slices.ContainsFunc(lines, func(line string) bool { return !strings.Contains(info, line) }) {
-			node++
-		} else if time.Since(began) > 2*time.Minute {
-			return errors.Join(fmt.Errorf("cluster %d does not reach %q", cluster, lines), err)
+			return nil
+		}
+		if time.Since(began) > 2*time.Minute {
+			return errors.Join(fmt.Errorf("%s does not reach %q", address(namespace), lines), err)
 		}
 	}
-	return nil
 }
 
 func (r *regions) link() error {
