@@ -40,10 +40,10 @@ func decodePage(b []byte) (*page, error) {
 		p.children = append(p.children, child{storedNode(PageID(id)), int64(count)})
 		b = b[16:]
 	}
-	p.data = b[:len(b):len(b)]
+	p.data, p.wide = b[:len(b):len(b)], len(b) > int(maxOffset)
 	for i := range p.slots {
 		size, ok := measureEntry(b[p.live:])
-		p.slots[i].offset = uint32(p.live)
+		p.slots[i] = slot(p.live)
 		if !ok || uint64(p.live) > math.MaxUint32 || (i > 0 && p.key(i-1) >= p.key(i)) {
 			return nil, ErrCorrupt
 		}

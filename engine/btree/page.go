@@ -2,6 +2,7 @@ package btree
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 	"strings"
 	"unsafe"
@@ -22,8 +23,9 @@ const (
 // full buffer is replaced by a compacted one. Keys and values therefore stay valid for as long as anybody holds them.
 type page struct {
 	slots     []slot // in key order
+	wide      bool   // data is so long that offsets take whole slots
 	prefixLen uint8
-	prefix    [31]byte // shared by all keys
+	prefix    [30]byte // shared by all keys
 	data      []byte   // entries: the lengths of key and value as uvarints, key, value
 	children  []child  // nil in a leaf
 	archive   Source   // set in a placeholder: see Checkpoint.Archive
@@ -31,8 +33,21 @@ type page struct {
 	inserted  int      // 1 + the index of the latest insertion; 0 if there was none since the page was split
 }
 
-// slot locates an entry. head is the first bytes of its key after the prefix, so that a search rarely reads data.
-type slot struct{ head, offset uint32 }
+// slot has the offset of an entry in its lower bits. The others are the head: the first bits of the key after the
+// prefix, so that a search rarely reads data.
+type slot uint32
+
+// maxOffset is the mask of the offset, unless the page is wide.
+const maxOffset slot = 1<<13 - 1
+
+func (p *page) offsetMask() slot {
+	if p.wide {
+		return math.MaxUint32
+	}
+	return maxOffset
+}
+
+func (p *page) offset(i int) slot { return p.slots[i] & p.offsetMask() }
 
 // child is a subtree and the number of its entries.
 type child struct {
@@ -45,7 +60,7 @@ func (p *page) leaf() bool { return p.children == nil }
 // size returns the bytes of memory that the page takes, with the nodes of its children.
 func (p *page) size() int64 {
 	const childSize = int(unsafe.Sizeof(child{}) + unsafe.Sizeof(node{}))
-	return int64(int(unsafe.Sizeof(*p)) + cap(p.data) + 8*cap(p.slots) + childSize*len(p.children))
+	return int64(int(unsafe.Sizeof(*p)) + cap(p.data) + 4*cap(p.slots) + childSize*len(p.children))
 }
 
 // count returns the number of entries in the page's subtree.
@@ -65,7 +80,7 @@ func sum(children []child) (n int64) {
 
 // entry returns entry i and the size of its encoding.
 func (p *page) entry(i int) (key string, value []byte, size int) {
-	b := p.data[p.slots[i].offset:]
+	b := p.data[p.offset(i):]
 	keyLen, valueLen, at := uint64(b[0]), uint64(b[1]), 2
 	if keyLen|valueLen >= 0x80 {
 		var n int
@@ -94,13 +109,14 @@ func uvarintLen(x int) (n int) {
 	return n
 }
 
-func headOf(s string) uint32 {
+// headOf returns the head for the rest of a key, as a slot with offset 0.
+func (p *page) headOf(s string) slot {
 	if len(s) >= 4 {
-		return uint32(s[0])<<24 | uint32(s[1])<<16 | uint32(s[2])<<8 | uint32(s[3])
+		return (slot(s[0])<<24 | slot(s[1])<<16 | slot(s[2])<<8 | slot(s[3])) &^ p.offsetMask()
 	}
 	var b [4]byte
 	copy(b[:], s)
-	return binary.BigEndian.Uint32(b[:])
+	return slot(binary.BigEndian.Uint32(b[:])) &^ p.offsetMask()
 }
 
 func (p *page) sharedPrefix() string { return mem.AsString(p.prefix[:p.prefixLen]) }
@@ -114,10 +130,10 @@ func (p *page) search(key string) (i int, found bool) {
 		}
 		return len(p.slots), false
 	}
-	head := headOf(key[len(prefix):])
+	head := p.headOf(key[len(prefix):])
 	low := p.firstWithHead(head)
 	high := low
-	for high < len(p.slots) && p.slots[high].head == head {
+	for last := head | p.offsetMask(); high < len(p.slots) && p.slots[high] <= last; {
 		high++
 	}
 	for low < high {
@@ -136,12 +152,12 @@ func (p *page) search(key string) (i int, found bool) {
 
 // firstWithHead returns the index of the first slot whose head is not below head. The search has no branches, which
 // hashed keys would mispredict.
-func (p *page) firstWithHead(head uint32) (i int) {
-	if len(p.slots) == 0 || p.slots[0].head >= head { // the front of a queue
+func (p *page) firstWithHead(head slot) (i int) {
+	if len(p.slots) == 0 || p.slots[0] >= head { // the front of a queue
 		return 0
 	}
 	for n := len(p.slots); n > 0; n /= 2 {
-		below := (int64(p.slots[i+n/2].head) - int64(head)) >> 63
+		below := (int64(p.slots[i+n/2]) - int64(head)) >> 63
 		i += (n - n/2) & int(below)
 	}
 	return i
@@ -164,7 +180,7 @@ func (p *page) fits(size int) bool {
 // insert adds an entry at index i.
 func (p *page) insert(i int, key string, value []byte) {
 	size := entrySize(key, value)
-	if len(p.data)+size > cap(p.data) {
+	if len(p.data)+size > cap(p.data) || uint64(len(p.data)) > uint64(p.offsetMask()) {
 		p.compact(size + p.spare(size))
 	}
 	if n := len(p.slots); n == cap(p.slots) {
@@ -172,13 +188,13 @@ func (p *page) insert(i int, key string, value []byte) {
 	}
 	p.slots = p.slots[:len(p.slots)+1]
 	copy(p.slots[i+1:], p.slots[i:])
-	p.slots[i].offset = uint32(len(p.data))
+	p.slots[i] = slot(len(p.data))
 	b := binary.AppendUvarint(binary.AppendUvarint(p.data, uint64(len(key))), uint64(len(value)))
 	p.data = mem.Append(mem.AppendString(b, key), value)
 	p.live += size
 	p.inserted = i + 1
 	if rest, ok := strings.CutPrefix(key, p.sharedPrefix()); ok && len(p.slots) > 1 {
-		p.slots[i].head = headOf(rest)
+		p.slots[i] |= p.headOf(rest)
 	} else {
 		p.index()
 	}
@@ -206,24 +222,32 @@ func (p *page) remove(i int) {
 
 // compact moves the entries to a new buffer with at least spare free bytes.
 func (p *page) compact(spare int) {
-	data := mem.Uninitialized(p.live + spare)
-	if p.live == len(p.data) {
+	data, wide := mem.Uninitialized(p.live+spare), p.live > int(maxOffset)
+	if p.live == len(p.data) && wide == p.wide {
 		p.data = mem.Append(data, p.data)
 		return
 	}
 	mem.PrefetchSlice(p.data[:min(len(p.data), 2*maxBytes)])
+	heads := ^p.offsetMask()
+	if wide {
+		heads = 0
+	}
 	for i := range p.slots {
 		encoded := p.encoded(i)
-		p.slots[i].offset = uint32(len(data))
+		p.slots[i] = p.slots[i]&heads | slot(len(data))
 		data = mem.Append(data, encoded)
 	}
 	p.data = data
+	if wide != p.wide {
+		p.wide = wide
+		p.index()
+	}
 }
 
 // encoded returns the encoding of entry i.
 func (p *page) encoded(i int) []byte {
 	_, _, size := p.entry(i)
-	return p.data[p.slots[i].offset:][:size]
+	return p.data[p.offset(i):][:size]
 }
 
 // index computes the prefix and the heads.
@@ -236,7 +260,7 @@ func (p *page) index() {
 	first = first[:min(len(first), len(p.prefix))]
 	p.prefixLen = uint8(copy(p.prefix[:], first[:commonPrefix(first, p.key(len(p.slots)-1))]))
 	for i := range p.slots {
-		p.slots[i].head = headOf(p.key(i)[p.prefixLen:])
+		p.slots[i] = p.offset(i) | p.headOf(p.key(i)[p.prefixLen:])
 	}
 }
 
@@ -249,7 +273,7 @@ func commonPrefix(a, b string) (n int) {
 
 // part returns a new leaf with the entries in [from, to).
 func (p *page) part(from, to int) *page {
-	out := &page{slots: slices.Clone(p.slots[from:to]), data: p.data}
+	out := &page{slots: slices.Clone(p.slots[from:to]), data: p.data, wide: p.wide}
 	for i := range out.slots {
 		out.live += len(out.encoded(i))
 	}

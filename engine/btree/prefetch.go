@@ -59,7 +59,7 @@ func (l *Lookup) descend() {
 	l.page = nil
 	const usualEntry = 128
 	mem.PrefetchSlice(p.data[len(p.data):min(cap(p.data), len(p.data)+usualEntry)])
-	if i := p.firstWithHead(headOf(strings.TrimPrefix(l.Key, p.sharedPrefix()))); i < len(p.slots) {
-		mem.Prefetch(&p.data[p.slots[i].offset])
+	if i := p.firstWithHead(p.headOf(strings.TrimPrefix(l.Key, p.sharedPrefix()))); i < len(p.slots) {
+		mem.Prefetch(&p.data[p.offset(i)])
 	}
 }

@@ -139,7 +139,7 @@ func (t *Tree) at(rank int64, way *position) (key string, value []byte, ok bool)
 		return "", nil, false
 	}
 	for _, s := range p.slots[max(rank-1, 0):min(int(rank)+2, len(p.slots))] {
-		mem.Prefetch(&p.data[s.offset]) // the next pop takes a neighbor
+		mem.Prefetch(&p.data[s&p.offsetMask()]) // the next pop takes a neighbor
 	}
 	key, value, _ = p.entry(int(rank))
 	way.end(key, int(rank), true)

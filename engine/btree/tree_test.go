@@ -59,7 +59,7 @@ func (v version) change(rng *rand.Rand) {
 		return
 	}
 	n, stride := rng.IntN(10_000), []int{1, -1, 7919}[rng.IntN(3)]
-	padding := strings.Repeat("5", []int{0, 0, 50, 1500}[rng.IntN(4)])
+	padding := strings.Repeat("5", []int{0, 0, 50, 1500, 5000}[rng.IntN(5)])
 	for range rng.IntN(300) {
 		n = (n + stride + 10_000) % 10_000
 		key, value := fmt.Sprintf("%s%04d", padding, n), strings.Repeat("v", rng.IntN(40))
@@ -178,7 +178,7 @@ func TestSlowReaderKeepsNoSavedPages(t *testing.T) {
 }
 
 func TestPagesAreDense(t *testing.T) {
-	const entries, size = 50_000, 2 + 10 + 20 + 8
+	const entries, size = 50_000, 2 + 10 + 20 + 4
 	for name, stride := range map[string]uint32{"ascending": 1, "descending": 1<<32 - 1, "scattered": 2654435761} {
 		tree := New()
 		for i := range uint32(entries) {
