@@ -5,8 +5,6 @@ import (
 	"iter"
 	"unsafe"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -16,14 +14,14 @@ import (
 const (
 	hashAt      = 1
 	hashSize    = 4
-	elementAt   = hashAt + hashSize
+	elementAt   = object.ElementAt
 	attributeAt = 3
 )
 
 // ElementHash is the hash of an element. It defines the scan order of a collection, and is the same on every node.
 type ElementHash uint32
 
-func hashOf(element []byte) ElementHash { return ElementHash(xxh3.Hash(element)) }
+func hashOf(element []byte) ElementHash { return ElementHash(object.HashOfElement(element)) }
 
 func elementName(kind object.Kind, element []byte) object.CellName {
 	return ElementNameIn(make([]byte, 0, elementAt+len(element)), kind, element)
@@ -46,8 +44,7 @@ func editedName(e *object.Edit, kind object.Kind, element []byte) object.CellNam
 // ElementNameIn builds the cell name of a member or field in the empty buffer room. The name is valid until the buffer
 // is modified.
 func ElementNameIn(room []byte, kind object.Kind, element []byte) object.CellName {
-	room = binary.BigEndian.AppendUint32(append(room, byte(kind)), uint32(hashOf(element)))
-	return object.CellName(text(append(room, element...)))
+	return object.CellName(text(object.AppendElementName(room, kind, element)))
 }
 
 func attributeName(kind object.Kind, what byte, element []byte) object.CellName {

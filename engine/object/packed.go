@@ -15,11 +15,17 @@ import (
 //	cells    with tagValue, only the value; otherwise their number, and for each: twice the length of the name, plus 1
 //	         if the number of versions follows the name; the name; the versions
 //	version  the index of its actor unless there is only one, its age relative to that entry, length, payload
+//
+// With tagShort, each cell begins with four times the length instead, plus 2 if its name is stored without its hash.
 const (
 	tagSelf  = 1 << iota // the entry's node is this store
 	tagBirth             // its birth is Object.Birth
 	tagValue             // it is the dot of the object's only cell, a string value
+	tagShort             // the cells are in the short form
 )
+
+// maxShort is the number of cells up to which hashes are left out. They are computed again at each use of the object.
+const maxShort = 8
 
 // AppendPacked appends the packed encoding of o, for the store self.
 func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
@@ -27,12 +33,14 @@ func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
 	if len(o.Cells) == 1 && o.Cells[0].Name == ValueCell && len(o.Cells[0].Versions) == 1 {
 		value = &o.Cells[0].Versions[0]
 	}
-	plain := false
+	plain, short := false, len(o.Cells) > 2 && len(o.Cells) <= maxShort
 	b = binary.AppendUvarint(b, uint64(len(o.Context)))
 	for _, e := range o.Context {
 		var tags byte
 		if value != nil && value.Text == nil && value.Dot == causal.Dot(e) {
 			tags, plain = tagValue, true
+		} else if short {
+			tags = tagShort
 		}
 		switch {
 		case e.Node != self:
@@ -49,14 +57,22 @@ func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(o.Cells)))
 	for i := range o.Cells {
-		b = appendPackedCell(b, &o.Cells[i], o.Context)
+		b = appendPackedCell(b, &o.Cells[i], o.Context, short)
 	}
 	return b
 }
 
-func appendPackedCell(b []byte, c *Cell, context causal.Context) []byte {
+func appendPackedCell(b []byte, c *Cell, context causal.Context, short bool) []byte {
 	siblings := min(len(c.Versions)-1, 1)
-	b = append(binary.AppendUvarint(b, uint64(2*len(c.Name)+siblings)), c.Name...)
+	switch name := c.Name; {
+	case !short:
+		b = append(binary.AppendUvarint(b, uint64(2*len(name)+siblings)), name...)
+	case name.hasHash():
+		b = binary.AppendUvarint(b, uint64(4*(1+len(name)-ElementAt)+2+siblings))
+		b = append(append(b, name[0]), name[ElementAt:]...)
+	default:
+		b = append(binary.AppendUvarint(b, uint64(4*len(name)+siblings)), name...)
+	}
 	if siblings > 0 {
 		b = binary.AppendUvarint(b, uint64(len(c.Versions)))
 	}
@@ -74,7 +90,7 @@ func appendPackedCell(b []byte, c *Cell, context causal.Context) []byte {
 // DecodePacked is the inverse of AppendPacked. The object is in the arena, and shares names and payloads with b.
 func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
 	room, d := arena.Room(), decoder{b: b, arena: arena}
-	o, plain := &room.object, false
+	o, plain, short := &room.object, false, false
 	n := d.count(1 + 2*8)
 	o.Context = slices.Grow(room.context[:0], n)[:n]
 	for i := range o.Context {
@@ -82,7 +98,7 @@ func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
 			return nil, ErrCorrupt
 		}
 		e, tags := &o.Context[i], d.b[0]
-		e.Node, d.b = self, d.b[1:]
+		e.Node, d.b, short = self, d.b[1:], tags&tagShort != 0
 		if tags&tagSelf == 0 {
 			e.Node = causal.Node(d.fixed())
 		}
@@ -100,7 +116,7 @@ func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
 		o.Cells = room.cells[:]
 	} else {
 		d.context = o.Context
-		o.Cells = d.packedCells(room)
+		o.Cells = d.packedCells(room, short)
 	}
 	if d.failed || len(d.b) > 0 {
 		return nil, ErrCorrupt
@@ -118,7 +134,7 @@ func (d *decoder) fixed() uint64 {
 	return n
 }
 
-func (d *decoder) packedCells(room *Room) []Cell {
+func (d *decoder) packedCells(room *Room, short bool) []Cell {
 	const minPackedVersion = 2
 	n := d.count(1 + minPackedVersion)
 	cells, versions := room.cells[:min(n, 1)], room.versions[:]
@@ -127,11 +143,19 @@ func (d *decoder) packedCells(room *Room) []Cell {
 	}
 	for i := range cells {
 		c, head := &cells[i], d.uvarint()
-		if head/2 > uint64(len(d.b)) {
+		size, unhashed := head/2, false
+		if short {
+			size, unhashed = head/4, head&2 != 0
+		}
+		if size > uint64(len(d.b)) || (unhashed && size == 0) {
 			d.fail()
 			return nil
 		}
-		c.Name, c.Versions, d.b = CellName(view(d.b[:head/2])), versions[i:i+1:i+1], d.b[head/2:]
+		name := d.b[:size]
+		if unhashed {
+			name = AppendElementName(d.arena.Bytes(ElementAt-1+len(name)), Kind(name[0]), name[1:])
+		}
+		c.Name, c.Versions, d.b = CellName(view(name)), versions[i:i+1:i+1], d.b[size:]
 		if head%2 == 1 {
 			count := max(d.count(minPackedVersion), 1)
 			c.Versions = d.arena.Versions(count)[:count]

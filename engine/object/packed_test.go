@@ -36,6 +36,35 @@ func TestPackedRoundTrip(t *testing.T) {
 	})
 }
 
+// withFields returns a hash with n fields, in whose names some bits of the hash are flipped.
+func withFields(n int, flipped byte) *Object {
+	e := NewEdit(nil, dot(7, 100, 100))
+	for i := range n {
+		name := AppendElementName(nil, Hash, make([]byte, i))
+		name[1] ^= flipped
+		e.Put(CellName(name), []byte("v"))
+	}
+	return e.Result()
+}
+
+func TestSmallObjectsArePackedWithoutHashes(t *testing.T) {
+	for fields, saved := range map[int]int{2: 0, 3: 12, maxShort: 4 * maxShort, maxShort + 1: 0} {
+		var sizes [2]int
+		for flipped := range sizes {
+			want := withFields(fields, byte(flipped))
+			packed := AppendPacked(nil, want, 7)
+			got, err := DecodePacked(nil, packed, 7)
+			if err != nil || !bytes.Equal(Append(nil, got), Append(nil, want)) {
+				t.Errorf("decoded %+v, %v; want %+v", got, err, want)
+			}
+			sizes[flipped] = len(packed)
+		}
+		if sizes[1]-sizes[0] != saved {
+			t.Errorf("%d fields take %v bytes, want %d fewer with the right hashes", fields, sizes, saved)
+		}
+	}
+}
+
 func TestDecodePackedRefusesEveryTruncation(t *testing.T) {
 	whole := AppendPacked(nil, sample(), 7)
 	for n := range whole {
@@ -52,7 +81,7 @@ func TestDecodePackedRefusesEveryTruncation(t *testing.T) {
 func FuzzDecodePacked(f *testing.F) {
 	plain := NewEdit(nil, dot(7, 100, 100))
 	plain.Put(ValueCell, []byte("value"))
-	for _, o := range []*Object{{}, sample(), plain.Result()} {
+	for _, o := range []*Object{{}, sample(), plain.Result(), withFields(3, 0)} {
 		whole := AppendPacked(nil, o, 7)
 		f.Add(whole)
 		for i := range whole {
