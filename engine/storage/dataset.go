@@ -51,11 +51,12 @@ type partition struct {
 	dirtyTrees  []*tree
 }
 
-// group is what a store knows about the records of one slot in one space.
+// group is what a store knows about the records of one slot in one space. It fills three cache lines, and a write
+// touches the first and that of its bucket.
 type group struct {
-	Summary
 	cold  *filter // the records that may be on disk only; nil if all are in the table
 	dirty bool    // it is in dirtyGroups
+	Summary
 }
 
 // tree is an open tree.

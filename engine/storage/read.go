@@ -149,7 +149,8 @@ func (db *DB) Prefetch(keys []Key, writes bool) {
 	}
 	db.byPartition(keys, true, func(d *dataset, _ *partition, i int) {
 		if g := d.groups[keys[i].Group]; g != nil {
-			mem.Prefetch(g)
+			mem.Prefetch(&g.Tree[keys[i].Position().Bucket()])
+			mem.Prefetch(&g.Changed)
 		}
 	})
 }

@@ -13,12 +13,12 @@ import (
 // Summary is the Merkle tree and the key counts of one slot. Every logged change carries its effect on the summary, so
 // recovery needs no old values, and a summary is never rebuilt from the data.
 type Summary struct {
-	Tree object.MerkleTree
 	// Changed is the Sequence of the slot's latest commit, or 1 if that was before the store was opened.
 	Changed    uint64
 	Tombstones int64
-	first      Counts   // of database 0
-	others     []Counts // of the following ones
+	first      Counts    // of database 0
+	others     *[]Counts // of the following ones; usually nil
+	Tree       object.MerkleTree
 }
 
 // Counts are the numbers of a database's records with the flags of the same names.
@@ -26,7 +26,7 @@ type Counts struct{ Live, Expiring, ExpiringFields int64 }
 
 // Counts returns the counts of a database.
 func (s *Summary) Counts(db uint8) Counts {
-	if int(db) > len(s.others) {
+	if int(db) > len(s.rest()) {
 		return Counts{}
 	}
 	return *s.counts(int(db))
@@ -36,16 +36,27 @@ func (s *Summary) counts(db int) *Counts {
 	if db == 0 {
 		return &s.first
 	}
-	for db > len(s.others) {
-		s.others = append(s.others, Counts{})
+	if s.others == nil {
+		s.others = new([]Counts)
 	}
-	return &s.others[db-1]
+	for db > len(*s.others) {
+		*s.others = append(*s.others, Counts{})
+	}
+	return &(*s.others)[db-1]
+}
+
+// rest returns the counts of the databases after the first.
+func (s *Summary) rest() []Counts {
+	if s.others == nil {
+		return nil
+	}
+	return *s.others
 }
 
 // Keys returns the number of records of all databases, including tombstones.
 func (s *Summary) Keys() int64 {
 	n := s.Tombstones + s.first.Live
-	for _, c := range s.others {
+	for _, c := range s.rest() {
 		n += c.Live
 	}
 	return n
@@ -74,7 +85,7 @@ func (s *Summary) Add(o *Summary, sign int64) {
 		s.Tree[i] ^= o.Tree[i]
 	}
 	s.Tombstones += sign * o.Tombstones
-	for db := range len(o.others) + 1 {
+	for db := range len(o.rest()) + 1 {
 		s.counts(db).add(*o.counts(db), sign)
 	}
 }
@@ -84,7 +95,7 @@ func (s *Summary) NonZero() (buckets, counts int) {
 	for _, hash := range s.Tree {
 		buckets += int(min(hash, 1))
 	}
-	for db := range len(s.others) + 1 {
+	for db := range len(s.rest()) + 1 {
 		if *s.counts(db) != (Counts{}) {
 			counts++
 		}
@@ -97,7 +108,9 @@ func (s *Summary) NonZero() (buckets, counts int) {
 
 func (s *Summary) clone() *Summary {
 	out := *s
-	out.others = slices.Clone(s.others)
+	if s.others != nil {
+		out.others = new(slices.Clone(*s.others))
+	}
 	return &out
 }
 
@@ -107,7 +120,7 @@ func (s *Summary) append(b []byte) []byte {
 		b = binary.BigEndian.AppendUint64(b, hash)
 	}
 	b = binary.AppendUvarint(b, uint64(s.Tombstones))
-	for db := range len(s.others) + 1 {
+	for db := range len(s.rest()) + 1 {
 		c := s.counts(db)
 		for _, n := range [...]int64{c.Live, c.Expiring, c.ExpiringFields} {
 			b = binary.AppendUvarint(b, uint64(n))
