@@ -102,3 +102,26 @@ func (c *clients) slowDown(rng *rand.Rand) {
 		}
 	}
 }
+
+// A node whose own links become slow takes its coordinators for failed, and must still complete the retries.
+func TestRetryOverSlowLinks(t *testing.T) {
+	for _, delay := range []time.Duration{200 * time.Millisecond, 494 * time.Millisecond, 700 * time.Millisecond} {
+		for position := 1; position < 3; position++ {
+			synctest.Test(t, func(t *testing.T) {
+				config := DefaultConfig()
+				config.Nodes = 3
+				c := newClients(t, config)
+				defer c.Close()
+				at := c.preferred("k")[position]
+				c.do(at, []string{"SET", "k", "old"})
+				for _, other := range c.Nodes {
+					c.Net.SetDelay(c.Nodes[at].Host, other.Host, delay)
+					c.Net.SetDelay(other.Host, c.Nodes[at].Host, delay)
+				}
+				if got := c.do(at, []string{"SET", "k", "new"})[0]; got != "OK" {
+					t.Errorf("primary %d with %s each way: %s", position+1, delay, got)
+				}
+			})
+		}
+	}
+}

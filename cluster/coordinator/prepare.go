@@ -29,7 +29,9 @@ type prepare struct {
 
 	mu      sync.Mutex // guards the fields below
 	items   []prepareItem
-	waiting int // responses still awaited
+	waiting int  // responses still awaited
+	heard   bool // a call has ended
+	overdue bool // it waits only for the first call to end
 	decided bool
 }
 
@@ -141,7 +143,7 @@ func (l *prepare) sendToPeers() {
 			})
 	}
 	if timeout > 0 {
-		time.AfterFunc(max(prepareTimeoutFactor*timeout, l.settings.HedgeDelay), l.decide)
+		time.AfterFunc(max(prepareTimeoutFactor*timeout, l.settings.HedgeDelay), l.stopWaiting)
 	}
 	l.countResponse()
 }
@@ -222,8 +224,12 @@ func (l *prepare) answered(id ring.NodeID, items []int, reply transport.Reply, w
 			item.free, item.rolledBack = append(item.free, id), item.rolledBack || answer == dedup.RolledBack
 		}
 	}
+	overdue := l.overdue
+	l.heard = true
 	l.mu.Unlock()
-	if waited {
+	if overdue {
+		l.decide()
+	} else if waited {
 		l.countResponse()
 	}
 }
@@ -235,6 +241,25 @@ func (l *prepare) countResponse() {
 	last := l.waiting == 0
 	l.mu.Unlock()
 	if last {
+		l.stopWaiting()
+	}
+}
+
+// stopWaiting does without the remaining responses, unless one is needed and all are on their way. This node's own
+// links may be slow, and another round would then have none in time either.
+func (l *prepare) stopWaiting() {
+	l.mu.Lock()
+	left, table := time.Until(l.until), l.c.Ring()
+	for i := 0; i < len(l.items) && !l.heard && !l.decided && left > 0; i++ {
+		item := &l.items[i]
+		allAsked := item.pending > 1 && item.pending == item.unanswered
+		l.overdue = l.overdue || (allAsked && l.consulted(table, item.command) > 0)
+	}
+	waits := l.overdue && !l.heard
+	l.mu.Unlock()
+	if waits {
+		time.AfterFunc(left, l.decide)
+	} else {
 		l.decide()
 	}
 }

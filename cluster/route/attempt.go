@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -102,7 +103,9 @@ func (a *attempt) settle(results []*coordinator.Command, err error) {
 			g.release(e)
 		case errors.Is(result, errLate):
 			if e.pending == 0 { // no other attempt is pending, so the same node may be tried again
-				e.tried = slices.DeleteFunc(e.tried, func(id ring.NodeID) bool { return id == a.peer })
+				if !g.isTooSlowToRetry(e) {
+					e.tried = slices.DeleteFunc(e.tried, func(id ring.NodeID) bool { return id == a.peer })
+				}
 				again = append(again, e)
 			}
 		case canFailOver(e.command, result):
@@ -125,6 +128,17 @@ func (a *attempt) settle(results []*coordinator.Command, err error) {
 	if finished {
 		g.finish()
 	}
+}
+
+// retryRoundTrips is what a retry takes at another node: forward, prepare, read and replicate.
+const retryRoundTrips = 4
+
+// isTooSlowToRetry reports whether the first coordinator took so long to refuse a command that a retry there would time
+// out, and another primary is left. mu must be held.
+func (g *dispatch) isTooSlowToRetry(e *routed) bool {
+	peers := g.router.peers
+	return len(e.tried) == 1 && !g.begun.IsZero() && retryRoundTrips*time.Since(g.begun) > peers.Settings().Timeout &&
+		peers.PrimaryOf(peers.Ring(), e.command.Slot, e.tried) != ""
 }
 
 // errLate means that a coordinator received commands after their start deadline and did not run them, or rolled them
