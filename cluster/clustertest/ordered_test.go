@@ -69,6 +69,31 @@ func TestCounterRepeatsNoNumberAcrossACut(t *testing.T) {
 	})
 }
 
+// A leader must not take the origin of a transaction for failed because it hears from it only through the third node.
+func TestTransactionsCommitAcrossACut(t *testing.T) {
+	const script = "for _, key in ipairs(KEYS) do redis.call('INCR', key) end"
+	for _, keys := range []string{"1 n", "3 n a b"} {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			primaries := c.preferred("n")
+			c.slowLinks(8 * time.Millisecond)
+			c.part(primaries[0], primaries[1])
+			var running sync.WaitGroup
+			for node := range 3 {
+				running.Go(func() {
+					for range 30 {
+						reply := c.do(node, append([]string{"EVAL", script}, strings.Fields(keys)...))[0]
+						if reply != "(nil)" {
+							t.Errorf("keys %s at node %d: %s", keys, node, reply)
+						}
+					}
+				})
+			}
+			running.Wait()
+			c.wantWords(t, primaries[2], "GET n", "90")
+		})
+	}
+}
+
 // Leaderless and ordered writes of a key take turns, so they leave no siblings, and neither side starves.
 func TestLeaderlessAndOrderedWritesTakeTurns(t *testing.T) {
 	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {

@@ -97,6 +97,10 @@ func (l *leader) arrive(p *pending) {
 	if l.term != nil {
 		l.term.noteProgress(p.request)
 	}
+	if p.op == opUnlock && l.term == nil && p.token.ballot.store != l.s.Store.Node() {
+		l.fail(statusNotDone, p) // another node has the lock, and keeping it could deadlock
+		return
+	}
 	if p.op == opUnlock || p.op == opForget {
 		l.answer(p, response{})
 		return

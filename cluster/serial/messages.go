@@ -12,7 +12,7 @@ import (
 const (
 	kindSlotRequest uint8 = 100 + iota // refused: the kindRequest of nodes below transport.VersionOrdered
 	kindSlotVote                       // refused: their kindVote
-	kindRunning                        // to an origin: whether it still runs a transaction
+	kindRunning                        // to any node: whether its origin still runs a transaction
 	kindCopy                           // bootstrapping node to acceptor: the registers of a set of slots
 	kindReopen                         // to an acceptor: an operator has accepted the loss of stores
 	kindRequest                        // origin to leader: a request

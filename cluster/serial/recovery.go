@@ -1,12 +1,14 @@
 package serial
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -68,6 +70,7 @@ func (s *Service) resting() (due []*group) {
 type openTxn struct {
 	ticks    int
 	checking bool
+	relayed  bool   // its origin may reach this node only through others
 	unblock  func() // see Coordinator.Block; nil without an intent
 }
 
@@ -103,9 +106,9 @@ func (t *term) checkTxns() {
 		txn := t.txn(id)
 		txn.ticks++
 		if !txn.checking && (txn.ticks%silentTicks == 2 || !t.s.responsive(t.view.nodes[id.store])) {
-			state := t.state.snapshot()
+			state, relayed := t.state.snapshot(), txn.relayed
 			txn.checking = t.s.start(func() {
-				if running := t.s.isRunning(id); !running {
+				if running := t.isRunning(id, relayed); !running {
 					t.recoverTxn(id, state)
 				}
 				t.post(func() { txn.checking = false })
@@ -145,25 +148,31 @@ func (s *Service) outcome(home object.Slot, txn requestID) error {
 	return s.step(request{op: opOutcome, slots: []object.Slot{home}, txn: txn})
 }
 
-// isRunning asks a transaction's origin whether it still runs it. An origin that does not answer does not.
-func (s *Service) isRunning(txn requestID) bool {
-	origin := s.view.Load().nodes[txn.store]
-	if origin == s.Self {
-		_, running := s.running.Load(txn)
-		return running
+// isRunning asks a transaction's origin whether it still runs it, if need be through the other primaries. An origin
+// that does not answer does not. It blocks.
+func (t *term) isRunning(txn requestID, relayed bool) bool {
+	origin := t.view.nodes[txn.store]
+	confirms := func(id ring.NodeID) bool {
+		return await(func(done func(response)) { t.s.askIfRunning(id, txn, done) }).status == statusOK
 	}
-	if !s.responsive(origin) {
-		return false
-	}
-	r := await(func(done func(response)) { s.ask(origin, nil, kindRunning, appendID(nil, txn), done) })
-	return r.status == statusOK
+	return confirms(origin) || (relayed && slices.ContainsFunc(t.Primaries, confirms))
 }
 
+func (s *Service) askIfRunning(node ring.NodeID, txn requestID, done func(response)) {
+	if node != s.Self && s.responsive(node) {
+		s.ask(node, nil, kindRunning, appendID(nil, txn), done)
+	} else {
+		_, running := s.running.Load(txn)
+		done(response{status: okIf(running)})
+	}
+}
+
+// serveRunning answers for this node's own transactions, and asks the origin of any other.
 func (s *Service) serveRunning(payload []byte, respond func(response)) error {
 	txn, err := decode(payload, readID)
 	if err == nil {
-		_, running := s.running.Load(txn)
-		respond(response{status: okIf(running)})
+		origin := cmp.Or(s.view.Load().nodes[txn.store], s.Self)
+		s.askIfRunning(origin, txn, func(r response) { respond(response{status: okIf(r.status == statusOK)}) })
 	}
 	return err
 }

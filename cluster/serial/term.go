@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -41,6 +42,10 @@ type term struct {
 	stuck    object.SlotSet // too few stores could apply their committed changes
 	behind   bool           // the local store may miss some of state.previous
 	offers   int            // for how many rounds there have been stuck slots
+
+	asked      time.Time // when the latest request arrived
+	contested  bool      // see noteContest
+	quietTicks int       // for how long it has been that without a round
 
 	entryDue, scheduled, watched bool
 }
@@ -185,7 +190,7 @@ func readsOf(keys []object.Key) []*coordinator.Command {
 }
 
 func (t *term) enqueue(p *pending) {
-	t.queue = append(t.queue, p)
+	t.queue, t.asked = append(t.queue, p), p.arrived
 	if t.batch == nil || p.locksSlots() {
 		t.schedule()
 	}
@@ -213,7 +218,7 @@ func (t *term) step() {
 		b := &batch{term: t, needsEntry: t.entryDue}
 		t.take(b)
 		b.runCommands()
-		if len(b.requests) > 0 || b.needsEntry {
+		if len(b.requests) > 0 || b.needsEntry || t.quietTicks >= silentTicks/2 {
 			t.propose(b)
 		} else {
 			t.changing = object.SlotSet{}
@@ -276,7 +281,7 @@ func (t *term) mustWait(p *pending, awaited *object.SlotSet) bool {
 // watch has the term checked at the next tick, if anything in it may have to wait for long.
 func (t *term) watch() {
 	waiting := len(t.admitting) + len(t.queue) + len(t.unsettled) + len(t.locks) + len(t.txns) + len(t.state.decisions)
-	if !t.watched && waiting > 0 {
+	if !t.watched && (waiting > 0 || t.contested) {
 		t.watched = true
 		t.s.watchdog.watch(t)
 	}
@@ -295,9 +300,19 @@ func (t *term) probeIfSlow() {
 	}
 }
 
+// noteContest is called at each tick. A primary that this node does not reach may be running, and would take over in
+// any pause, which ends all locks. So while the group is in use, the leader confirms its ballot to stay the incumbent.
+func (t *term) noteContest() {
+	used := len(t.txns) > 0 || time.Since(t.asked) < t.s.timeout()/2
+	t.contested = used && slices.ContainsFunc(t.Primaries, func(id ring.NodeID) bool { return !t.s.responsive(id) })
+	if t.contested {
+		t.quietTicks++
+	}
+}
+
 func (t *term) check() bool {
 	t.post(func() {
-		t.watched = false
+		t.watched, t.contested = false, false
 		t.probeIfSlow()
 		switch why := t.mayLead(); {
 		case t.ended():
@@ -310,6 +325,7 @@ func (t *term) check() bool {
 			t.refuseWaiting(why, nil)
 		default:
 			t.checkTxns()
+			t.noteContest()
 			t.step()
 		}
 	})

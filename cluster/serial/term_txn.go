@@ -70,6 +70,9 @@ func (t *term) revoke(txn requestID, slots []object.Slot) {
 func (t *term) grantLock(p *pending) {
 	held := t.newLock(p.txn, p.slots)
 	held.entered, p.entered = p.entered, false
+	if p.relayed {
+		t.txn(p.txn).relayed = true
+	}
 	g := grant{token: held.token, node: t.dotNode(), versions: make([]version, len(p.keys))}
 	isReplica := slices.Contains(t.Replicas, t.view.nodes[p.txn.store])
 	answer := func() {
