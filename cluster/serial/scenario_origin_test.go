@@ -98,3 +98,25 @@ func earlyRead(s script) {
 		s.t.Errorf("the second claim has found %q", got)
 	}
 }
+
+// failingChallenger has node 1 promise itself ever higher ballots, as its takeovers do until it hears of node 0.
+func failingChallenger(s script) {
+	s.wantReply(0, setA, "")
+	challenger, leader := s.service(1), s.nodes[0].storeID
+	raise := func() {
+		q := voteRequest{ballot: ballot{challenger.registers.promised(keyA.Slot()).counter + 1, s.nodes[1].storeID}}
+		_ = challenger.registers.update(func() {
+			challenger.registers.vote(challenger.view.Load().groupOf(keyA.Slot()).Slots, &q, time.Now())
+		})
+	}
+	time.Sleep(settings.HedgeDelay)
+	for step := 0; step == 0 || challenger.registers.promised(keyA.Slot()).store != leader; step++ {
+		if step == 200 {
+			s.t.Fatalf("the leader is still outbid after %d takeovers", s.service(0).Counters().Takeovers)
+		}
+		raise()
+		q := s.command(0, getA)
+		s.service(0).attempt(idOf(0), &q, func(response) {})
+		time.Sleep(200 * time.Microsecond)
+	}
+}

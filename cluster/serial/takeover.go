@@ -32,6 +32,10 @@ func (l *leader) takeOver() {
 	})
 }
 
+// rivalMargin is by how much a leader passes a ballot that has outbid it. A challenger raises its own promise with each
+// failed takeover, and would otherwise be ahead again when the new ballot arrives.
+const rivalMargin = 32
+
 // prepare collects the promises of a quorum, and adopts the latest entry of each slot. It blocks.
 func (t *term) prepare() status {
 	s := t.s
@@ -39,6 +43,9 @@ func (t *term) prepare() status {
 		above := ballot{counter: max(t.ballot.counter, t.rival.Load(), s.registers.promised(t.Slots[0]).counter)}
 		if s.Store.Standalone() {
 			above = above.reopened()
+		}
+		if t.rival.Load() > 0 && t.outbid() {
+			above.counter += rivalMargin
 		}
 		t.ballot.counter = above.counter + 1
 		r := t.newRound(voteRequest{phase: phasePrepare})
