@@ -106,7 +106,7 @@ func TestLeaderlessAndOrderedWritesTakeTurns(t *testing.T) {
 					commands := commandsOf(strings.ReplaceAll(line, "@", fmt.Sprint(client*100+i)))
 					began := time.Now() // of fake time
 					got := fmt.Sprint(c.pipeline(client%3, commands))
-					if took := time.Since(began); strings.Contains(got, "error") || took > 900*time.Millisecond {
+					if took := time.Since(began); strings.Contains(got, "error") || took > 400*time.Millisecond {
 						t.Errorf("%s: %s after %s", line, got, took)
 					}
 					if siblings := c.do(client%3, []string{"SIBLINGS", []string{"a", "b"}[i%2]}); len(siblings) > 4 {

@@ -42,6 +42,7 @@ type pending struct {
 
 	entered   bool   // the request has entered the coordinator's gate
 	waited    bool   // it has since found its slots blocked
+	refreshed bool   // it has had its round of reads
 	unchecked bool   // it relies on request.read, which is yet to be compared
 	counted   bool   // it is counted in Options.InFlight
 	phase     uint32 // of that count

@@ -35,9 +35,10 @@ func (t *term) admitOrdinary(p *pending) {
 	}
 }
 
-// enterQueue queues a request that has entered the gate, after a round of reads unless its origin has saved that.
+// enterQueue queues a request that has entered the gate, after a round of reads unless its origin has saved that. One
+// that enters again does not read again: those that need no reads would overtake it each time.
 func (t *term) enterQueue(p *pending) {
-	if p.unchecked = t.countsRead(&p.read); p.unchecked {
+	if p.unchecked = !p.refreshed && t.countsRead(&p.read); p.unchecked || p.refreshed {
 		t.enqueue(p)
 	} else {
 		t.refresh(p)

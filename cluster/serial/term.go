@@ -166,6 +166,7 @@ func (t *term) refresh(p *pending) {
 	for _, c := range reads {
 		c.Quorum.R = p.quorum.R
 	}
+	p.refreshed = true
 	t.await(p)
 	t.s.Coordinator.Refresh(reads, func() {
 		switch i := slices.IndexFunc(reads, func(c *coordinator.Command) bool { return c.Err != nil }); {
