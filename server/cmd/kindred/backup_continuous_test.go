@@ -125,6 +125,8 @@ func TestArchiveCoversRollingRestart(t *testing.T) {
 		nodes[i].ready()
 		awaitMembers(t, nodes[:]...)
 		archiver.signal(syscall.SIGCONT)
+		// The node's clock may be ahead. The first read makes the others follow it, and the second passes the restart.
+		awaitRestorable(t, nodes[i].client(), folder)
 		awaitRestorable(t, nodes[i].client(), folder)
 	}
 	archiver.signal(os.Interrupt)
