@@ -8,6 +8,8 @@ import (
 type (
 	// Command is one command on keys of one slot.
 	Command = coordinator.Command
+	// Forwarded is consecutive transactions that another region runs.
+	Forwarded = coordinator.Forwarded
 	// Remainder is the part of a reply that has not been produced yet.
 	Remainder = coordinator.Remainder
 	// Pieces is a Remainder held in memory.

@@ -35,6 +35,9 @@ type batchRoute struct {
 }
 
 func (n *Node) batchRouteOf(c *Command) batchRoute {
+	if c.Forwarded != nil {
+		return batchRoute{home: c.Forwarded.Home, regions: c.Quorum.Regions}
+	}
 	use := region.Use{Keys: c.Keys, Writes: c.Mode&Write != 0, Serial: n.isSerial(c), Regions: int(c.Quorum.Regions)}
 	home, err := n.regions.Route(use)
 	return batchRoute{home, c.Quorum.Regions, err}

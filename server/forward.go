@@ -20,26 +20,32 @@ type pipeConn struct {
 
 func (c pipeConn) RemoteAddr() net.Addr { return c.from }
 
+// bounds limit the duration of a round trip, and the bytes of its replies.
+type bounds struct {
+	timeout time.Duration
+	bytes   int
+}
+
+func within(timeout time.Duration) bounds { return bounds{timeout, console.MaxReplyBytes} }
+
 // roundTrip runs RESP-encoded commands over an in-memory client connection and returns the replies, so that ACLs,
 // limits and statistics apply as for any client. begin, if not nil, prepares the session.
 func (n *Node) roundTrip(
-	ctx context.Context, from net.Addr, commands []byte, timeout time.Duration, begin func(*frontend.Session),
+	ctx context.Context, from net.Addr, commands []byte, b bounds, begin func(*frontend.Session),
 ) ([]byte, error) {
 	near, far := net.Pipe()
 	defer near.Close()
 	defer context.AfterFunc(ctx, func() { near.Close() })()
 	go n.clients.ServeAs(pipeConn{far, from}, frontend.Single, begin)
-	return console.RoundTrip(near, commands, timeout)
+	return console.RoundTripUpTo(near, commands, b.timeout, b.bytes)
 }
 
 var errNoUser = errors.New("there is no such user at this node")
 
 // runAs runs commands as a user who has authenticated elsewhere.
-func (n *Node) runAs(
-	ctx context.Context, user string, from net.Addr, commands []byte, timeout time.Duration,
-) ([]byte, error) {
+func (n *Node) runAs(ctx context.Context, user string, from net.Addr, commands []byte, b bounds) ([]byte, error) {
 	known := false
-	replies, err := n.roundTrip(ctx, from, commands, timeout, func(s *frontend.Session) {
+	replies, err := n.roundTrip(ctx, from, commands, b, func(s *frontend.Session) {
 		known = n.handler.Assume(s, user)
 		if !known {
 			s.Close = true
@@ -60,7 +66,7 @@ func (n *Node) serveForwarded(user string, commands []byte, timeout time.Duratio
 	if user == cluster.NodeUser {
 		return n.handler.ServeNode(commands)
 	}
-	return n.runAs(context.Background(), user, peerAddress, commands, timeout)
+	return n.runAs(context.Background(), user, peerAddress, commands, within(timeout))
 }
 
 // consoleBackend adapts a Node to console.Backend.
@@ -78,7 +84,7 @@ func (b consoleBackend) Login(from net.Addr, user, password string) (console.Use
 	if password != "" || user != "default" {
 		first = console.AppendCommand(nil, auth)
 	}
-	replies, err := b.roundTrip(context.Background(), from, first, loginTimeout, nil)
+	replies, err := b.roundTrip(context.Background(), from, first, within(loginTimeout), nil)
 	if err != nil {
 		return console.User{}, err
 	}
@@ -106,7 +112,7 @@ func (b consoleBackend) Run(
 	u console.User, from net.Addr, node string, commands []byte, timeout time.Duration,
 ) ([]byte, error) {
 	if node == "" || node == string(b.cluster.ID()) {
-		return b.runAs(context.Background(), u.Name, from, commands, timeout)
+		return b.runAs(context.Background(), u.Name, from, commands, within(timeout))
 	}
 	return b.cluster.Forward(node, u.Name, commands, timeout)
 }

@@ -18,7 +18,7 @@ func (n *Node) regionHost() region.Host {
 		Settings: func() region.Settings { return n.regionSettings(n.live.Config()) }, Network: n.seams.Network,
 		RunAs: func(ctx context.Context, user string, commands []byte) ([]byte, error) {
 			const unlimited = 100 * 365 * 24 * time.Hour // a command may block
-			return n.runAs(ctx, user, peerAddress, commands, unlimited)
+			return n.runAs(ctx, user, peerAddress, commands, bounds{timeout: unlimited, bytes: 1 << 30})
 		},
 	}
 }

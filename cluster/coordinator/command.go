@@ -73,6 +73,8 @@ type Command struct {
 
 	// By identifies the client that sent the command, for client tracking; 0 if that is not needed.
 	By uint64
+	// Forwarded is set for a transaction that another region runs. Such a command never reaches a coordinator.
+	Forwarded *Forwarded
 
 	// Reply is the encoded RESP reply, appended to by the runner. It is to be sent only when Err is nil.
 	Reply []byte
@@ -96,6 +98,12 @@ type Command struct {
 
 	pages *pages // receives the reply while the command runs; nil if it is not paged
 	first string // cached name of the first key
+}
+
+// Forwarded is consecutive transactions of a client whose keys have their home in another region.
+type Forwarded struct {
+	Home, User        string
+	Commands, Replies []byte // in RESP
 }
 
 // Key is the key that argument i names.

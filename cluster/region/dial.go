@@ -116,6 +116,11 @@ func (r refusal) Error() string { return string(r) }
 
 // stream sends a request to a region, and passes each response to visit.
 func (s *Service) stream(ctx context.Context, to member, r request, visit func(*response) error) error {
+	return s.streamAll(ctx, to, []request{r}, visit)
+}
+
+// streamAll is stream for a pipeline of requests, which the other node serves in order. It stops at the first error.
+func (s *Service) streamAll(ctx context.Context, to member, requests []request, visit func(*response) error) error {
 	t, route := s.topology.Load(), s.dialer.route(cmp.Or(to.id, strings.Join(to.addresses, " ")))
 	if current, ok := t.other(to.id); ok {
 		to = current
@@ -126,14 +131,26 @@ func (s *Service) stream(ctx context.Context, to member, r request, visit func(*
 	}
 	at := route.next.Load()
 	stop := context.AfterFunc(ctx, func() { c.close(context.Cause(ctx)) })
-	r.ID, r.Name, r.To, r.Wall = t.self.id, t.self.name, to.id, s.o.Store.Now().UnixMilli()
-	r.Topology, r.Settings = t.digest, s.shared.Sum()
-	err = c.encoder.Encode(r)
-	for ended := false; err == nil && !ended; {
+	var sending sync.WaitGroup // the other node reads no further while its responses are not read
+	defer sending.Wait()
+	sending.Go(func() {
+		for _, r := range requests {
+			r.ID, r.Name, r.To, r.Wall = t.self.id, t.self.name, to.id, s.o.Store.Now().UnixMilli()
+			r.Topology, r.Settings = t.digest, s.shared.Sum()
+			if err := c.encoder.Encode(r); err != nil {
+				c.close(err)
+				return
+			}
+		}
+	})
+	for left := len(requests); err == nil && left > 0; {
 		var m *response
-		if m, err = c.receive(silenceLimit); err == nil {
-			route.bytes.Add(c.socket.moved.Swap(0))
-			ended, err = m.End, s.received(m, visit)
+		if m, err = c.receive(silenceLimit); err != nil {
+			break
+		}
+		route.bytes.Add(c.socket.moved.Swap(0))
+		if err = s.received(m, visit); m.End {
+			left--
 		}
 	}
 	if open := stop(); open && err == nil {

@@ -1,15 +1,12 @@
 package region
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"iter"
 
-	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Where a client's command runs.
@@ -96,69 +93,4 @@ func (s *Service) MayFlush() error {
 		return ErrReadOnly
 	}
 	return nil
-}
-
-// callHome sends commands to their home. Its errors are those of commands.
-func (s *Service) callHome(ctx context.Context, home string, r request) ([]byte, error) {
-	to, ok := s.topology.Load().other(home)
-	if !ok {
-		return nil, fmt.Errorf("%w: the home region %s is not linked", coordinator.ErrClusterDown, home)
-	}
-	m, err := s.call(ctx, to, r)
-	switch {
-	case errors.Is(err, errNotSent):
-		return nil, fmt.Errorf("%w: the home region %s: %w", coordinator.ErrClusterDown, home, err)
-	case err != nil:
-		return nil, fmt.Errorf("%w: the home region %s: %w", coordinator.ErrNoQuorum, home, err)
-	}
-	return m.Body, nil
-}
-
-// ExecuteAt runs keyed commands in another region, in one round trip.
-func (s *Service) ExecuteAt(home string, batch []*coordinator.Command) {
-	var body []byte
-	for _, c := range batch {
-		c.Mode &^= coordinator.Paged
-		body = coordinator.AppendCommand(body, c)
-	}
-	reply, err := s.callHome(s.o.Peers.Context(), home, request{Method: methodExecute, Body: body})
-	if err == nil {
-		err = coordinator.ReadOutcomes(reply, batch)
-	}
-	for i := 0; err != nil && i < len(batch); i++ {
-		batch[i].Err = err
-	}
-}
-
-// RunAt runs RESP commands in another region as a user. They may block until the context ends.
-func (s *Service) RunAt(ctx context.Context, home, user string, commands []byte) ([]byte, error) {
-	return s.callHome(ctx, home, request{Method: methodRunAs, User: user, Body: commands})
-}
-
-// serveHome runs another region's commands. The user, script or placement that they need may be newer than this region
-// knows, so the settings come first.
-func (s *Service) serveHome(ctx context.Context, r *request) ([]byte, error) {
-	from, _ := s.topology.Load().other(r.ID)
-	if err := s.pullSettings(ctx, from, r.Settings); err != nil {
-		return nil, err
-	}
-	if r.Method == methodRunAs {
-		return s.o.RunAs(ctx, r.User, r.Body)
-	}
-	var batch []*coordinator.Command
-	for in := wire.NewReader(r.Body); in.Len() > 0; {
-		c := coordinator.ReadCommand(&in)
-		if in.Failed() {
-			return nil, coordinator.ErrMalformed
-		}
-		if home, _ := s.Route(Use{Keys: c.Keys}); home != "" {
-			return nil, fmt.Errorf("the home has moved to %s", home)
-		}
-		c.By, batch = 0, append(batch, c)
-	}
-	ended := make(chan struct{})
-	if finished := s.o.Execute(batch, func() { close(ended) }); !finished {
-		<-ended
-	}
-	return coordinator.AppendOutcomes(nil, batch), nil
 }

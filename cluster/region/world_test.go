@@ -2,9 +2,12 @@ package region_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -18,6 +21,7 @@ import (
 	"time"
 
 	redigo "github.com/gomodule/redigo/redis"
+	"github.com/tidwall/redcon"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/clustertest"
@@ -159,7 +163,7 @@ func (s *site) runner(n *clustertest.Node) cluster.Runner {
 }
 
 func (s *site) host(n *clustertest.Node) region.Host {
-	return region.Host{Interval: 200 * time.Millisecond, Settings: func() region.Settings {
+	return region.Host{Interval: 200 * time.Millisecond, RunAs: s.runAs(n), Settings: func() region.Settings {
 		settings := *s.settings.Load()
 		settings.Listen, settings.Advertise = n.Host+":18379", n.Host+":18379"
 		return settings
@@ -213,10 +217,7 @@ func (w *world) cut(a, b *site) { w.net.Partition(memnet.Reset, a.hosts(), b.hos
 
 // at runs commands, which are separated by semicolons, at a node. It returns the last reply as text.
 func (s *site) at(node int, commands string) string {
-	var batch [][][]byte
-	for line := range strings.SplitSeq(commands, ";") {
-		batch = append(batch, bytes.Fields([]byte(line)))
-	}
+	batch := batchOf(commands)
 	s.mu.Lock()
 	p := s.running[node]
 	if p != nil {
@@ -227,17 +228,13 @@ func (s *site) at(node int, commands string) string {
 	if p == nil {
 		return "-DOWN"
 	}
-	session := &frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
-	ended := make(chan struct{})
-	if finished := p.handler.Serve(session, batch, func() { close(ended) }); !finished {
-		<-ended
-	}
+	out := serve(p.handler, "", batch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running[node] != p {
 		return "-LOST"
 	}
-	replies, last := redigo.NewConn(replay{Reader: bytes.NewReader(session.Out.Buf)}, 0, 0), ""
+	replies, last := redigo.NewConn(replay{Reader: bytes.NewReader(out)}, 0, 0), ""
 	for range batch {
 		reply, err := replies.Receive()
 		if err != nil {
@@ -246,6 +243,44 @@ func (s *site) at(node int, commands string) string {
 		last = text(reply)
 	}
 	return last
+}
+
+func batchOf(commands string) (batch [][][]byte) {
+	for line := range strings.SplitSeq(commands, ";") {
+		batch = append(batch, bytes.Fields([]byte(line)))
+	}
+	return batch
+}
+
+// serve returns the replies to a batch of a new client.
+func serve(h *pipeline.Handler, address string, batch [][][]byte) []byte {
+	session := &frontend.Session{Authenticated: true, User: "default", RemoteAddr: address, Out: resp.Writer{Proto: 2}}
+	ended := make(chan struct{})
+	if finished := h.Serve(session, batch, func() { close(ended) }); !finished {
+		<-ended
+	}
+	return session.Out.Buf
+}
+
+func (s *site) handler(n *clustertest.Node) *pipeline.Handler {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.handlers[n]
+}
+
+func (s *site) runAs(n *clustertest.Node) func(context.Context, string, []byte) ([]byte, error) {
+	return func(_ context.Context, _ string, encoded []byte) ([]byte, error) {
+		var batch [][][]byte
+		for reader := redcon.NewReader(bytes.NewReader(encoded)); ; {
+			c, err := reader.ReadCommand()
+			if errors.Is(err, io.EOF) {
+				return serve(s.handler(n), command.PeerAddress, batch), nil
+			} else if err != nil {
+				return nil, err
+			}
+			batch = append(batch, c.Args)
+		}
+	}
 }
 
 // replay is a connection that has received some bytes.

@@ -45,7 +45,7 @@
 //	optimistic read      MGET, EXISTS across slots      writers do not wait for readers     readOptimistically
 //	snapshot read        the same, standalone node      no split, no second round           readSnapshot
 //	batched scripts      consecutive scripts            one round of locks, one commit      runScripts
-//	at home              keys of another region         only that region stores them        runAtHome
+//	at home              keys of another region         only that region stores them        home.go
 //	forwarded            a transaction on a full disk   this node cannot store the writes   forward
 //	slow script          a long-running script          holds no locks until its replay     script_slow.go
 //	rehearsal            KEYS, SCAN in a transaction    must not await nodes under locks    rehearsal.go

@@ -12,13 +12,16 @@ import (
 
 // gather collects the next segment: the commands up to the first one that must wait for its predecessors.
 func (p *pipeline) gather() {
-	limit := p.segmentLimit()
-	for p.next < len(p.batch) && !p.s.Close && !p.ended && p.used+p.inPlace.Len() < limit &&
+	limit, open := p.segmentLimit(), true
+	for open && p.next < len(p.batch) && !p.s.Close && p.used+p.inPlace.Len() < limit &&
 		len(p.buffered) < maxBuffered && !p.paused() {
 		args := p.batch[p.next]
 		p.next++
 		p.muted = p.s.NextMuted()
 		p.gatherOne(args, p.s.Quorum)
+		if p.ended {
+			open = p.gatherRemote()
+		}
 	}
 	p.runInPlace()
 }

@@ -4,47 +4,37 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// runAtHome runs the command that ended the segment in the home region of its keys, and resumes.
-func (p *pipeline) runAtHome(home string, commands [][][]byte) {
-	switch spec := p.request.Spec(); {
-	case spec.Flags&command.Blocking != 0:
-		p.blockAtHome(home)
-	case spec.IsScript:
-		p.runScriptsAtHome(home)
-	default:
-		replyStart := len(p.s.Out.Buf)
-		replies, err := transaction.RunAtHome(context.Background(), &p.request, home, commands)
-		transaction.ReplyForwarded(&p.request, replies[len(replies)-1], err)
-		p.finished(replyStart)
+// gatherRemote looks at the command that has ended the segment. A transaction for another region joins the segment
+// instead, so that a pipeline costs one round trip. It reports whether more commands may follow.
+func (p *pipeline) gatherRemote() (open bool) {
+	spec := p.request.Spec()
+	home, commands := transaction.HomeOf(&p.request)
+	if home == "" || p.debugged || spec.Flags&command.Blocking != 0 {
+		return false
 	}
-	p.resume()
+	var previous *cluster.Forwarded
+	if p.used > 0 {
+		previous = p.commands[p.used-1].Forwarded
+	}
+	c := p.freeCommand()
+	remote := transaction.NewRemote(&p.request, c, home, commands, previous)
+	p.remote, p.ended = append(p.remote, remote), false
+	p.items = append(p.items, item{spec: spec, command: c, silent: p.muted})
+	p.recorder.Ran(spec, c.Args)
+	return !remote.Selects()
 }
 
-// runScriptsAtHome also takes the following scripts with the same home, so that a pipeline costs one round trip.
-func (p *pipeline) runScriptsAtHome(home string) {
-	requests, commands := []command.Request{p.request}, [][][]byte{p.request.Args}
-	for ; p.mayJoin(); p.next++ {
-		args := p.batch[p.next]
-		spec := p.h.Table().Find(args)
-		if spec == nil || !spec.IsScript || p.h.Refusal(p.s, spec, args) != "" {
-			break
-		}
-		next := p.h.NewRequest(p.s, spec, args, p.s.Quorum)
-		if other, _ := transaction.HomeOf(&next); other != home {
-			break
-		}
-		requests, commands = append(requests, next), append(commands, args)
+// finishRemote sets the replies of the segment's transactions in other regions.
+func (p *pipeline) finishRemote() {
+	for _, remote := range p.remote {
+		remote.Finish(p.s)
 	}
-	replies, err := transaction.RunAtHome(context.Background(), &p.request, home, commands)
-	for i := range requests {
-		p.request = requests[i]
-		p.reply(replies[i], err)
-	}
-	p.flushStats()
+	p.remote = nil
 }
 
 // remoteWait is a client that is blocked in another region. Ending the request ends its wait there.
@@ -62,6 +52,7 @@ func (w *remoteWait) End(why command.WaitEnd) {
 // Timed reports that this node keeps no timer for the client.
 func (w *remoteWait) Timed() bool { return false }
 
+// blockAtHome runs the blocking command that ended the segment in another region, and resumes.
 func (p *pipeline) blockAtHome(home string) {
 	p.flushStatsBefore()
 	p.copyBatch()
@@ -69,14 +60,14 @@ func (p *pipeline) blockAtHome(home string) {
 	defer cancel()
 	w := &remoteWait{cancel: cancel}
 	p.request.BeginWait(w, p.copied)
-	replies, err := transaction.RunAtHome(ctx, &p.request, home, [][][]byte{p.request.Args})
+	reply, err := transaction.BlockAtHome(ctx, &p.request, home)
 	p.request.EndWait()
 	replyStart := len(p.s.Out.Buf)
 	switch {
 	case p.s.Context().Err() != nil:
 		p.s.Close = true
 	case err == nil || ctx.Err() == nil:
-		p.request.ReplyWith(replies[0], err)
+		p.request.ReplyWith(reply, err)
 	case command.WaitEnd(w.ending.Load()) == command.EndedByUnblock:
 		p.s.Out.Error(command.ErrUnblocked)
 	default:
@@ -84,4 +75,5 @@ func (p *pipeline) blockAtHome(home string) {
 	}
 	p.clock = p.h.Now() // time spent blocked is not part of the command's duration
 	p.finished(replyStart)
+	p.resume()
 }

@@ -45,6 +45,8 @@ type pipeline struct {
 	waited   bool               // the current segment has waited for eviction
 	taken    int64              // budget held by the current segment
 
+	remote []transaction.Remote // the segment's commands that are transactions in another region
+
 	request    command.Request // the current command, unless it is a plain keyed one
 	ended      bool            // request ends the segment and has not started yet
 	tried      bool            // its Quick has been called
@@ -129,6 +131,7 @@ func (p *pipeline) executed() { p.resumeAfter(p.finishSegment()) }
 // finishSegment sends the replies of the segment, and runs the command that ended it.
 func (p *pipeline) finishSegment() flow {
 	p.checkFlush()
+	p.finishRemote()
 	next := p.sendReplies()
 	if next == suspended || !p.ended {
 		return next
@@ -143,9 +146,11 @@ func (p *pipeline) dispatch() flow {
 		go p.debug()
 		return suspended
 	}
-	if home, commands := transaction.HomeOf(&p.request); home != "" {
-		go p.runAtHome(home, commands)
-		return suspended
+	if p.request.Spec().Flags&command.Blocking != 0 {
+		if home, _ := transaction.HomeOf(&p.request); home != "" {
+			go p.blockAtHome(home)
+			return suspended
+		}
 	}
 	if p.h.ForwardsTransactions(p.s) && !p.request.Spec().ReadsEachKey() && p.request.Quorum.Regions <= 1 {
 		if commands := transaction.Forwardable(&p.request); commands != nil {

@@ -61,8 +61,12 @@ func runRemote(r *command.Request, commands [][][]byte, readOnly bool) (reply []
 
 // encodeForwarded returns the RESP that runs commands for the request's client.
 func encodeForwarded(r *command.Request, commands [][][]byte) []byte {
-	var w resp.Writer
-	for _, args := range append([][][]byte{onBehalf(r)}, commands...) {
+	return appendCommands(appendCommands(nil, onBehalf(r)), commands...)
+}
+
+func appendCommands(b []byte, commands ...[][]byte) []byte {
+	w := resp.Writer{Buf: b}
+	for _, args := range commands {
 		w.Array(len(args))
 		for _, arg := range args {
 			w.Bulk(arg)
@@ -123,36 +127,32 @@ func forwardableMulti(r *command.Request) [][][]byte {
 // node ran anything.
 func Forward(r *command.Request, commands [][][]byte) bool {
 	reply, ran, err := runRemote(r, commands, r.Spec().ChangesNothing())
-	if ran {
-		ReplyForwarded(r, reply, err)
+	if !ran {
+		return false
 	}
-	return ran
-}
-
-// ReplyForwarded ends a request that has run on another node.
-func ReplyForwarded(r *command.Request, reply []byte, err error) {
 	if s := r.Session; r.Spec().FullName() == "exec" {
-		db := selected(s.Transaction.Commands, reply, s.DB)
+		followSelect(s, s.Transaction.Commands, reply)
 		command.EndMulti(s)
-		s.Update(func() { s.DB = db })
 	}
 	r.ReplyWith(reply, err)
+	return true
 }
 
-// selected returns the database that is selected after an EXEC with the given reply.
-func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
+// followSelect selects the database that is selected after an EXEC with the given reply.
+func followSelect(s *frontend.Session, commands [][][]byte, reply []byte) {
 	n, replies, _ := command.Header(reply)
 	for _, args := range commands[:min(max(n, 0), len(commands))] {
 		var one []byte
 		one, replies, _ = command.FirstReply(replies)
-		if len(args) == 2 && command.EqualFold(args[0], "select") && len(one) > 0 && one[0] == '+' {
+		if isSelect(args) && len(one) > 0 && one[0] == '+' {
 			if n, ok := wire.ParseInt(args[1]); ok {
-				db = uint8(n)
+				s.Update(func() { s.DB = uint8(n) })
 			}
 		}
 	}
-	return db
 }
+
+func isSelect(args [][]byte) bool { return len(args) == 2 && command.EqualFold(args[0], "select") }
 
 // behalf is the first command of a forwarded request. It carries the client's protocol, database, quorum and watched
 // keys. If it fails, nothing else in the request runs.

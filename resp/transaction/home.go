@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // HomeOf returns the other region in which a transaction, a script or a blocking command must run, with the commands to
@@ -37,15 +39,60 @@ func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 	return home, commands
 }
 
-// RunAtHome runs commands from HomeOf, and returns a reply for each. After an error they are nil.
-func RunAtHome(ctx context.Context, r *command.Request, home string, commands [][][]byte) ([][]byte, error) {
-	rest, err := r.Handler.Cluster.Regions().RunAt(ctx, home, r.Session.User, encodeForwarded(r, commands))
-	replies := make([][]byte, 1+len(commands)) // the first is that of kindred.behalf
-	for i := range replies {
-		var ok bool
-		if replies[i], rest, ok = command.FirstReply(rest); !ok {
-			return make([][]byte, len(commands)), cmp.Or(err, cluster.ErrNoQuorum)
-		}
+// BlockAtHome runs a blocking command in another region.
+func BlockAtHome(ctx context.Context, r *command.Request, home string) ([]byte, error) {
+	rest, err := r.Handler.Cluster.Regions().RunAt(ctx, home, r.Session.User, encodeForwarded(r, [][][]byte{r.Args}))
+	if reply, _ := nthReply(rest, 2); reply != nil { // the first is that of kindred.behalf
+		return reply, nil
 	}
-	return replies[1:], nil
+	return nil, cmp.Or(err, cluster.ErrNoQuorum)
+}
+
+// Remote is a transaction or script that goes to another region as one command of a batch.
+type Remote struct {
+	command *cluster.Command
+	replies int        // how many of Forwarded.Replies it has; its client gets the last
+	queued  [][][]byte // of an EXEC
+}
+
+// NewRemote makes c stand for the commands from HomeOf, and ends the session's MULTI. If it can, it extends previous,
+// which belongs to the command before c and may be nil. The home then batches consecutive scripts as usual.
+func NewRemote(
+	r *command.Request, c *cluster.Command, home string, commands [][][]byte, previous *cluster.Forwarded,
+) Remote {
+	remote, f, state := Remote{command: c, replies: len(commands)}, previous, appendCommands(nil, onBehalf(r))
+	if f == nil || f.Home != home || f.User != r.Session.User || !bytes.HasPrefix(f.Commands, state) {
+		f = &cluster.Forwarded{Home: home, User: r.Session.User, Commands: state}
+		remote.replies++
+	}
+	f.Commands = appendCommands(f.Commands, commands...)
+	*c = cluster.Command{Args: r.Args, Quorum: r.Quorum, Forwarded: f, Reply: c.Reply[:0]}
+	if r.Spec().FullName() == "exec" {
+		remote.queued = r.Session.Transaction.Commands
+		command.EndMulti(r.Session)
+	}
+	return remote
+}
+
+// Selects reports whether the session's database depends on the reply.
+func (r Remote) Selects() bool { return slices.ContainsFunc(r.queued, isSelect) }
+
+// Finish sets the reply of the command, which has run. The transactions of a batch must finish in order.
+func (r Remote) Finish(s *frontend.Session) {
+	c := r.command
+	reply, rest := nthReply(c.Forwarded.Replies, r.replies)
+	c.Forwarded.Replies = rest
+	c.Reply, c.Forwarded = append(c.Reply, reply...), nil
+	if reply == nil {
+		c.Err = cmp.Or(c.Err, cluster.ErrNoQuorum)
+	}
+	followSelect(s, r.queued, reply)
+}
+
+// nthReply splits concatenated replies after the nth. Both results are nil if there are fewer.
+func nthReply(replies []byte, n int) (reply, rest []byte) {
+	for rest = replies; n > 0; n-- {
+		reply, rest, _ = command.FirstReply(rest)
+	}
+	return reply, rest
 }

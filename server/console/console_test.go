@@ -243,7 +243,7 @@ func TestRun(t *testing.T) {
 func TestRunIsBounded(t *testing.T) {
 	b, _ := begin(t, &fake{})
 	b.want(200, "POST", "/console/session", `{"password":"right"}`)
-	half := strings.Repeat("x", maxReplyBytes*2/5)
+	half := strings.Repeat("x", MaxReplyBytes*2/5)
 	one := `{"commands":[["` + half + `"]]}`
 	if got := b.want(200, "POST", "/console/run", `{"asks":[`+one+`,`+one+`]}`); strings.Contains(got, "longer than") {
 		t.Error("what has room is refused")

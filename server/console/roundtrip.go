@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// maxReplyBytes limits the replies to one HTTP request, per node and in total.
-const maxReplyBytes = 16 << 20
+// MaxReplyBytes limits the replies to one HTTP request, per node and in total.
+const MaxReplyBytes = 16 << 20
 
 // A trailing QUIT makes the server close the connection, which marks the end of the replies.
 const (
@@ -16,22 +16,29 @@ const (
 	quitReply = "+OK\r\n"
 )
 
-var errLong = fmt.Errorf("the replies are longer than %d MB: ask for less at a time", maxReplyBytes>>20)
+func errLong(limit int) error {
+	return fmt.Errorf("the replies are longer than %d MB: ask for less at a time", limit>>20)
+}
 
 // RoundTrip sends RESP-encoded commands over a dedicated connection and returns the replies. The caller closes the
 // connection.
 func RoundTrip(c net.Conn, commands []byte, timeout time.Duration) ([]byte, error) {
+	return RoundTripUpTo(c, commands, timeout, MaxReplyBytes)
+}
+
+// RoundTripUpTo is RoundTrip with another limit for the bytes of the replies.
+func RoundTripUpTo(c net.Conn, commands []byte, timeout time.Duration, limit int) ([]byte, error) {
 	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	// a node that rejects the connection never reads
 	go func() { _, _ = c.Write(append(commands[:len(commands):len(commands)], quit...)) }()
-	replies, err := io.ReadAll(io.LimitReader(c, maxReplyBytes+1))
+	replies, err := io.ReadAll(io.LimitReader(c, int64(limit)+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("no reply within %s", timeout.Round(time.Second/10))
-	case len(replies) > maxReplyBytes:
-		return nil, errLong
+	case len(replies) > limit:
+		return nil, errLong(limit)
 	}
 	if end := len(replies) - len(quitReply); end >= 0 && string(replies[end:]) == quitReply {
 		replies = replies[:end]

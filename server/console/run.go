@@ -81,7 +81,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, u User) {
 	answers := make([][]byte, len(body.Asks))
 	var wg sync.WaitGroup
 	var budget atomic.Int64
-	budget.Store(maxReplyBytes)
+	budget.Store(MaxReplyBytes)
 	for i := range body.Asks {
 		wg.Go(func() {
 			c.nodeRequests <- struct{}{}
@@ -121,7 +121,7 @@ func (c *Console) runOnNode(u User, from net.Addr, a *nodeRequest, budget *atomi
 		return appendFailure(nil, err)
 	}
 	if budget.Add(-int64(len(raw))) < 0 {
-		return appendFailure(nil, errLong)
+		return appendFailure(nil, errLong(MaxReplyBytes))
 	}
 	replies := newReplies(raw)
 	out := append(make([]byte, 0, len(raw)+len(raw)/4), `{"replies":[`...)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"strconv"
 	"strings"
 	"sync"
@@ -122,4 +123,21 @@ func TestKeysWithAHome(t *testing.T) {
 	blocked("1")
 	us.stop()
 	eu.stop()
+}
+
+// The replies exceed the buffers of the link, and the limit of the console's replies.
+func TestLargePipelineToAHome(t *testing.T) {
+	t.Parallel()
+	_, us := twoRegions(t)
+	noise := make([]byte, 1<<20)
+	rand.Read(noise)
+	far, value := us.client(), string(noise)
+	get := encode("EVAL", "return redis.call('GET', KEYS[1])", "1", "eu:a")
+	far.want("OK", "SET", "eu:a", value)
+	far.send(strings.Repeat(get, 20) + strings.Repeat(encode("GETSET", "eu:a", value)+get, 5))
+	for i := range 30 {
+		if got := far.next(); got != value {
+			t.Fatalf("reply %d is %.100q", i, got)
+		}
+	}
 }

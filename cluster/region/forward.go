@@ -1,0 +1,108 @@
+package region
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// Running commands in the home region of their keys.
+
+// ExecuteAt runs commands in another region, in one round trip. A Forwarded one runs after all before it, and before
+// all after it.
+func (s *Service) ExecuteAt(home string, batch []*coordinator.Command) {
+	var runs [][]*coordinator.Command
+	var requests []request
+	for len(batch) > 0 {
+		end := 1
+		for end < len(batch) && batch[end].Forwarded == batch[0].Forwarded {
+			end++
+		}
+		runs, requests, batch = append(runs, batch[:end]), append(requests, requestFor(batch[:end])), batch[end:]
+	}
+	err := s.callHome(s.o.Peers.Context(), home, requests, func(m *response) error {
+		if len(runs) == 0 {
+			return coordinator.ErrMalformed
+		}
+		if f := runs[0][0].Forwarded; f != nil {
+			f.Replies = m.Body
+		} else if err := coordinator.ReadOutcomes(m.Body, runs[0]); err != nil {
+			return err
+		}
+		runs = runs[1:]
+		return nil
+	})
+	for _, run := range runs {
+		for _, c := range run {
+			c.Err = cmp.Or(err, coordinator.ErrIndeterminate)
+		}
+	}
+}
+
+func requestFor(run []*coordinator.Command) request {
+	if f := run[0].Forwarded; f != nil {
+		return request{Method: methodRunAs, User: f.User, Body: f.Commands}
+	}
+	var body []byte
+	for _, c := range run {
+		c.Mode &^= coordinator.Paged
+		body = coordinator.AppendCommand(body, c)
+	}
+	return request{Method: methodExecute, Body: body}
+}
+
+// RunAt runs RESP commands in another region as a user. They may block until the context ends.
+func (s *Service) RunAt(ctx context.Context, home, user string, commands []byte) (replies []byte, err error) {
+	err = s.callHome(ctx, home, []request{{Method: methodRunAs, User: user, Body: commands}}, func(m *response) error {
+		replies = m.Body
+		return nil
+	})
+	return replies, err
+}
+
+// callHome sends requests to a home, and passes the response of each to visit. Its errors are those of commands.
+func (s *Service) callHome(ctx context.Context, home string, requests []request, visit func(*response) error) error {
+	to, ok := s.topology.Load().other(home)
+	if !ok {
+		return fmt.Errorf("%w: the home region %s is not linked", coordinator.ErrClusterDown, home)
+	}
+	switch err := s.streamAll(ctx, to, requests, visit); {
+	case errors.Is(err, errNotSent):
+		return fmt.Errorf("%w: the home region %s: %w", coordinator.ErrClusterDown, home, err)
+	case err != nil:
+		return fmt.Errorf("%w: the home region %s: %w", coordinator.ErrNoQuorum, home, err)
+	}
+	return nil
+}
+
+// serveHome runs another region's commands. The user, script or placement that they need may be newer than this region
+// knows, so the settings come first.
+func (s *Service) serveHome(ctx context.Context, r *request) ([]byte, error) {
+	from, _ := s.topology.Load().other(r.ID)
+	if err := s.pullSettings(ctx, from, r.Settings); err != nil {
+		return nil, err
+	}
+	if r.Method == methodRunAs {
+		return s.o.RunAs(ctx, r.User, r.Body)
+	}
+	var batch []*coordinator.Command
+	for in := wire.NewReader(r.Body); in.Len() > 0; {
+		c := coordinator.ReadCommand(&in)
+		if in.Failed() {
+			return nil, coordinator.ErrMalformed
+		}
+		if home, _ := s.Route(Use{Keys: c.Keys}); home != "" {
+			return nil, fmt.Errorf("the home has moved to %s", home)
+		}
+		c.By, batch = 0, append(batch, c)
+	}
+	ended := make(chan struct{})
+	if finished := s.o.Execute(batch, func() { close(ended) }); !finished {
+		<-ended
+	}
+	return coordinator.AppendOutcomes(nil, batch), nil
+}

@@ -1,0 +1,79 @@
+package region_test
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+)
+
+// sharingATrip are commands that go to their home together, or need no keys.
+var sharingATrip = []string{
+	"INCR h:a", "GET h:b", "MGET h:a h:b", "MSET h:a 5 h:b 7", "DEL h:a h:b", "LPUSH h:l x", "RPOPLPUSH h:l h:m",
+	"RPOPLPUSH h:a h:l", "SORT h:m ALPHA", "EVAL return(redis.call('incr',KEYS[1])) 1 h:b", "EVALSHA none 1 h:a",
+	"MULTI; INCR h:a; INCR h:b; EXEC", "MULTI; INCR h:a; EXEC", "MULTI; INCR h:a; LPOP h:a; PING; EXEC",
+	"QUORUM STRICT -- MGET h:a h:b", "CLIENT REPLY SKIP; MSET h:a 1 h:b 2", "SELECT 1", "SELECT 0", "PING", "NONE",
+}
+
+// endingATrip are commands that wait for those before them, or for which those after them wait.
+var endingATrip = []string{
+	"INCR shared", "EVAL return(redis.call('incr',KEYS[1])) 1 shared", "WATCH h:a", "LPUSH h:l x; BLPOP h:l 0",
+	"MULTI; INCR h:a; SELECT 2; INCR h:b; EXEC", "MULTI; INCR h:a; NONE; EXEC",
+}
+
+// homeAndFar starts two regions. The first is the home of the keys h:*.
+func (w *world) homeAndFar() (home, far *site) {
+	home = w.start(1)
+	home.expect("REGION PLACE h:* HOME a", "OK")
+	far = w.linked(1)
+	far.expect("GET h:a", "nil") // opens a connection
+	return home, far
+}
+
+func (s *site) replies(commands string) string {
+	return string(serve(s.handler(s.Nodes[0]), "", batchOf(commands)))
+}
+
+func TestForwardedPipelinesAgreeWithLocalOnes(t *testing.T) {
+	simulate(t, func(w *world) {
+		_, far := w.homeAndFar()
+		unlinked, rng := w.start(1), rand.New(rand.NewPCG(1, 0))
+		for range 100 {
+			lines := make([]string, 30)
+			for i := range lines {
+				from := [][]string{endingATrip, sharingATrip}[min(1, rng.IntN(6))]
+				lines[i] = from[rng.IntN(len(from))]
+			}
+			commands := strings.Join(lines, "; ")
+			if got, want := far.replies(commands), unlinked.replies(commands); got != want {
+				w.t.Fatalf("%s:\ngot  %q\nwant %q", commands, got, want)
+			}
+		}
+	})
+}
+
+func TestForwardedPipelineTakesOneRoundTrip(t *testing.T) {
+	simulate(t, func(w *world) {
+		_, far := w.homeAndFar()
+		began := time.Now() // of fake time
+		far.replies(strings.Repeat(strings.Join(sharingATrip, ";")+";", 10) + "PING")
+		if trips := time.Since(began) / (2 * delays[1]); trips != 1 {
+			w.t.Errorf("%d round trips", trips)
+		}
+	})
+}
+
+func TestForwardedPipelineFailsAtACut(t *testing.T) {
+	simulate(t, func(w *world) {
+		home, far := w.homeAndFar()
+		w.net.Partition(memnet.Silent, home.hosts(), far.hosts())
+		commands := "MSET h:a 1 h:b " + strings.Repeat("x", 20<<20) + "; GET h:a; MGET h:a h:b; PING"
+		for _, code := range []string{"-NOQUORUM", "-CLUSTERDOWN"} { // with a connection, and without
+			if got := far.replies(commands); !matches(got, strings.Repeat(code+"*\r\n", 3)+"+PONG\r\n") {
+				w.t.Errorf("got %q, want three times %s", got, code)
+			}
+		}
+	})
+}
