@@ -26,6 +26,7 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 	}
 	return pubsub.New(pubsub.Options{
 		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger, Published: n.logPublished,
+		Subscribed:   func(k pubsub.Kind, name string, subscribed bool) { n.regions.NoteTopic(k, name, subscribed) },
 		Self:         n.peers.Self,
 		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
 		// A closure, because the transport does not exist yet.

@@ -219,6 +219,7 @@ func (n *Node) build(o *Options) (err error) {
 	if n.ordered, err = n.newSerial(o, true); err != nil {
 		return err
 	}
+	n.channels = n.newChannels(o.Deliveries)
 	if n.regions, err = n.newRegions(o); err != nil {
 		return err
 	}
@@ -245,7 +246,6 @@ func (n *Node) build(o *Options) (err error) {
 	}
 	n.hints = n.newReplayer(o.Hints)
 	n.waiting = n.newWaiting()
-	n.channels = n.newChannels(o.Deliveries)
 	n.feed = n.newFeed(o.Caches)
 	n.tail = n.newTail(o.Describe)
 	n.monitor = n.newMonitor(o.Monitor)

@@ -22,6 +22,7 @@ func (n *Node) newRegions(o *Options) (*region.Service, error) {
 		Copy: func(ctx context.Context, from ring.NodeID, key object.Key) error {
 			return n.copies.Fetch(ctx, from, key, nil)
 		},
+		Channels:   n.channels,
 		SerialKeys: func() []string { return n.SerialStatus().Patterns },
 		Swapped:    func() bool { return n.Databases().Swapped() },
 	})

@@ -27,6 +27,9 @@ type Options struct {
 	Deliver func(to *Topic, m Message)
 	// Published, if not nil, is called with each message that a client of this node publishes. It must not block.
 	Published func(m Message)
+	// Subscribed, if not nil, is called when a topic gains its first subscriber or loses its last. It must not block or
+	// call the service.
+	Subscribed func(k Kind, name string, subscribed bool)
 	// Begin and End, if not nil, are called before and after deliveries, with no lock held.
 	Begin, End func()
 	// Call sends a request to another node, as transport.CallParts does.
@@ -58,6 +61,9 @@ func New(o Options) *Service {
 	}
 	if o.Published == nil {
 		o.Published = func(Message) {}
+	}
+	if o.Subscribed == nil {
+		o.Subscribed = func(Kind, string, bool) {}
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -96,6 +102,7 @@ func (s *Service) Subscribe(c *Subscriber, k Kind, name string) bool {
 	added, first := s.table.Subscribe(c, k, name)
 	if first {
 		s.followers.record(filterChangeOf(k, name, false))
+		s.o.Subscribed(k, name, true)
 	}
 	s.unlock()
 	return added
@@ -107,9 +114,19 @@ func (s *Service) Unsubscribe(c *Subscriber, k Kind, name string) bool {
 	removed, last := s.table.Unsubscribe(c, k, name)
 	if last {
 		s.followers.record(filterChangeOf(k, name, true))
+		s.o.Subscribed(k, name, false)
 	}
 	s.unlock()
 	return removed
+}
+
+// UnsubscribeAll ends all subscriptions of a client.
+func (s *Service) UnsubscribeAll(c *Subscriber) {
+	for k := range kinds {
+		for _, name := range c.Names(k) {
+			s.Unsubscribe(c, k, name)
+		}
+	}
 }
 
 // TopicsOf returns a client's topics of one kind. Unlike Subscriber's own methods, it is safe from any goroutine.
@@ -138,6 +155,14 @@ func (s *Service) Propagated(done func()) bool {
 	}
 	s.unlock()
 	return known
+}
+
+// AwaitPropagation waits until Propagated holds, which takes at most a lease.
+func (s *Service) AwaitPropagation() {
+	known := make(chan struct{})
+	if already := s.Propagated(func() { close(known) }); !already {
+		<-known
+	}
 }
 
 // Publish delivers a message to all subscribers. It returns the number of receivers and true, or returns false and
@@ -207,6 +232,9 @@ func (s *Service) deliverLocked(m Message) (receivers int64) {
 	s.table.Wanted(m.Kind, m.Channel, func(topic *Topic) {
 		receivers += int64(len(topic.Subscribers))
 		s.o.Deliver(topic, m)
+		for _, r := range topic.relays {
+			r.Relay(topic, m)
+		}
 	})
 	return receivers
 }

@@ -1,5 +1,7 @@
 package pubsub
 
+import "slices"
+
 // This file indexes Pub/Sub subscriptions.
 //
 // A [topicTable] maps topics to subscribers. A topic is a channel, a pattern, or a sharded channel, which has its own
@@ -35,12 +37,16 @@ type Topic struct {
 	Name string
 	// Subscribers are in no order. They belong to the table.
 	Subscribers []*Subscriber
+	relays      []*Subscriber // those with a Relay
 }
 
 // Subscriber is a client's set of subscriptions. The zero Subscriber has none.
 type Subscriber struct {
 	// To is for the owner's use.
 	To any
+	// Relay is set instead of To for a subscriber that is not a client, and gets its messages. It must not block or call
+	// the service.
+	Relay func(*Topic, Message)
 
 	positions [kinds]positions
 }
@@ -76,6 +82,9 @@ func (t *topicTable) Subscribe(s *Subscriber, k Kind, name string) (added, first
 	}
 	s.positions[k].add(topic, len(topic.Subscribers))
 	topic.Subscribers = append(topic.Subscribers, s)
+	if s.Relay != nil {
+		topic.relays = append(topic.relays, s)
+	}
 	return true, first
 }
 
@@ -90,6 +99,7 @@ func (t *topicTable) Unsubscribe(s *Subscriber, k Kind, name string) (removed, l
 	if i < 0 {
 		return false, false
 	}
+	topic.relays = slices.DeleteFunc(topic.relays, func(r *Subscriber) bool { return r == s })
 	at := s.positions[k].remove(i)
 	end := len(topic.Subscribers) - 1
 	if moved := topic.Subscribers[end]; at < end {

@@ -158,6 +158,16 @@ func (c *conn[In]) receive(period time.Duration) (*In, error) {
 	}
 }
 
+// next waits for the next message for as long as ctx lasts, which must end with the connection.
+func (c *conn[In]) next(ctx context.Context) (*In, error) {
+	select {
+	case m := <-c.messages:
+		return m, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
 // codec compresses the bodies of responses. It allocates its buffers on first use.
 type codec struct {
 	once    sync.Once

@@ -137,7 +137,7 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 		for _, r := range requests {
 			r.ID, r.Name, r.To, r.Wall = t.self.id, t.self.name, to.id, s.o.Store.Now().UnixMilli()
 			r.Topology, r.Settings = t.digest, s.shared.Sum()
-			if err := c.encoder.Encode(r); err != nil {
+			if err := r.sendOn(c); err != nil {
 				c.close(err)
 				return
 			}
@@ -160,6 +160,18 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 	c.close(err)
 	if ctx.Err() == nil {
 		route.failed(at)
+	}
+	return err
+}
+
+// sendOn sends a request and its updates.
+func (r *request) sendOn(c *conn[response]) error {
+	err := c.encoder.Encode(r)
+	for err == nil && r.next != nil {
+		var update *request
+		if update, err = r.next(c.ctx); err == nil {
+			err = c.encoder.Encode(update)
+		}
 	}
 	return err
 }
@@ -200,7 +212,11 @@ func (s *Service) call(ctx context.Context, to member, r request) (*response, er
 
 // pullSettings merges another region's users, functions, scripts and topology, unless those with a checksum are known.
 func (s *Service) pullSettings(ctx context.Context, from member, sum uint64) error {
-	if pulled, _ := s.pulled.Load(from.id); pulled == sum || sum == s.shared.Sum() {
+	if pulled, _ := s.pulled.Load(from.id); pulled == sum {
+		return nil
+	}
+	if sum == s.shared.Sum() {
+		s.pulled.Store(from.id, sum) // a later change here is no reason to pull
 		return nil
 	}
 	served := uint64(0)

@@ -15,6 +15,7 @@ var sharingATrip = []string{
 	"RPOPLPUSH h:a h:l", "SORT h:m ALPHA", "EVAL return(redis.call('incr',KEYS[1])) 1 h:b", "EVALSHA none 1 h:a",
 	"MULTI; INCR h:a; INCR h:b; EXEC", "MULTI; INCR h:a; EXEC", "MULTI; INCR h:a; LPOP h:a; PING; EXEC",
 	"QUORUM STRICT -- MGET h:a h:b", "CLIENT REPLY SKIP; MSET h:a 1 h:b 2", "SELECT 1", "SELECT 0", "PING", "NONE",
+	"MOVE h:a 1", "PUBLISH h:c m", "MULTI; INCR h:a; PUBLISH h:c m; EXEC",
 }
 
 // endingATrip are commands that wait for those before them, or for which those after them wait.
@@ -24,10 +25,10 @@ var endingATrip = []string{
 }
 
 // homeAndFar starts two regions. The first is the home of the keys h:*.
-func (w *world) homeAndFar() (home, far *site) {
-	home = w.start(1)
+func (w *world) homeAndFar(nodes int) (home, far *site) {
+	home = w.start(nodes)
 	home.expect("REGION PLACE h:* HOME a", "OK")
-	far = w.linked(1)
+	far = w.linked(nodes)
 	far.expect("GET h:a", "nil") // opens a connection
 	return home, far
 }
@@ -38,7 +39,7 @@ func (s *site) replies(commands string) string {
 
 func TestForwardedPipelinesAgreeWithLocalOnes(t *testing.T) {
 	simulate(t, func(w *world) {
-		_, far := w.homeAndFar()
+		_, far := w.homeAndFar(1)
 		unlinked, rng := w.start(1), rand.New(rand.NewPCG(1, 0))
 		for range 100 {
 			lines := make([]string, 30)
@@ -56,7 +57,7 @@ func TestForwardedPipelinesAgreeWithLocalOnes(t *testing.T) {
 
 func TestForwardedPipelineTakesOneRoundTrip(t *testing.T) {
 	simulate(t, func(w *world) {
-		_, far := w.homeAndFar()
+		_, far := w.homeAndFar(1)
 		began := time.Now() // of fake time
 		far.replies(strings.Repeat(strings.Join(sharingATrip, ";")+";", 10) + "PING")
 		if trips := time.Since(began) / (2 * delays[1]); trips != 1 {
@@ -67,7 +68,7 @@ func TestForwardedPipelineTakesOneRoundTrip(t *testing.T) {
 
 func TestForwardedPipelineFailsAtACut(t *testing.T) {
 	simulate(t, func(w *world) {
-		home, far := w.homeAndFar()
+		home, far := w.homeAndFar(1)
 		w.net.Partition(memnet.Silent, home.hosts(), far.hosts())
 		commands := "MSET h:a 1 h:b " + strings.Repeat("x", 20<<20) + "; GET h:a; MGET h:a h:b; PING"
 		for _, code := range []string{"-NOQUORUM", "-CLUSTERDOWN"} { // with a connection, and without
@@ -75,5 +76,12 @@ func TestForwardedPipelineFailsAtACut(t *testing.T) {
 				w.t.Errorf("got %q, want three times %s", got, code)
 			}
 		}
+	})
+}
+
+func TestForwardedScriptIsCached(t *testing.T) {
+	simulate(t, func(w *world) {
+		_, far := w.homeAndFar(1)
+		far.expect("EVAL return(7) 1 h:a; EVALSHA "+far.do("EVAL return(redis.sha1hex('return(7)')) 0")+" 0", "7")
 	})
 }

@@ -19,6 +19,7 @@ var (
 	ErrSerial   = errors.New("serial keys must be local or have a home: see REGION PLACE")
 	ErrUnshared = errors.New("QUORUM REGIONS applies only to shared keys")
 	ErrFlush    = errors.New("a flush deletes the shared keys of all regions, and needs region-flush yes")
+	ErrChannel  = errors.New("the channel has its home in another region, and this script or transaction runs here")
 	ErrSwap     = errors.New("SWAPDB is not allowed while regions are linked")
 )
 
@@ -74,7 +75,7 @@ func (s *Service) Route(u Use) (home string, err error) {
 	return "", nil
 }
 
-// LivesElsewhere reports whether a key has its home in another region.
+// LivesElsewhere reports whether a key or channel has its home in another region.
 func (s *Service) LivesElsewhere(name []byte) bool {
 	if !s.Linked() {
 		return false

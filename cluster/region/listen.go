@@ -92,6 +92,7 @@ func (s *Service) serveConn(c *conn[request]) error {
 		if err != nil {
 			return err
 		}
+		r.next = c.next
 		responses := make(chan *response)
 		s.o.Peers.Go(func() { s.respond(c.ctx, r, responses) })
 		for m := (&response{}); !m.End; {
@@ -170,6 +171,8 @@ func (s *Service) dispatch(ctx context.Context, r *request, send func(*response)
 		return s.serveScan(ctx, r, send)
 	case methodFetch:
 		return s.serveFetch(r, send)
+	case methodSubscribe:
+		return s.serveSubscribe(ctx, r, send)
 	case methodInspect:
 		m.Candidate, err = s.inspect()
 	case methodJoin:

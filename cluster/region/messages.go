@@ -1,7 +1,10 @@
 package region
 
 import (
+	"context"
+
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -25,9 +28,11 @@ const (
 	methodMatch    method = "match"    // fail if Rule would move a key
 	methodExecute  method = "execute"  // run the keyed commands in Body
 	methodRunAs    method = "run-as"   // run the RESP commands in Body as User
+
+	methodSubscribe method = "subscribe" // stream the messages of the Topics in the requests that follow
 )
 
-// request is sent by the node that has dialed. A connection carries one request at a time.
+// request is sent by the node that has dialed. A connection's requests are served one at a time.
 type request struct {
 	Method method
 	// ID and Name identify the sender's region, and To the one that it expects. Wall is its clock in Unix milliseconds.
@@ -43,6 +48,10 @@ type request struct {
 	Rule       Rule
 	Changes    []metadata.Change
 	Body       []byte
+	Topics     map[topic]bool // true subscribes, and false unsubscribes
+
+	// next waits for the next update of a request that lasts as long as its connection. It is not sent.
+	next func(context.Context) (*request, error)
 }
 
 // response is one of the messages that answer a request.
@@ -74,7 +83,23 @@ type response struct {
 	Agreed       []bool
 	Floor, Clock causal.Time
 
+	// For methodSubscribe. Subscribed confirms an update.
+	Messages   []relayed
+	Subscribed bool
+
 	Candidate *candidate
+}
+
+// topic is a channel or a pattern.
+type topic struct {
+	Kind pubsub.Kind
+	Name string
+}
+
+// relayed is a published message for the subscribers of one topic.
+type relayed struct {
+	Topic            topic
+	Channel, Payload []byte
 }
 
 // largeCopy names a node that has an object which must be copied in pages.

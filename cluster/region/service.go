@@ -18,6 +18,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -56,6 +57,7 @@ type Options struct {
 	Peers       *peers.Peers
 	Coordinator *coordinator.Coordinator
 	Register    *metadata.Register
+	Channels    *pubsub.Service
 	// Journal has the writes that this node coordinates, and ReplicaJournal those that it accepts from others.
 	Journal, ReplicaJournal *journal.Journal
 	// Execute runs commands in this region, as Node.Execute does.
@@ -91,6 +93,8 @@ type Service struct {
 	checkpoint checkpoint
 	progress   progress
 	latest     atomic.Uint64 // the greatest time that a node has reported
+
+	subscriptions subscriptions
 }
 
 // New returns a service. The store must not have taken a write since it was opened.
@@ -101,6 +105,7 @@ func New(o Options) (*Service, error) {
 	o.Interval = cmp.Or(o.Interval, 50*time.Millisecond)
 	s := &Service{o: o, started: time.Now(), shared: o.Register.Subset(sharedPrefixes...)}
 	s.topology.Store(&topology{})
+	s.subscriptions.homes, s.subscriptions.streams = map[topic]string{}, map[string]*topicStream{}
 	if err := s.checkpoint.load(o.Store); err != nil {
 		return nil, err
 	}
@@ -141,6 +146,7 @@ const retryPause = 500 * time.Millisecond
 
 // Run does the background work until the node stops.
 func (s *Service) Run() {
+	s.o.Peers.Go(s.placeTopics)
 	s.o.Peers.Go(func() { s.whileJournaled(s.seal) }) // so that the journal stays bounded while nobody reads it
 	s.whileJournaled(func() {
 		if !s.Linked() || !s.isGateway() {

@@ -100,7 +100,7 @@ func (w *world) start(nodes int, options ...func(*clustertest.Config)) *site {
 	config.Nodes, config.Net, config.Subnet, config.Seed = nodes, w.net, index, uint64(index+1)
 	config.RepairRate, config.ReapPause, config.MaxDrift = 8<<20, time.Second, 4*time.Second
 	config.Settings.Timeout, config.MaxSiblings, config.MaxWhole = time.Second, 0, 256<<10
-	config.Runner, config.Regions = s.runner, s.host
+	config.Runner, config.Regions, config.Deliveries.Deliver = s.runner, s.host, deliver
 	if *logs {
 		config.Log = slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug})
 	}

@@ -60,4 +60,6 @@ func NeedsMemory(flags script.Flags) bool {
 type ScriptCache interface {
 	// Flags returns the flags of the script that EVAL, EVALSHA or FCALL would run, script.Undeclared if it is unknown.
 	Flags(spec *Spec, name []byte) script.Flags
+	// Remember caches the script of an EVAL that runs in another region, as running it here would.
+	Remember(spec *Spec, text []byte)
 }

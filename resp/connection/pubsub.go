@@ -1,7 +1,10 @@
 package connection
 
 import (
+	"slices"
+
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -125,7 +128,7 @@ func subscribeNow(r *command.Request) bool {
 		counts = append(counts, countSubscriptions(r.Session, k))
 	}
 	r.Pending = counts
-	if !service.Propagated(nil) {
+	if !service.Propagated(nil) || slices.ContainsFunc(r.Args[1:], r.Handler.Cluster.Regions().LivesElsewhere) {
 		return false
 	}
 	confirmSubscriptions(r)
@@ -153,10 +156,8 @@ func subscribe(r *command.Request) {
 			return
 		}
 	}
-	known := make(chan struct{})
-	if !r.Handler.Cluster.Channels().Propagated(func() { close(known) }) {
-		<-known
-	}
+	r.Handler.Cluster.Channels().AwaitPropagation()
+	r.Handler.Cluster.Regions().AwaitSubscriptions(r.Args[1:])
 	confirmSubscriptions(r)
 }
 
@@ -192,17 +193,16 @@ func (h *Sessions) unsubscribeAll(s *frontend.Session) {
 	if !ok {
 		return
 	}
-	for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
-		for _, name := range c.Names(k) {
-			h.Cluster.Channels().Unsubscribe(c, k, name)
-		}
-	}
+	h.Cluster.Channels().UnsubscribeAll(c)
 	s.SetSubscriptions(0, 0, 0)
 }
 
 // publishNow implements PUBLISH and SPUBLISH, which reply with the number of receivers. It returns false if other nodes
-// have subscribers.
+// have subscribers, or the command is to be forwarded.
 func publishNow(r *command.Request) bool {
+	if r.Handler.Cluster.Regions().LivesElsewhere(r.Args[1]) {
+		return false
+	}
 	n, here := r.Handler.Cluster.Channels().PublishLocal(r.Spec().Message(r.Args))
 	if here {
 		r.Reply.Int(n)
@@ -212,6 +212,10 @@ func publishNow(r *command.Request) bool {
 
 // publish is the slow path of publishNow: it waits for the receiver counts of other nodes.
 func publish(r *command.Request) {
+	if r.Handler.Cluster.Regions().LivesElsewhere(r.Args[1]) {
+		r.FailErr(region.ErrChannel)
+		return
+	}
 	counted := make(chan int64, 1)
 	n, all := r.Handler.Cluster.Channels().Publish(r.Spec().Message(r.Args), func(n int64) { counted <- n })
 	if !all {

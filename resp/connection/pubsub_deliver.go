@@ -15,8 +15,8 @@ var messageNames = [...]string{
 func (h *Sessions) Deliver(to *pubsub.Topic, m pubsub.Message) {
 	var encoded [2][]byte // RESP2 and RESP3
 	for _, c := range to.Subscribers {
-		s := c.To.(*frontend.Session)
-		if m.Foreign && s.Persona == frontend.Cluster {
+		s, isClient := c.To.(*frontend.Session)
+		if !isClient || (m.Foreign && s.Persona == frontend.Cluster) {
 			continue
 		}
 		version := s.Version()
@@ -37,7 +37,10 @@ func (h *Sessions) PushHere(channel string, patterns bool, payload func(*fronten
 			return
 		}
 		for _, c := range to.Subscribers {
-			s := c.To.(*frontend.Session)
+			s, isClient := c.To.(*frontend.Session)
+			if !isClient {
+				continue
+			}
 			if m := (pubsub.Message{Channel: []byte(channel), Payload: []byte(payload(s))}); len(m.Payload) > 0 {
 				s.Push(encodeMessage(to, m, s.Version()))
 			}

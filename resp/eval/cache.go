@@ -116,12 +116,15 @@ func (s *scripts) insertUnlessFlushed(c *script.Script, flushes uint64) {
 	}
 }
 
+func (s *scripts) withText(text []byte) *evalScript {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.byText[string(text)]
+}
+
 // compile returns the compiled script for a source text, from the cache if possible.
 func (s *scripts) compile(text []byte) (*script.Script, error) {
-	s.mu.RLock()
-	known := s.byText[string(text)]
-	s.mu.RUnlock()
-	if known != nil {
+	if known := s.withText(text); known != nil {
 		if !known.repeated.Load() {
 			s.publish(known)
 		}
@@ -300,6 +303,13 @@ func (h *Scripts) Flags(spec *command.Spec, name []byte) script.Flags {
 		return script.FlagsOf(name)
 	}
 	return script.Undeclared
+}
+
+// Remember implements command.ScriptCache. Sharing a repeated script is left to the region that runs it.
+func (h *Scripts) Remember(spec *command.Spec, text []byte) {
+	if (spec.Name == "eval" || spec.Name == "eval_ro") && h.scripts.withText(text) == nil {
+		_, _ = h.scripts.compile(text) // the other region reports the error
+	}
 }
 
 // Libraries returns the source of each function library by name. The caller must not modify it.

@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// gatherRemote looks at the command that has ended the segment. A transaction for another region joins the segment
-// instead, so that a pipeline costs one round trip. It reports whether more commands may follow.
+// gatherRemote looks at the command that has ended the segment. One for another region joins the segment instead,
+// unless it blocks, so that a pipeline costs one round trip. It reports whether more commands may follow.
 func (p *pipeline) gatherRemote() (open bool) {
 	spec := p.request.Spec()
 	home, commands := transaction.HomeOf(&p.request)

@@ -13,20 +13,25 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// HomeOf returns the other region in which a transaction, a script or a blocking command must run, with the commands to
-// send there. It returns "" for one that runs here, or that the cluster will refuse.
+// HomeOf returns the other region in which a command that ends a segment must run, with the commands to send there. It
+// returns "" for one that runs here, or that the cluster will refuse.
 func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 	regions := r.Handler.Cluster.Regions()
 	if !regions.Routes() || r.Session.RemoteAddr == command.PeerAddress {
 		return "", nil
 	}
 	commands = Forwardable(r)
-	if r.Spec().Flags&command.Blocking != 0 {
+	if spec := r.Spec(); spec.Flags&command.Blocking != 0 || spec.Publishes() || spec.FullName() == "move" {
 		commands = [][][]byte{r.Args}
 	}
 	var keys []object.Key
 	for _, args := range commands {
-		for _, i := range r.Handler.Table().Find(args).KeyPositions(args) {
+		spec := r.Handler.Table().Find(args)
+		positions := spec.KeyPositions(args)
+		if spec.Publishes() && regions.LivesElsewhere(args[1]) {
+			positions = []int{1}
+		}
+		for _, i := range positions {
 			keys = append(keys, object.Key{Name: string(args[i])})
 		}
 	}
@@ -34,7 +39,8 @@ func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 		keys = append(keys, object.Key{Name: r.Session.Watched[i].Name})
 	}
 	home, _ = regions.Route(region.Use{
-		Keys: slices.Values(keys), Writes: !r.Spec().ChangesNothing(), Regions: int(r.Quorum.Regions),
+		Keys: slices.Values(keys), Writes: !r.Spec().ChangesNothing() && !r.Spec().Publishes(),
+		Regions: int(r.Quorum.Regions),
 	})
 	return home, commands
 }
@@ -48,7 +54,7 @@ func BlockAtHome(ctx context.Context, r *command.Request, home string) ([]byte, 
 	return nil, cmp.Or(err, cluster.ErrNoQuorum)
 }
 
-// Remote is a transaction or script that goes to another region as one command of a batch.
+// Remote is a transaction, script or message that goes to another region as one command of a batch.
 type Remote struct {
 	command *cluster.Command
 	replies int        // how many of Forwarded.Replies it has; its client gets the last
@@ -67,6 +73,11 @@ func NewRemote(
 	}
 	f.Commands = appendCommands(f.Commands, commands...)
 	*c = cluster.Command{Args: r.Args, Quorum: r.Quorum, Forwarded: f, Reply: c.Reply[:0]}
+	for _, args := range commands {
+		if spec := r.Handler.Table().Find(args); spec.IsScript {
+			r.Handler.ScriptCache.Remember(spec, args[1])
+		}
+	}
 	if r.Spec().FullName() == "exec" {
 		remote.queued = r.Session.Transaction.Commands
 		command.EndMulti(r.Session)

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -121,6 +122,10 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 
 // publish schedules a message for after the commit. The reply estimates the number of receivers.
 func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) {
+	if s.h.Cluster.Regions().LivesElsewhere(args[1]) {
+		w.Error(command.ErrorText(region.ErrChannel))
+		return
+	}
 	channels := s.h.Cluster.Channels()
 	m := spec.Message(command.CopyOf(args))
 	w.Int(channels.Receivers(m))

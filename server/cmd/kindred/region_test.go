@@ -114,6 +114,13 @@ func TestKeysWithAHome(t *testing.T) {
 		t.Errorf("the worker got %q, %v", got, err)
 	}
 
+	subscriber := us.client()
+	subscriber.do("SUBSCRIBE", "eu:events")
+	home.want("1", "PUBLISH", "eu:events", "waiting")
+	far.want("1", "PUBLISH", "eu:events", "completed")
+	wantText(t, subscriber.next(), "waiting")
+	wantText(t, subscriber.next(), "completed")
+
 	far.want("OK", "ACL", "SETUSER", "reader", "on", ">pw", "~*", "+eval", "+get")
 	far.want("OK", "AUTH", "reader", "pw")
 	far.want("2", "EVAL", "return redis.call('GET', KEYS[1])", "1", "eu:n")
