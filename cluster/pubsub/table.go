@@ -44,8 +44,8 @@ type Topic struct {
 type Subscriber struct {
 	// To is for the owner's use.
 	To any
-	// Relay is set instead of To for a subscriber that is not a client, and gets its messages. It must not block or call
-	// the service.
+	// Relay is set instead of To for a subscriber that is not a client, and gets its messages. It must not block or
+	// call the service.
 	Relay func(*Topic, Message)
 
 	positions [kinds]positions
