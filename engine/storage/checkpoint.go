@@ -102,7 +102,7 @@ func (db *DB) beginCheckpoint() *checkpoint {
 		c.groups = slices.Grow(c.groups, len(p.dirtyGroups))
 		summaries := mem.Uninitialized(len(p.dirtyGroups) * usualSummary)
 		for _, id := range p.dirtyGroups {
-			g, start := d.groups[id], len(summaries)
+			g, start := d.group(id), len(summaries)
 			summaries = g.append(summaries)
 			c.groups = append(c.groups, dirtyGroup{id: id, summary: summaries[start:]})
 			g.dirty = false

@@ -18,8 +18,8 @@ type dataset struct {
 	db *DB
 	generation
 	partitions []*partition
-	groups     [Groups]*group // each guarded by its partition's latch; nil until first written
-	pool       btree.Pool     // its Resident includes the tables and filters
+	blocks     [Groups / blockGroups]*groupBlock // each guarded by its partition's latch; nil until first written
+	pool       btree.Pool                        // its Resident includes the tables and filters
 
 	// saves counts the parts of checkpoints that are on disk. A row that was read without the latch is current if its
 	// key is not in the table and saves has not changed.
@@ -49,14 +49,6 @@ type partition struct {
 	// The work of the next checkpoint.
 	dirtyGroups []Group
 	dirtyTrees  []*tree
-}
-
-// group is what a store knows about the records of one slot in one space. It fills three cache lines, and a write
-// touches the first and that of its bucket.
-type group struct {
-	cold  *filter // the records that may be on disk only; nil if all are in the table
-	dirty bool    // it is in dirtyGroups
-	Summary
 }
 
 // tree is an open tree.
@@ -98,7 +90,7 @@ func (d *dataset) readPagesFrom(pool *btree.Pool, rows disk.Reader) {
 }
 
 func (db *DB) partitionOf(slot object.Slot) int {
-	return int(slot) * db.options.Partitions / object.Slots
+	return int(slot&^(blockGroups-1)) * db.options.Partitions / object.Slots
 }
 
 func (d *dataset) partition(slot object.Slot) *partition { return d.partitions[d.db.partitionOf(slot)] }
@@ -135,25 +127,6 @@ func (db *DB) lock(s latchSet) *dataset {
 }
 
 // The methods below need the latch of their slot.
-
-// group returns a group, creating it if necessary.
-func (d *dataset) group(id Group) *group {
-	if d.groups[id] == nil {
-		d.groups[id] = &group{}
-		d.partition(SlotOf(id)).used[id/object.Slots].Add(SlotOf(id))
-	}
-	return d.groups[id]
-}
-
-// touch returns a group that is about to change.
-func (d *dataset) touch(p *partition, id Group) *group {
-	g := d.group(id)
-	if !g.dirty && d.db.disk != nil {
-		g.dirty = true
-		p.dirtyGroups = append(p.dirtyGroups, id)
-	}
-	return g
-}
 
 // tree returns a tree, opening it if necessary.
 func (d *dataset) tree(slot object.Slot, id TreeID) *tree {

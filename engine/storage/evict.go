@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// cacheState is the state of eviction and warming. Except for coldGroups it belongs to maintainLoop.
+// cacheState is the state of eviction and warming. Except for coldBlocks it belongs to maintainLoop.
 type cacheState struct {
-	coldGroups  atomic.Int32 // groups with a filter
+	coldBlocks  atomic.Int32 // those with a filter
 	filterBytes int64        // of all filters
-	stale       []Group      // groups whose filter is missing or full
-	warming     *warming     // nil unless a group is being scanned
+	stale       []Group      // a group of each block whose filter is missing or full
+	warming     *warming     // nil unless a block is being scanned
 
 	// The hand of the CLOCK sweep. It passes all groups, and then the trees of each partition.
 	group     Group
@@ -81,8 +81,8 @@ func (d *dataset) evictRecords() {
 	p := d.partition(SlotOf(c.group))
 	p.Lock()
 	defer p.Unlock()
-	if d.groups[c.group] == nil {
-		for c.group < Groups && d.partition(SlotOf(c.group)) == p && d.groups[c.group] == nil {
+	if d.usedGroup(c.group) == nil {
+		for c.group < Groups && d.partition(SlotOf(c.group)) == p && d.usedGroup(c.group) == nil {
 			c.group++
 		}
 		return

@@ -4,7 +4,7 @@ import (
 	"github.com/dgraph-io/ristretto/v2/z"
 )
 
-// filter is a Bloom filter of a group's records that are on disk only, so that looking up an absent key rarely needs
+// filter is a Bloom filter of a block's records that are on disk only, so that looking up an absent key rarely needs
 // Pebble. A nil filter has no records.
 type filter struct {
 	bits  z.Bloom
@@ -13,11 +13,11 @@ type filter struct {
 }
 
 const (
-	// A filter starts with at least filterBits for each key of its group, and is rebuilt at fullBits for each record in
+	// A filter starts with at least filterBits for each key of its block, and is rebuilt at fullBits for each record in
 	// it, where about 6 % of absent keys pass.
 	filterBits, fullBits, filterHashes = 8, 6, 4
 	// filterShare limits all filters to a share of the cache.
-	filterShare = 4
+	filterShare = 3
 )
 
 func (f *filter) mayHave(hash uint64) bool { return f != nil && (!f.built || f.bits.Has(hash)) }
@@ -39,42 +39,42 @@ func (f *filter) add(hash uint64) (filled bool) {
 	return f.room == 0
 }
 
-func (d *dataset) newFilter(g *group) *filter {
+func (d *dataset) newFilter(b *groupBlock) *filter {
 	if d.cache.filterBytes > d.db.cacheBytes.Load()/filterShare {
 		return &filter{}
 	}
-	f := &filter{built: true, bits: *z.NewBloomFilter(float64(max(g.Keys(), 1)*filterBits), filterHashes)}
+	f := &filter{built: true, bits: *z.NewBloomFilter(float64(max(b.keys(), 1)*filterBits), filterHashes)}
 	f.room = f.size() * 8 / fullBits
 	return f
 }
 
-func (d *dataset) setFilter(g *group, f *filter) {
+func (d *dataset) setFilter(b *groupBlock, f *filter) {
 	if f != nil {
-		d.cache.coldGroups.Add(1)
+		d.cache.coldBlocks.Add(1)
 	}
-	if g.cold != nil {
-		d.cache.coldGroups.Add(-1)
+	if b.cold != nil {
+		d.cache.coldBlocks.Add(-1)
 	}
-	d.cache.filterBytes += f.size() - g.cold.size()
-	d.pool.Resident.Add(f.size() - g.cold.size())
-	g.cold = f
+	d.cache.filterBytes += f.size() - b.cold.size()
+	d.pool.Resident.Add(f.size() - b.cold.size())
+	b.cold = f
 }
 
 // addCold notes that a record was evicted.
 func (d *dataset) addCold(id Group, hash uint64) {
-	g := d.groups[id]
-	if g.cold == nil {
-		d.setFilter(g, d.newFilter(g))
+	b := d.block(id)
+	if b.cold == nil {
+		d.setFilter(b, d.newFilter(b))
 	}
-	if filled := g.cold.add(hash); filled {
+	if filled := b.cold.add(hash); filled {
 		d.cache.stale = append(d.cache.stale, id)
 	}
-	if w := d.cache.warming; w != nil && w.next.Group == id {
+	if w := d.cache.warming; w != nil && w.next.Group/blockGroups == id/blockGroups {
 		w.addCold(d, hash)
 	}
 }
 
-// warming is a scan of a group's rows. It loads them while the cache has room, and builds a new filter of the others.
+// warming is a scan of a block's rows. It loads them while the cache has room, and builds a new filter of the others.
 // After a start, this is how the data returns to memory.
 type warming struct {
 	next Key
@@ -83,21 +83,21 @@ type warming struct {
 
 func (w *warming) addCold(d *dataset, hash uint64) {
 	if w.cold == nil {
-		w.cold = d.newFilter(d.groups[w.next.Group])
+		w.cold = d.newFilter(d.block(w.next.Group))
 	}
 	if filled := w.cold.add(hash); filled {
 		d.cache.stale = append(d.cache.stale, w.next.Group)
 	}
 }
 
-// warm scans one chunk of a stale group, and reports whether there may be more.
+// warm scans one chunk of a stale block, and reports whether there may be more.
 func (d *dataset) warm() bool {
 	state := &d.cache
 	if state.warming == nil {
 		if len(state.stale) == 0 {
 			return false
 		}
-		state.warming, state.stale = &warming{next: Key{Group: state.stale[0]}}, state.stale[1:]
+		state.warming, state.stale = &warming{next: Key{Group: state.stale[0] &^ (blockGroups - 1)}}, state.stale[1:]
 	}
 	w, c, saves := state.warming, chunks.Get().(*chunk), d.saves.Load()
 	defer c.recycle()
@@ -121,11 +121,24 @@ func (d *dataset) warm() bool {
 			w.addCold(d, r.key.Hash)
 		}
 	}
-	if c.next != nil {
-		w.next = *c.next
-		return true
+	if more := w.advance(d, c.next); !more {
+		d.setFilter(d.block(w.next.Group), w.cold)
+		state.warming = nil
 	}
-	d.setFilter(d.groups[w.next.Group], w.cold)
-	state.warming = nil
+	return true
+}
+
+// advance moves to a key, or to the next group if that is nil. It reports whether the scan goes on, which is pointless
+// with room for neither records nor a filter.
+func (w *warming) advance(d *dataset, to *Key) (more bool) {
+	for id := w.next.Group + 1; to == nil && id%blockGroups != 0; id++ {
+		if d.usedGroup(id) != nil {
+			to = &Key{Group: id}
+		}
+	}
+	if to == nil || (w.cold != nil && !w.cold.built) {
+		return false
+	}
+	w.next = *to
 	return true
 }

@@ -70,11 +70,11 @@ func (d *dataset) get(p *partition, key *Key, ahead *ReadAhead) ([]byte, error) 
 // resident returns a key's value, or false if that takes the disk.
 func (d *dataset) resident(p *partition, key *Key) (value []byte, known bool) {
 	value = p.table.Get(key)
-	if value != nil || d.cache.coldGroups.Load() == 0 {
+	if value != nil || d.cache.coldBlocks.Load() == 0 {
 		return value, true
 	}
-	g := d.groups[key.Group]
-	return nil, g == nil || !g.cold.mayHave(key.Hash)
+	b := d.block(key.Group)
+	return nil, b == nil || !b.cold.mayHave(key.Hash)
 }
 
 // admitRecord caches what was read from disk, if there is room.
@@ -143,12 +143,9 @@ func (db *DB) Prefetch(keys []Key, writes bool) {
 		db.byPartition(keys, false, func(*dataset, *partition, int) {})
 		return
 	}
-	groups := &db.data.Load().groups
-	for i := range keys {
-		mem.Prefetch(&groups[keys[i].Group])
-	}
 	db.byPartition(keys, true, func(d *dataset, _ *partition, i int) {
-		if g := d.groups[keys[i].Group]; g != nil {
+		if b := d.block(keys[i].Group); b != nil {
+			g := &b.groups[keys[i].Group%blockGroups]
 			mem.Prefetch(&g.Tree[keys[i].Position().Bucket()])
 			mem.Prefetch(&g.Changed)
 		}

@@ -33,7 +33,7 @@ const (
 )
 
 // HasCold reports whether some records may be on disk only.
-func (db *DB) HasCold() bool { return db.data.Load().cache.coldGroups.Load() > 0 }
+func (db *DB) HasCold() bool { return db.data.Load().cache.coldBlocks.Load() > 0 }
 
 // Fill replaces the content with the records of those keys that are on disk only.
 func (a *ReadAhead) Fill(db *DB, keys []Key) {

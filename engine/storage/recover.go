@@ -127,8 +127,10 @@ func (d *dataset) loadSummaries() error {
 		id := Group(r.Uint16())
 		g := d.group(id)
 		g.Summary, g.Changed = *s, 1
-		d.setFilter(g, &filter{})
-		d.cache.stale = append(d.cache.stale, id)
+		if b := d.block(id); b.cold == nil {
+			d.setFilter(b, &filter{})
+			d.cache.stale = append(d.cache.stale, id)
+		}
 		return true
 	})
 	return cmp.Or(err, corrupt)

@@ -119,7 +119,7 @@ func (d *dataset) readChunk(c *chunk, from *Key) error {
 		key.Name = c.names.Of([]byte(key.Name))
 		return c.add(key, detach(value, &c.values))
 	})
-	cold := d.groups[from.Group].cold != nil
+	cold := d.block(from.Group).cold != nil
 	p.Unlock()
 	if !cold {
 		return nil

@@ -40,7 +40,7 @@ func (db *DB) Snapshot(slots *object.SlotSet) *Snapshot {
 		for i, space := range []Space{Objects, Hints} {
 			for slot := range p.usedIn(space, slots).All() {
 				s.used[i].Add(slot)
-				s.summaries[space.group(slot)] = d.groups[space.group(slot)].clone()
+				s.summaries[space.group(slot)] = d.group(space.group(slot)).clone()
 			}
 		}
 	}

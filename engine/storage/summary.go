@@ -148,7 +148,7 @@ func decodeSummary(b []byte) (*Summary, error) {
 func (db *DB) Summary(space Space, slot object.Slot, read func(*Summary)) {
 	d := db.lockBetweenCommits(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
-	if g := d.groups[space.group(slot)]; g != nil {
+	if g := d.usedGroup(space.group(slot)); g != nil {
 		read(&g.Summary)
 	}
 }
@@ -159,7 +159,7 @@ func (db *DB) Summaries(space Space, slots *object.SlotSet, read func(object.Slo
 	for i, p := range d.partitions {
 		d.lockBetweenCommits(1 << i)
 		for slot := range p.usedIn(space, slots).All() {
-			read(slot, &d.groups[space.group(slot)].Summary)
+			read(slot, &d.group(space.group(slot)).Summary)
 		}
 		p.Unlock()
 	}
