@@ -27,8 +27,9 @@ const (
 	baseLevelBytes         = 256 << 20
 	defaultBlockCacheBytes = 32 << 20
 	bloomBitsPerKey        = 10
-	// indexBlockBytes is enough for an ingested table to have an index of one level.
-	indexBlockBytes = 64 << 10
+	// indexBlockBytes is what a lookup reads once the indexes have outgrown the block cache. Smaller index blocks are
+	// used so rarely that blocks of data displace them.
+	indexBlockBytes = 16 << 10
 	// uncompressedLevels is the number of levels whose tables are too short-lived to be worth compressing.
 	uncompressedLevels = 5
 	// minReductionPercent is what compressing a block must save, since it doubles the garbage of every read.
@@ -81,6 +82,8 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 		o.Levels[i].IndexBlockSize = indexBlockBytes
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)
 	}
+	// Callers rarely ask for absent rows. A filter that is not in the block cache costs far more to read than the row.
+	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy
 	// A compaction of level 0 and the base level must fit into the headroom of a small disk. One that does not is
 	// retried forever, and blocks those that would free space.
 	if headroom := d.Headroom(); headroom > 0 && headroom < maxHeadroom {

@@ -26,7 +26,7 @@ func (d *Disk) Scan(first, end []byte, visit func(key, value []byte) bool) error
 // GetEach looks up n keys until visit returns false. It is faster than Get if they ascend. A value is nil if its key is
 // absent, and is valid only during its visit.
 func (d *Disk) GetEach(n int, key func(i int) []byte, visit func(i int, value []byte) bool) error {
-	iter, err := d.db.NewIter(&pointRead)
+	iter, err := d.db.NewIter(nil)
 	if err != nil {
 		return err
 	}
@@ -59,11 +59,8 @@ func (s *Snapshot) Scan(first, end []byte, visit func(key, value []byte) bool) e
 // Close releases the snapshot.
 func (s *Snapshot) Close() error { return s.rows.Close() }
 
-// pointRead makes an iterator use the Bloom filters of the lowest level too, which Pebble's own Get skips.
-var pointRead = pebble.IterOptions{UseL6Filters: true}
-
 func get(from pebble.Reader, buf, key []byte) ([]byte, error) {
-	iter, err := from.NewIter(&pointRead)
+	iter, err := from.NewIter(nil)
 	if err != nil {
 		return nil, err
 	}
