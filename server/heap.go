@@ -20,7 +20,7 @@ const (
 // heapLimit returns the soft memory limit for the Go runtime, or 0 if unknown.
 func heapLimit(c *config.Config) int64 {
 	if c.MaxMemory > 0 {
-		return c.MaxMemory + c.MaxMemory/16 + heapOverhead
+		return c.MaxMemory + c.MaxMemory/16 + heapOverhead - outsideHeap(c)
 	}
 	return totalMemory() / 100 * heapShare
 }
