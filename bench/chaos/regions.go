@@ -44,6 +44,8 @@ type regions struct {
 
 func measureRegions(binary, folder string, rate int, duration time.Duration) (err error) {
 	r := &regions{rate: rate, period: duration / (4 * rounds)}
+	least := (3*rounds + lagRounds) * (r.period + restBetween)
+	fmt.Printf("with the rests between loads, this takes more than %s\n", least.Round(time.Second))
 	if r.net, err = newNetwork(); err != nil {
 		return err
 	}
