@@ -29,28 +29,31 @@ func heapLimit(c *config.Config) int64 {
 type heap struct {
 	limit   atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
 	set     int64        // the limit last passed to the runtime
+	floor   int64        // see heapStats.floor
 	percent int          // the GC percentage last passed to the runtime
 	stop    chan struct{}
 	last    heapStats // at the last idle check
 	freed   uint64    // total allocation when memory was last returned
 }
 
-// heapStats are Go runtime statistics, in bytes.
+// heapStats are Go runtime statistics. Sizes are in bytes.
 type heapStats struct {
 	live      int64  // in use at the end of the last collection
 	used      int64  // obtained from the OS and not released
 	allocated uint64 // cumulative, since process start
+	cycles    uint64 // collections that the runtime has started by itself
 }
 
 func readHeap() heapStats {
 	samples := []gometrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/heap/allocs:bytes"},
+		{Name: "/gc/cycles/automatic:gc-cycles"},
 	}
 	gometrics.Read(samples)
 	return heapStats{
 		live: int64(samples[0].Value.Uint64()), used: int64(samples[1].Value.Uint64() - samples[2].Value.Uint64()),
-		allocated: samples[3].Value.Uint64(),
+		allocated: samples[3].Value.Uint64(), cycles: samples[4].Value.Uint64(),
 	}
 }
 
@@ -85,7 +88,8 @@ func (h *heap) run() {
 	for {
 		now := readHeap()
 		if limit := h.limit.Load(); limit > 0 {
-			limit = limitFor(limit, now.live)
+			h.floor = now.floor(h.last, h.floor)
+			limit = max(limitFor(limit, now.live), h.floor)
 			if limit != h.set {
 				debug.SetMemoryLimit(limit)
 				h.set = limit
@@ -112,6 +116,19 @@ func limitFor(limit, live int64) int64 {
 		return (lowest + step - 1) / step * step
 	}
 	return limit
+}
+
+// floor adjusts a lower bound of the limit. The runtime counts the gaps between objects towards its limit, but cannot
+// close them. After much scattered data was freed, it would collect without pause and to no effect, even while idle.
+func (f heapStats) floor(before heapStats, floor int64) int64 {
+	step, cycles := f.used/16, int64(f.cycles-before.cycles)
+	switch allocated := int64(f.allocated - before.allocated); {
+	case cycles > 1 && allocated/cycles < f.live/24:
+		return f.used + step
+	case cycles > 0 && allocated/cycles > step:
+		floor -= step / 2
+	}
+	return max(0, min(floor, f.used+2*step))
 }
 
 // idle reports whether the process holds much unused memory and has allocated little since before. The runtime retains

@@ -19,3 +19,25 @@ func TestHeadroomOfTheCollector(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLimitYieldsToFragmentation(t *testing.T) {
+	for _, c := range []struct {
+		name              string
+		used              int64 // MiB, of which 40 are live
+		allocated, cycles uint64
+		floor, want       int64
+	}{
+		{"collections free enough", 80, 100, 12, 0, 0},
+		{"a periodic collection while idle", 80, 0, 1, 0, 0},
+		{"collections free nothing", 160, 1, 25, 0, 170},
+		{"idle afterwards", 160, 0, 0, 170, 170},
+		{"little headroom", 160, 50, 10, 170, 170},
+		{"the gaps are being reused", 160, 200, 10, 170, 165},
+		{"the memory was returned", 48, 0, 0, 170, 54},
+	} {
+		now := heapStats{live: 40 << 20, used: c.used << 20, allocated: c.allocated << 20, cycles: c.cycles}
+		if got := now.floor(heapStats{}, c.floor<<20) >> 20; got != c.want {
+			t.Errorf("%s: %d MiB, want %d", c.name, got, c.want)
+		}
+	}
+}
