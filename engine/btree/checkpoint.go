@@ -45,8 +45,9 @@ func (c *Checkpoint) Archive(from Source) {
 	c.retired = nil
 }
 
-// Write calls write with each changed page in order of id, and with nil for a deleted one. It needs no lock.
-func (c *Checkpoint) Write(write func(id PageID, page []byte)) {
+// Write calls write with each changed page in order of id, and with nil for a deleted one. For bytes that belong at
+// the end of a page's row, it calls extend instead. It needs no lock.
+func (c *Checkpoint) Write(write, extend func(id PageID, row []byte)) {
 	c.collect(c.tree.root)
 	slices.SortFunc(c.nodes, func(a, b *node) int { return cmp.Compare(a.id, b.id) })
 	freed := slices.Sorted(slices.Values(c.freed))
@@ -55,11 +56,16 @@ func (c *Checkpoint) Write(write func(id PageID, page []byte)) {
 		for ; len(freed) > 0 && freed[0] < n.id; freed = freed[1:] {
 			write(freed[0], nil)
 		}
+		p := n.page.Load()
+		if p.tail != nil {
+			extend(n.id, p.tail.unsaved)
+			continue
+		}
 		buf = buf[:0]
 		if n.id == rootID {
 			buf = binary.LittleEndian.AppendUint64(buf, c.tree.file.lastStored.Load())
 		}
-		buf = appendPage(buf, n.page.Load())
+		buf = appendPage(buf, p)
 		write(n.id, buf)
 	}
 	for _, id := range freed {

@@ -24,7 +24,7 @@ func appendPage(b []byte, p *page) []byte {
 	return b
 }
 
-// decodePage is the inverse of appendPage. The page keeps b.
+// decodePage is the inverse of appendPage, and applies a tail that follows. The page keeps b, with its capacity.
 func decodePage(b []byte) (*page, error) {
 	if len(b) < 2 {
 		return nil, ErrCorrupt
@@ -40,7 +40,7 @@ func decodePage(b []byte) (*page, error) {
 		p.children = append(p.children, child{storedNode(PageID(id)), int64(count)})
 		b = b[16:]
 	}
-	p.data, p.wide = b[:len(b):len(b)], len(b) > int(maxOffset)
+	p.data, p.wide = b, len(b) > int(maxOffset)
 	for i := range p.slots {
 		size, ok := measureEntry(b[p.live:])
 		p.slots[i] = slot(p.live)
@@ -49,10 +49,10 @@ func decodePage(b []byte) (*page, error) {
 		}
 		p.live += size
 	}
-	if p.live != len(b) {
+	p.index()
+	if valid := p.live == len(b) || (p.leaf() && p.applyTail()); !valid {
 		return nil, ErrCorrupt
 	}
-	p.index()
 	return p, nil
 }
 

@@ -1,7 +1,7 @@
 package btree
 
-// Evict continues a CLOCK sweep over about limit nodes: it evicts saved pages that were not used since the previous
-// sweep. It reports whether the sweep has reached the end of the file.
+// Evict continues a CLOCK sweep over about limit nodes: it evicts what is saved of the pages that were not used since
+// the previous sweep. It reports whether the sweep has reached the end of the file.
 func (f *File) Evict(limit int) (end bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -33,9 +33,13 @@ func (f *File) sweep(n *node, rank int64, left *int) bool {
 		rank += c.count
 		evictable = evictable && c.page.Load() == nil
 	}
-	if used := n.used.Swap(false); evictable && !used {
+	switch used := n.used.Swap(false); {
+	case used:
+	case evictable:
 		n.page.Store(nil)
 		f.account(-p.size())
+	default:
+		f.evictToTail(n)
 	}
 	return true
 }

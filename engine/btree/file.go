@@ -1,6 +1,7 @@
 package btree
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -19,9 +20,28 @@ type Pool struct {
 	Fail func(error)
 	// Admit reports whether a leaf that was just read may stay in memory.
 	Admit func() bool
+	// Short, which may be nil, reports whether memory is so short that changed leaves should get tails.
+	Short func() bool
 
-	// Resident is the bytes of pages in the current versions. Dirtied adds up the sizes of saved pages that changed.
-	Resident, Dirtied atomic.Int64
+	// Resident is the bytes of pages in the current versions.
+	Resident atomic.Int64
+	// Dirtied counts changes of saved pages.
+	Dirtied Changes
+}
+
+// Changes are running totals of what checkpoints have to save.
+type Changes struct {
+	// Leaves and Inner are bytes that cannot be evicted until they are saved.
+	Leaves, Inner atomic.Int64
+	// Tails is how often a tail was begun, or its leaf read again. Recovery has to repeat these reads.
+	Tails atomic.Int64
+}
+
+// Set copies the totals.
+func (c *Changes) Set(from *Changes) {
+	c.Leaves.Store(from.Leaves.Load())
+	c.Inner.Store(from.Inner.Load())
+	c.Tails.Store(from.Tails.Load())
 }
 
 // File is a tree whose pages are accounted for, saved and evicted. The caller serializes calls of its methods, and
@@ -109,8 +129,25 @@ func (f *File) Commit(t *Tree) {
 	if t.grown != 0 {
 		f.account(t.grown)
 	}
+	if t.tailed != nil || t.untailed != 0 {
+		f.commitTails(t)
+	}
 	t.grown, t.freed, t.replaced = 0, nil, nil
 	f.current = t
+}
+
+// commitTails evicts the leaves with tails of a version while the cache is full, because no checkpoint holds back a
+// writer that loads them faster than the sweep evicts.
+func (f *File) commitTails(t *Tree) {
+	f.pool.Dirtied.Leaves.Add(t.untailed)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, n := range t.tailed {
+		if !f.pool.Admit() {
+			f.evictToTail(n)
+		}
+	}
+	t.tailed, t.untailed = nil, 0
 }
 
 // retire leaves a node that was copied to older versions, with its page.
@@ -123,7 +160,15 @@ func (f *File) retire(o original) {
 	if o.node.owner > f.taken {
 		return // no checkpoint has seen it
 	}
-	f.pool.Dirtied.Add(o.page.size())
+	switch dirtied := &f.pool.Dirtied; {
+	case o.tailed:
+		dirtied.Leaves.Add(tailOverhead)
+		dirtied.Tails.Add(1)
+	case o.page.leaf():
+		dirtied.Leaves.Add(o.page.size())
+	default:
+		dirtied.Inner.Add(o.page.size())
+	}
 	if len(f.old) > 0 && o.page.leaf() {
 		f.retired = append(f.retired, o.node)
 	}
@@ -152,12 +197,22 @@ func (f *File) Drop() {
 	f.dropped, f.current, f.freed, f.old, f.retired = true, nil, nil, nil, nil
 }
 
-// load reads an evicted page.
-func (f *File) load(n *node) *page {
-	p, err := f.read(f.pool.Read, n.id)
+// load reads an evicted page. rest is what is left of it: nil, or its tail.
+func (f *File) load(n *node, rest *page) *page {
+	var unsaved []byte
+	if rest != nil {
+		unsaved = rest.tail.unsaved
+		f.pool.Dirtied.Tails.Add(1)
+	}
+	p, err := f.read(f.pool.Read, n.id, unsaved)
+	if err == nil && rest != nil {
+		p.tail = cmp.Or(p.tail, &tail{})
+		p.tail.unsaved = slices.Clip(unsaved)
+	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if loaded := n.page.Load(); loaded != nil {
+	if loaded := n.page.Load(); !loaded.evicted() {
 		return loaded // the node may have been retired meanwhile, and its row overwritten
 	}
 	if err != nil {
@@ -167,16 +222,19 @@ func (f *File) load(n *node) *page {
 	if p.leaf() && (f.dropped || !f.pool.Admit()) {
 		return p
 	}
-	n.page.Store(p)
+	grown := p.size()
+	if rest := n.page.Swap(p); rest != nil {
+		grown -= rest.size()
+	}
 	if !f.dropped {
-		f.account(p.size())
+		f.account(grown)
 	}
 	return p
 }
 
 // loadArchived reads a page of an old version, which is not cached: see Checkpoint.Archive.
 func (f *File) loadArchived(from Source, id PageID) *page {
-	p, err := f.read(from, id)
+	p, err := f.read(from, id, nil)
 	if err != nil {
 		return f.unreadable(id, err)
 	}
@@ -188,7 +246,8 @@ func (f *File) unreadable(id PageID, err error) *page {
 	return &page{}
 }
 
-func (f *File) read(from Source, id PageID) (*page, error) {
+// read returns a stored page with further changes applied.
+func (f *File) read(from Source, id PageID, unsaved []byte) (*page, error) {
 	if from == nil {
 		return &page{}, nil
 	}
@@ -198,11 +257,16 @@ func (f *File) read(from Source, id PageID) (*page, error) {
 		return nil, err
 	case b == nil && id == rootID:
 		return &page{}, nil
+	case b == nil:
+		return nil, ErrCorrupt
 	case id == rootID && len(b) >= 8:
 		last := binary.LittleEndian.Uint64(b)
 		f.lastStored.CompareAndSwap(0, last)
 		f.lastID.CompareAndSwap(0, last)
 		b = b[8:]
+	}
+	if len(unsaved) > 0 {
+		b = slices.Concat(b, unsaved)
 	}
 	return decodePage(b)
 }

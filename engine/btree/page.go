@@ -25,12 +25,13 @@ type page struct {
 	slots     []slot // in key order
 	wide      bool   // data is so long that offsets take whole slots
 	prefixLen uint8
-	prefix    [30]byte // shared by all keys
+	inserted  uint16   // 1 + the index of the latest insertion; 0 if there was none since the page was split
+	prefix    [28]byte // shared by all keys
 	data      []byte   // entries: the lengths of key and value as uvarints, key, value
 	children  []child  // nil in a leaf
 	archive   Source   // set in a placeholder: see Checkpoint.Archive
 	live      int      // bytes of data that slots refer to
-	inserted  int      // 1 + the index of the latest insertion; 0 if there was none since the page was split
+	tail      *tail    // nil unless the row of a leaf is extended instead of replaced
 }
 
 // slot has the offset of an entry in its lower bits. The others are the head: the first bits of the key after the
@@ -60,7 +61,7 @@ func (p *page) leaf() bool { return p.children == nil }
 // size returns the bytes of memory that the page takes, with the nodes of its children.
 func (p *page) size() int64 {
 	const childSize = int(unsafe.Sizeof(child{}) + unsafe.Sizeof(node{}))
-	return int64(int(unsafe.Sizeof(*p)) + cap(p.data) + 4*cap(p.slots) + childSize*len(p.children))
+	return int64(int(unsafe.Sizeof(*p)) + cap(p.data) + 4*cap(p.slots) + childSize*len(p.children) + p.tail.size())
 }
 
 // count returns the number of entries in the page's subtree.
@@ -80,7 +81,10 @@ func sum(children []child) (n int64) {
 
 // entry returns entry i and the size of its encoding.
 func (p *page) entry(i int) (key string, value []byte, size int) {
-	b := p.data[p.offset(i):]
+	return parseEntry(p.data[p.offset(i):])
+}
+
+func parseEntry(b []byte) (key string, value []byte, size int) {
 	keyLen, valueLen, at := uint64(b[0]), uint64(b[1]), 2
 	if keyLen|valueLen >= 0x80 {
 		var n int
@@ -183,16 +187,26 @@ func (p *page) insert(i int, key string, value []byte) {
 	if len(p.data)+size > cap(p.data) || uint64(len(p.data)) > uint64(p.offsetMask()) {
 		p.compact(size + p.spare(size))
 	}
+	offset := len(p.data)
+	p.data = appendEntry(p.data, key, value)
+	p.insertSlot(i, key, offset, size)
+}
+
+func appendEntry(b []byte, key string, value []byte) []byte {
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(len(key))), uint64(len(value)))
+	return mem.Append(mem.AppendString(b, key), value)
+}
+
+// insertSlot is insert for an entry that is already in data.
+func (p *page) insertSlot(i int, key string, offset, size int) {
 	if n := len(p.slots); n == cap(p.slots) {
 		p.slots = append(make([]slot, 0, n+16-n%16), p.slots...)
 	}
 	p.slots = p.slots[:len(p.slots)+1]
 	copy(p.slots[i+1:], p.slots[i:])
-	p.slots[i] = slot(len(p.data))
-	b := binary.AppendUvarint(binary.AppendUvarint(p.data, uint64(len(key))), uint64(len(value)))
-	p.data = mem.Append(mem.AppendString(b, key), value)
+	p.slots[i] = slot(offset)
 	p.live += size
-	p.inserted = i + 1
+	p.inserted = uint16(i + 1)
 	if rest, ok := strings.CutPrefix(key, p.sharedPrefix()); ok && len(p.slots) > 1 {
 		p.slots[i] |= p.headOf(rest)
 	} else {
@@ -212,12 +226,16 @@ func (p *page) spare(size int) int {
 
 // remove deletes entry i.
 func (p *page) remove(i int) {
-	_, _, size := p.entry(i)
-	p.live -= size
-	p.slots = append(p.slots[:i], p.slots[i+1:]...)
+	p.removeSlot(i)
 	if cap(p.data) > 2*maxBytes && p.live < cap(p.data)/2 {
 		p.compact(0)
 	}
+}
+
+func (p *page) removeSlot(i int) {
+	_, _, size := p.entry(i)
+	p.live -= size
+	p.slots = append(p.slots[:i], p.slots[i+1:]...)
 }
 
 // compact moves the entries to a new buffer with at least spare free bytes.

@@ -1,7 +1,9 @@
 package btree
 
 import (
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kindredkv/kindred/internal/mem"
 )
@@ -15,8 +17,8 @@ type Lookup struct {
 	page  *page // nil once the lookup has ended
 }
 
-// Prefetch loads what lookups will read into the CPU cache, as far as it is in memory. A descent is a chain of cache
-// misses; taking each link for all lookups in turn lets the misses overlap.
+// Prefetch loads what lookups will read into the CPU cache. A descent is a chain of cache misses, and perhaps of reads
+// from disk; taking each link for all lookups in turn lets them overlap.
 func Prefetch(all []Lookup) {
 	for i := range all {
 		all[i].page = all[i].Tree.root.page.Load()
@@ -31,18 +33,47 @@ func Prefetch(all []Lookup) {
 				mem.Prefetch(l.child.node)
 			}
 		}
+		var evicted []*Lookup
 		for i := range all {
 			if l := &all[i]; l.page != nil {
 				l.page, more = l.child.page.Load(), true
 				mem.Prefetch(l.page)
+				if l.page == nil {
+					evicted = append(evicted, l)
+				}
 			}
 		}
 		for i := range all {
-			if p := all[i].page; p != nil && p.leaf() { // inner pages are mostly cached
+			switch p := all[i].page; {
+			case p == nil || !p.leaf(): // inner pages are mostly cached
+			case len(p.slots) > 0:
 				mem.PrefetchSlice(p.slots)
+			case p.evicted():
+				evicted = append(evicted, &all[i])
 			}
 		}
+		if len(evicted) > 0 {
+			readAll(evicted)
+		}
 	}
+}
+
+// A goroutine reads readerPages pages, or more if there would otherwise be more than maxReaders.
+const readerPages, maxReaders = 4, 8
+
+// readAll reads the next pages of lookups concurrently, while the cache has room for them.
+func readAll(all []*Lookup) {
+	var readers sync.WaitGroup
+	for part := range slices.Chunk(all, max(readerPages, (len(all)+maxReaders-1)/maxReaders)) {
+		readers.Go(func() {
+			for _, l := range part {
+				if l.Tree.file.pool.Admit() {
+					l.page = l.Tree.load(l.child.node)
+				}
+			}
+		})
+	}
+	readers.Wait()
 }
 
 // descend prefetches the child that has the key, or in a leaf its entry and the place for a new one.

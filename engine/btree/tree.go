@@ -9,7 +9,7 @@
 //  1. A version changes only nodes that it created, and only while nobody else can see them. It copies all others.
 //  2. A copy keeps the id of the original, so a checkpoint overwrites its row. Older versions keep the original in
 //     memory until then, and afterwards read it from a snapshot of the disk.
-//  3. The ancestors of an unsaved node are unsaved, and only saved nodes are evicted.
+//  3. The ancestors of an unsaved node are unsaved, and only saved nodes are evicted entirely: see tail.
 //
 // Slotted pages with prefixes and heads follow Leis et al., LeanStore (2018). Inner pages are not merged: see Sen and
 // Tarjan, Deletion Without Rebalancing in Multiway Search Trees (2014).
@@ -29,7 +29,7 @@ const rootID PageID = 0
 
 // node is the identity of a page, which remains when the page is evicted.
 type node struct {
-	page  atomic.Pointer[page] // nil while evicted
+	page  atomic.Pointer[page] // see page.evicted
 	id    PageID
 	owner uint64      // the version that created it
 	saved atomic.Bool // the disk has this content
@@ -57,12 +57,15 @@ type Tree struct {
 	grown    int64
 	freed    []PageID
 	replaced []original
+	tailed   []*node // leaves with a tail, whose entries were brought into memory
+	untailed int64   // the size of the leaves that have lost their tail
 }
 
 // original is a node that was copied, with the content that it had.
 type original struct {
-	node *node
-	page *page
+	node   *node
+	page   *page
+	tailed bool // the copy has a tail
 }
 
 // New returns an empty tree that belongs to no file.
@@ -77,8 +80,8 @@ func (t *Tree) Fork() *Tree { return &Tree{root: t.root, file: t.file, version: 
 
 func (t *Tree) load(n *node) *page {
 	p := n.page.Load()
-	if p == nil {
-		p = t.file.load(n)
+	if p.evicted() {
+		p = t.file.load(n, p)
 	} else if !n.used.Load() {
 		n.used.Store(true)
 	}

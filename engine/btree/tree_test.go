@@ -85,23 +85,25 @@ func measure(n *node) (pages int, size int64) {
 }
 
 // Pinned versions and saved ones hold what they held, whatever is written, forked, saved and evicted meanwhile.
-func TestFileIsLikeAMap(t *testing.T) {
+func TestFileIsLikeAMap(t *testing.T) { checkFile(t, version.change, 150) }
+
+func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		rows := map[PageID][]byte{}
 		newPool := func(admit func() bool) *Pool {
 			read := func(_ uint64, id PageID) ([]byte, error) { return bytes.Clone(rows[id]), nil }
-			return &Pool{Read: read, Fail: func(err error) { t.Fatal(err) }, Admit: admit}
+			return &Pool{Read: read, Fail: func(err error) { t.Fatal(err) }, Admit: admit, Short: admit}
 		}
 		pool := newPool(func() bool { return rng.IntN(3) > 0 })
 		f, want := pool.Open(1), map[string]string{}
 		write := func() {
 			w := f.Writable()
-			version{w, want}.change(rng)
+			change(version{w, want}, rng)
 			f.Commit(w)
 		}
 		var pinned []version
-		for range 150 {
+		for range steps {
 			switch rng.IntN(8) {
 			case 0:
 				pinned = append(pinned, version{f.Pin(), maps.Clone(want)})
@@ -119,7 +121,7 @@ func TestFileIsLikeAMap(t *testing.T) {
 				base := f.Pin()
 				fork := base.Fork()
 				pinned = append(pinned, version{base, maps.Clone(want)})
-				version{fork, want}.change(rng)
+				change(version{fork, want}, rng)
 				f.Evict(1000)
 				f.Evict(1000)
 				f.Commit(fork)
@@ -131,7 +133,8 @@ func TestFileIsLikeAMap(t *testing.T) {
 				before := maps.Clone(rows)
 				c.Archive(func(_ uint64, id PageID) ([]byte, error) { return bytes.Clone(before[id]), nil })
 				if saved {
-					c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) })
+					c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) },
+						func(id PageID, tail []byte) { rows[id] = slices.Concat(rows[id], tail) })
 					maps.DeleteFunc(rows, func(_ PageID, page []byte) bool { return page == nil })
 					stored := newPool(func() bool { return true }).Open(1).Pin()
 					version{stored, then}.check(t, rng)
@@ -165,7 +168,7 @@ func TestSlowReaderKeepsNoSavedPages(t *testing.T) {
 		f.Commit(w)
 		c := f.Checkpoint()
 		c.Archive(source(maps.Clone(rows)))
-		c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) })
+		c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) }, nil)
 		f.EndCheckpoint(c, true)
 	}
 	rewrite("a")
@@ -198,13 +201,17 @@ func FuzzDecodePage(f *testing.F) {
 		}
 		tree.Set(fmt.Sprint(i), []byte("v"))
 	}
+	f.Add([]byte("\x01\x00\x01\x00a" + "\x01\x01\x01bv" + "\x02\x01\x00a"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		p, err := decodePage(b)
 		if err != nil {
 			return
 		}
-		if !bytes.Equal(appendPage(nil, p), b) {
+		if p.tail == nil && !bytes.Equal(appendPage(nil, p), b) {
 			t.Fatal("the page encodes differently")
+		}
+		if again, err := decodePage(appendPage(nil, p)); err != nil || again.live != p.live {
+			t.Fatal("the page does not survive being stored whole:", err)
 		}
 		for i := range p.slots {
 			if at, found := p.search(p.key(i)); !found || at != i {

@@ -31,6 +31,9 @@ func (t *Tree) set(key string, value []byte, way *position) {
 			p.insert(i, key, value)
 			t.grown += p.size()
 			addCount(path, 1)
+			if p.tail != nil {
+				t.extendTail(p, tailSet, key, value)
+			}
 			return
 		}
 		t.splitLeaf(path, p, i, key, size)
@@ -47,6 +50,9 @@ func (t *Tree) delete(key string, way *position) {
 		return
 	}
 	t.removeEntry(path, p, i)
+	if p.tail != nil {
+		t.extendTail(p, tailDelete, key, nil)
+	}
 	switch {
 	case len(path) == 0:
 	case len(p.slots) == 0:
@@ -95,12 +101,21 @@ func (t *Tree) own(at **node) *page {
 	n := *at
 	p := t.load(n)
 	if n.owner == t.version {
+		if resident := n.page.Load(); resident != p { // only its tail was in memory, and the cache is full
+			n.page.Store(p)
+			t.grown += p.size() - resident.size()
+			t.tailed = append(t.tailed, n)
+		}
 		return p
 	}
-	t.replaced = append(t.replaced, original{n, p})
-	p = p.clone()
-	*at = t.newNode(n.id, p)
-	return p
+	out := p.clone()
+	out.tail = t.tailOfCopy(n, p)
+	*at = t.newNode(n.id, out)
+	t.replaced = append(t.replaced, original{node: n, page: p, tailed: out.tail != nil})
+	if out.tail != nil {
+		t.tailed = append(t.tailed, *at)
+	}
+	return out
 }
 
 func (t *Tree) newNode(id PageID, p *page) *node {
@@ -121,8 +136,9 @@ func (t *Tree) newID() PageID {
 // sequence at either end starts an empty leaf instead, which leaves the pages of lists and streams full. So does a
 // large entry, after a split at its position.
 func (t *Tree) splitLeaf(path []level, p *page, i int, key string, size int) {
+	t.dropTail(p)
 	n := len(p.slots)
-	sequential := (i == n && p.inserted == n) || (i == 0 && p.inserted == 1)
+	sequential := (i == n && int(p.inserted) == n) || (i == 0 && p.inserted == 1)
 	at := n / 2
 	if sequential || n == 1 || size > maxBytes/2 {
 		at = i
@@ -183,6 +199,7 @@ func (t *Tree) merge(path []level, p *page) {
 		return
 	}
 	to := t.own(&neighbor.node)
+	t.dropTail(to)
 	t.grown -= to.size()
 	to.compact(p.live)
 	start, _ := to.search(p.key(0))
@@ -200,6 +217,7 @@ func (t *Tree) merge(path []level, p *page) {
 func (t *Tree) unlink(path []level) {
 	parent := path[len(path)-1]
 	gone := parent.children[parent.at].node
+	t.dropTail(gone.page.Load())
 	t.grown -= gone.page.Load().size()
 	t.freed = append(t.freed, gone.id)
 	if len(parent.children) == 1 { // never the root
@@ -215,6 +233,7 @@ func (t *Tree) unlink(path []level) {
 		t.grown -= root.size()
 		t.root = root.children[0].node
 		root = t.own(&t.root)
+		t.dropTail(root)
 		t.freed = append(t.freed, t.root.id)
 		t.root.id = rootID
 	}

@@ -43,6 +43,13 @@ func (in *Ingest) Set(key, value []byte) {
 	}
 }
 
+// Extend appends bytes to a row without reading it: Pebble's default merge operator concatenates.
+func (in *Ingest) Extend(key, more []byte) {
+	if len(more) > 0 && in.prepare(key, len(more)) {
+		in.err = in.table.Merge(key, more)
+	}
+}
+
 // Delete removes a row.
 func (in *Ingest) Delete(key []byte) {
 	if in.prepare(key, 0) {

@@ -1,6 +1,8 @@
 package disk
 
 import (
+	"errors"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/kindredkv/kindred/internal/mem"
@@ -60,19 +62,17 @@ func (s *Snapshot) Scan(first, end []byte, visit func(key, value []byte) bool) e
 func (s *Snapshot) Close() error { return s.rows.Close() }
 
 func get(from pebble.Reader, buf, key []byte) ([]byte, error) {
-	iter, err := from.NewIter(nil)
-	if err != nil {
+	value, closer, err := from.Get(key)
+	switch {
+	case errors.Is(err, pebble.ErrNotFound):
+		return nil, nil
+	case err != nil:
 		return nil, err
-	}
-	if !iter.SeekPrefixGE(key) {
-		return nil, iter.Close()
-	}
-	if buf == nil {
+	case buf == nil:
 		buf = []byte{}
 	}
-	value, _ := iter.ValueAndErr() // Close returns the error
 	buf = mem.Append(buf, value)
-	if err := iter.Close(); err != nil {
+	if err := closer.Close(); err != nil {
 		return nil, err
 	}
 	return buf, nil

@@ -205,7 +205,7 @@ func (d *dataset) applyRepair(slot object.Slot, encoded []byte, sequence uint64)
 
 func (d *dataset) applyClear() {
 	next := d.db.newDataset(d.generation + 1)
-	next.pool.Dirtied.Store(d.pool.Dirtied.Load())
+	next.pool.Dirtied.Set(&d.pool.Dirtied)
 	d.cleared = true
 	d.db.multiKey.Add(1)
 	if d.db.disk != nil {

@@ -21,7 +21,7 @@ import (
 type checkpoint struct {
 	*dataset
 	manifest  manifest
-	dirtied   int64
+	dirtied   btree.Changes
 	groups    []dirtyGroup
 	trees     []*tree
 	treesDone int
@@ -82,7 +82,7 @@ func (db *DB) Checkpoint() error {
 	}
 
 	all.logged.Store(uint64(c.manifest.position))
-	all.dirtied.Store(c.dirtied)
+	all.dirtied.Set(&c.dirtied)
 	all.garbage.Store(len(c.manifest.dropped)+len(all.archives) > 0 || all.oldest < c.generation)
 	c.sealSnapshots()
 	db.log.Truncate(c.manifest.position)
@@ -95,7 +95,8 @@ func (db *DB) Checkpoint() error {
 func (db *DB) beginCheckpoint() *checkpoint {
 	d := db.lockBetweenCommits(db.allLatches())
 	defer d.unlock(db.allLatches())
-	c := &checkpoint{dataset: d, dirtied: d.pool.Dirtied.Load(), snapshots: slices.Clone(d.snapshots)}
+	c := &checkpoint{dataset: d, snapshots: slices.Clone(d.snapshots)}
+	c.dirtied.Set(&d.pool.Dirtied)
 	c.manifest = manifest{generation: d.generation, position: db.log.End()}
 	for _, p := range d.partitions {
 		p.logged = loggedPut{} // replay starts after it
@@ -190,7 +191,9 @@ func (c *checkpoint) writeTree(t *tree) {
 	if version != nil {
 		c.takenTrees = append(c.takenTrees, takenTree{t, version})
 		c.archivePages(version)
-		version.Write(func(id btree.PageID, page []byte) { c.put(c.pageRow(c.row[:0], t.id, id), page) })
+		version.Write(
+			func(id btree.PageID, page []byte) { c.put(c.pageRow(c.row[:0], t.id, id), page) },
+			func(id btree.PageID, tail []byte) { c.ingest.Extend(c.pageRow(c.row[:0], t.id, id), tail) })
 	}
 }
 

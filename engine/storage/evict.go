@@ -37,6 +37,9 @@ func (db *DB) admit() bool {
 	return excess < limit/32
 }
 
+// shortOfMemory reports whether little of the cache is free.
+func (d *dataset) shortOfMemory() bool { return d.pool.Resident.Load() >= d.db.cacheBytes.Load()/8*7 }
+
 // evictPause is how long eviction waits when everything in memory is unsaved or in use.
 const evictPause = 20 * time.Millisecond
 

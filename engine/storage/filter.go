@@ -111,7 +111,7 @@ func (d *dataset) warm() bool {
 	if saves != d.saves.Load() {
 		return true
 	}
-	loads := d.pool.Resident.Load() < d.db.cacheBytes.Load()/8*7
+	loads := !d.shortOfMemory()
 	for i := range c.rows {
 		switch r := &c.rows[i]; {
 		case p.table.Get(&r.key) != nil:

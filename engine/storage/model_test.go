@@ -90,13 +90,14 @@ func read(t *testing.T, from source) (c content, f fingerprint) {
 
 // model makes random commits, and knows what the store must hold.
 type model struct {
-	t        *testing.T
-	rng      *rand.Rand
-	db       *DB
-	want     content
-	sum      fingerprint
-	lastTree TreeID
-	run      int // how many more commits change only the same tree
+	t         *testing.T
+	rng       *rand.Rand
+	db        *DB
+	want      content
+	sum       fingerprint
+	lastTree  TreeID
+	scattered bool // commits make small changes to one tree that exceeds the cache
+	run       int  // how many more commits change only the same tree
 }
 
 func (m *model) set(key, entry, value string) {
@@ -108,6 +109,9 @@ func (m *model) set(key, entry, value string) {
 }
 
 func (m *model) value() string {
+	if m.scattered {
+		return fmt.Sprintf("%060d", m.rng.Uint32())
+	}
 	return fmt.Sprint(m.rng.Uint32(), strings.Repeat("v", m.rng.IntN(1<<m.rng.IntN(14))))
 }
 
@@ -118,8 +122,8 @@ func (m *model) commit() {
 		return
 	}
 	b := m.db.NewBatch()
-	if m.run > 0 {
-		m.run--
+	if m.run > 0 || m.scattered {
+		m.run = max(m.run-1, 0)
 		m.change(&b, "tree0", true)
 		must(m.t, b.Commit())
 		return
@@ -146,7 +150,7 @@ func (m *model) change(b *Batch, name string, withTree bool) {
 	}
 	var value []byte
 	switch id := TreeOf(old.Value); {
-	case m.rng.IntN(10) == 0:
+	case !m.scattered && m.rng.IntN(10) == 0:
 		for entry := range m.want[name] {
 			m.set(name, entry, "")
 		}
@@ -174,8 +178,12 @@ func (m *model) changeTree(b *Batch, key *Key, old Record) TreeID {
 		b.AdoptTree(key.Slot(), id)
 	}
 	b.EditTree(key.Slot(), id)
+	entries := 100
+	if m.scattered {
+		entries = 10_000
+	}
 	for deletes, n := m.rng.IntN(4) == 0, m.rng.IntN(40)>>min(m.run, 4); n > 0; n-- {
-		entry, value := fmt.Sprint(m.rng.IntN(100)), ""
+		entry, value := fmt.Sprint(m.rng.IntN(entries)), ""
 		if deletes {
 			b.Delete(entry)
 		} else {
@@ -220,8 +228,15 @@ func checkDerived(t *testing.T, db *DB, c content) {
 
 // The power fails at a random disk operation, usually amid a checkpoint. Recovery ends exactly after some commit, and
 // not before the last sync.
-func TestRecoveryEndsAfterACommit(t *testing.T) {
-	m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 0)), lastTree: IndexTree}
+func TestRecoveryEndsAfterACommit(t *testing.T) { withModels(t, checkRecovery) }
+
+func withModels(t *testing.T, check func(t *testing.T, scattered bool)) {
+	t.Run("records and trees", func(t *testing.T) { check(t, false) })
+	t.Run("one large tree", func(t *testing.T) { check(t, true) })
+}
+
+func checkRecovery(t *testing.T, scattered bool) {
+	m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 0)), lastTree: IndexTree, scattered: scattered}
 	fs, allowed := disktest.NewCrashable(), map[fingerprint]bool{0: true}
 	for round := range testkit.Rounds(40, 1000) {
 		var left atomic.Int32
@@ -258,10 +273,12 @@ func TestRecoveryEndsAfterACommit(t *testing.T) {
 }
 
 // Snapshots keep their content while the store is written, saved, evicted and cleared.
-func TestSnapshotsDoNotChange(t *testing.T) {
+func TestSnapshotsDoNotChange(t *testing.T) { withModels(t, checkSnapshots) }
+
+func checkSnapshots(t *testing.T, scattered bool) {
 	for _, fs := range []disk.FS{nil, disktest.New()} {
 		m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 1)), want: content{}, lastTree: IndexTree}
-		m.db = open(t, fs, 2)
+		m.db, m.scattered = open(t, fs, 2), scattered
 		for round := range testkit.Rounds(20, 500) {
 			snapshot, want := m.db.Snapshot(nil), m.sum
 			check := func() {

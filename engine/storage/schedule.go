@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 )
 
@@ -21,7 +22,7 @@ type checkpointer struct {
 
 	// The log's position and btree.Pool.Dirtied at the start of the last complete checkpoint.
 	logged  atomic.Uint64
-	dirtied atomic.Int64
+	dirtied btree.Changes
 
 	running  sync.Mutex // held during a checkpoint; guards the two fields below
 	archives []*archive
@@ -99,6 +100,8 @@ func (db *DB) NoteRemoved(bytes int64) { db.checkpoints.removed.Add(bytes) }
 const (
 	// dirtyShare limits unsaved data, which cannot be evicted, to a share of the cache, but not below minDirty.
 	dirtyShare, minDirty = 4, 1 << 20
+	// tailLogBytes is the length of log that takes about as long to replay as a leaf takes to read.
+	tailLogBytes = 2 << 10
 	// A checkpoint is due at a lag of 1. Writers pause from slowLag on, up to maxPause per group commit, and wait for
 	// the checkpoint at stopLag.
 	slowLag, stopLag = 1.5, 2.5
@@ -106,13 +109,16 @@ const (
 )
 
 // lag returns how much was written since the last checkpoint, relative to the limits on the log and on unsaved data.
+// Inner pages have an allowance of their own: random writes change all of them, and they stay in memory in any case.
 func (db *DB) lag() float64 {
 	c := &db.checkpoints
 	start := c.position()
 	logged := int64(db.log.End() - start)
-	dirty := logged + db.data.Load().pool.Dirtied.Load() - c.dirtied.Load()
-	return max(float64(logged)/float64(db.options.CheckpointBytes),
-		float64(dirty)/float64(max(db.cacheBytes.Load()/dirtyShare, minDirty)))
+	now, then := &db.data.Load().pool.Dirtied, &c.dirtied
+	replay := logged + (now.Tails.Load()-then.Tails.Load())*tailLogBytes
+	limit := max(db.cacheBytes.Load()/dirtyShare, minDirty)
+	dirty := logged + now.Leaves.Load() - then.Leaves.Load() + max(0, now.Inner.Load()-then.Inner.Load()-limit*3/2)
+	return max(float64(replay)/float64(db.options.CheckpointBytes), float64(dirty)/float64(limit))
 }
 
 // Throttle starts the background work that commits have caused, and delays the caller if checkpoints lag.
