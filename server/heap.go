@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/server/config"
 )
 
@@ -25,8 +26,18 @@ func heapLimit(c *config.Config) int64 {
 	return totalMemory() / 100 * heapShare
 }
 
+// outsideHeap returns the part of maxmemory that Go's runtime cannot count: blocks from malloc, its fragmentation and
+// the larger program.
+func outsideHeap(c *config.Config) int64 {
+	if blocksOnHeap || c.Dir == "" {
+		return 0
+	}
+	return blockCacheBytes(c) + readHeadroom(c)
+}
+
 // heap manages the runtime's memory limit and returns unused memory to the OS.
 type heap struct {
+	config  atomic.Pointer[config.Config]
 	limit   atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
 	set     int64        // the limit last passed to the runtime
 	floor   int64        // see heapStats.floor
@@ -57,16 +68,18 @@ func readHeap() heapStats {
 	}
 }
 
-// manageHeap starts managing the heap. data returns how many bytes of data the store keeps in memory.
-func manageHeap(data func() int64) *heap {
+// manageHeap starts managing the heap of a store's process.
+func manageHeap(store *engine.Store, c *config.Config) *heap {
 	h := &heap{stop: make(chan struct{})}
+	h.bound(c)
 	go h.run()
-	go h.followData(data)
+	go h.followData(store)
 	return h
 }
 
 // bound sets the limit from a configuration, unless GOMEMLIMIT is set.
 func (h *heap) bound(c *config.Config) {
+	h.config.Store(c)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		h.limit.Store(heapLimit(c))
 	}
@@ -148,8 +161,8 @@ func gcPercent(live, data int64) int {
 }
 
 // pace sets the GC percentage, unless GOGC is set. That stops the world, so small changes are ignored.
-func (h *heap) pace(data int64) {
-	percent := gcPercent(readHeap().live, data)
+func (h *heap) pace(live, data int64) {
+	percent := gcPercent(live, data)
 	if os.Getenv("GOGC") == "" && (percent > h.percent*5/4 || percent < h.percent*4/5) {
 		debug.SetGCPercent(percent)
 		h.percent = percent

@@ -2,6 +2,5 @@
 
 package server
 
-import "github.com/kindredkv/kindred/server/config"
-
-func outsideHeap(*config.Config) int64 { return 0 }
+// blocksOnHeap means that Pebble's block cache is part of Go's heap.
+const blocksOnHeap = true

@@ -3,27 +3,50 @@ package server
 import (
 	"runtime/debug"
 	"time"
+
+	"github.com/kindredkv/kindred/engine"
 )
 
 const shrinkInterval = 100 * time.Millisecond
 
-// followData paces the collector, and returns memory to the system when the store has lost most of its data, as by
-// FLUSHALL. The runtime would keep it until the next collection, which is far off in a process that has become idle.
-func (h *heap) followData(data func() int64) {
+// followData paces the collector and sizes the cache. It also returns memory when the store has lost most of its data,
+// as by FLUSHALL. The runtime would keep that until the next collection, which is far off in an idle process.
+func (h *heap) followData(store *engine.Store) {
 	ticker := time.NewTicker(shrinkInterval)
 	defer ticker.Stop()
 	var s shrinking
+	var rest remainder
 	for {
 		select {
 		case <-h.stop:
 			return
 		case <-ticker.C:
 		}
-		h.pace(data())
-		if s.observe(data()) {
+		live, data := readHeap().live, store.DataInMemory()
+		h.pace(live, data)
+		if c, other := h.config.Load(), rest.observe(live, data); c.MaxMemory > 0 {
+			store.SetCacheBytes(cacheBeside(c, other))
+		}
+		if s.observe(data) {
 			debug.FreeOSMemory()
 		}
 	}
+}
+
+// remainder estimates the part of the live heap that is not the store's data.
+type remainder struct {
+	live, bytes int64 // as of the last collection
+	data        int64 // the peak since then
+}
+
+// observe takes a sample and returns the estimate. A collection may count data that was freed while it ran. The peak is
+// subtracted, or each eviction would call for another.
+func (r *remainder) observe(live, data int64) int64 {
+	r.data = max(r.data, data)
+	if live != r.live {
+		*r = remainder{live: live, bytes: live - r.data, data: data}
+	}
+	return r.bytes
 }
 
 // shrinking decides when to return memory, from one sample of the size of the data in each shrinkInterval.

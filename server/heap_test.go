@@ -1,6 +1,10 @@
 package server
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kindredkv/kindred/server/config"
+)
 
 func TestHeadroomOfTheCollector(t *testing.T) {
 	for _, c := range []struct {
@@ -38,6 +42,42 @@ func TestTheLimitYieldsToFragmentation(t *testing.T) {
 		now := heapStats{live: 40 << 20, used: c.used << 20, allocated: c.allocated << 20, cycles: c.cycles}
 		if got := now.floor(heapStats{}, c.floor<<20) >> 20; got != c.want {
 			t.Errorf("%s: %d MiB, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestTheCacheYieldsToOtherMemory(t *testing.T) {
+	c := &config.Config{MaxMemory: 256 << 20}
+	usual := int64(heapOverhead)
+	if blocksOnHeap {
+		usual += 72 << 20
+	}
+	var rest remainder
+	for _, step := range []struct {
+		name             string
+		live, data, want int64 // MiB; live is without the usual overhead
+	}{
+		{"only data", 138, 138, 138},
+		{"a backlog has filled", 168, 138, 108},
+		{"evicted, but not yet collected", 168, 108, 108},
+		{"a collection that began before the eviction", 167, 108, 109},
+		{"the next collection", 139, 109, 108},
+		{"a huge value", 900, 108, 69},
+		{"only data again", 69, 69, 138},
+	} {
+		if got := cacheBeside(c, rest.observe(usual+step.live<<20, step.data<<20)) >> 20; got != step.want {
+			t.Errorf("%s: %d MiB, want %d", step.name, got, step.want)
+		}
+	}
+}
+
+func TestTheDefaultBacklogFitsMaxmemory(t *testing.T) {
+	for _, c := range []struct{ maxmemory, configured, want int64 }{
+		{0, 32, 32}, {1024, 32, 32}, {64, 32, 4}, {64, 20, 20}, {64, 0, 0},
+	} {
+		got := backlogBytes(&config.Config{MaxMemory: c.maxmemory << 20, ReplBacklogSize: c.configured << 20})
+		if got != c.want<<20 {
+			t.Errorf("%+v MiB: got %d bytes", c, got)
 		}
 	}
 }

@@ -259,7 +259,7 @@ func (n *Node) apply(c *config.Config) {
 		n.store.SetHintBound(c.HintMaxBytes)
 	}
 	if n.cluster != nil {
-		n.cluster.SetBacklog(c.ReplBacklogSize)
+		n.cluster.SetBacklog(backlogBytes(c))
 	}
 	if n.clients != nil {
 		n.clients.SetLimits(n.limits(c))
@@ -350,7 +350,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Removed:        func() { n.leave(nil) },
 		OtherCluster:   func() { n.leave(n.explainJoin(c, membership.ErrOtherCluster)) },
 		Duplicate:      n.leave,
-		Backlog:        c.ReplBacklogSize,
+		Backlog:        backlogBytes(c),
 		Hints: func() cluster.HintSettings {
 			c := n.live.Config()
 			return cluster.HintSettings{Rate: c.HintRate, MaxAge: c.HintMaxAge}

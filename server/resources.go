@@ -53,16 +53,36 @@ func dataBytes(c *config.Config) int64 {
 // blockCacheBytes returns the size of Pebble's block cache, or 0 for the default.
 func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
 
+// readHeadroom returns the collector's additional headroom on disk, where each read leaves a block as garbage.
+func readHeadroom(c *config.Config) int64 { return min(c.MaxMemory/4, minHeadroom) }
+
 // cacheBytes returns how much data a store on disk keeps in memory.
 func cacheBytes(c *config.Config) int64 {
 	if c.MaxMemory > 0 {
-		// Each read from disk leaves a block as garbage, so the collector needs more headroom.
-		return dataBytes(c) - blockCacheBytes(c) - min(c.MaxMemory/4, minHeadroom)
+		return dataBytes(c) - blockCacheBytes(c) - readHeadroom(c)
 	}
 	if total := totalMemory(); total > 0 {
 		return total / cacheShare
 	}
 	return defaultCache
+}
+
+// cacheBeside is cacheBytes while the heap holds so many other bytes. The cache yields up to half of its size to
+// whatever grows with the load: request ids, backlogs, votes and the buffers of clients.
+func cacheBeside(c *config.Config, other int64) int64 {
+	excess := other - heapOverhead
+	if blocksOnHeap {
+		excess -= blockCacheBytes(c) / 8 * 9 // the allocator rounds blocks up
+	}
+	return cacheBytes(c) - min(max(excess, 0), cacheBytes(c)/2)
+}
+
+// backlogBytes returns repl-backlog-size. Its default is lowered to fit a small maxmemory.
+func backlogBytes(c *config.Config) int64 {
+	if c.MaxMemory > 0 && c.ReplBacklogSize == config.Default().ReplBacklogSize {
+		return min(c.ReplBacklogSize, c.MaxMemory/16)
+	}
+	return c.ReplBacklogSize
 }
 
 // totalMemory returns the lower of the machine's memory and the cgroup limit, or 0 if unknown.

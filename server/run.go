@@ -76,9 +76,8 @@ func (p *process) run() (again bool, err error) {
 		return false, err
 	}
 	c := &p.loaded.Config
-	memory := manageHeap(n.store.DataInMemory)
+	memory := manageHeap(n.store, c)
 	defer memory.close()
-	memory.bound(c)
 	spare := spareProcessor{}
 	defer spare.set(false)
 	spare.set(syncsVotes(c))

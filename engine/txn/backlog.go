@@ -3,6 +3,7 @@ package txn
 import (
 	"slices"
 	"sync"
+	"unsafe"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -28,8 +29,9 @@ type Backlog struct {
 }
 
 type segment struct {
-	data []byte
-	keys []*history // those with changes in it
+	data    []byte
+	changes int64
+	keys    []*history // those with changes in it
 }
 
 // history is the changes of one key, oldest first.
@@ -45,6 +47,8 @@ type change struct {
 	segment      uint64
 	offset, size uint32
 }
+
+const changeBytes = int64(unsafe.Sizeof(change{}))
 
 // NewBacklog returns an empty log of at most bound bytes; 0 keeps nothing.
 func NewBacklog(bound int64) *Backlog { return &Backlog{bound: bound, keys: map[object.Key]*history{}} }
@@ -104,6 +108,8 @@ func (l *Backlog) add(e *BacklogEntry) {
 	}
 	h.changes = append(h.changes, change{e.Dot, number, uint32(len(s.data)), uint32(len(e.Delta))})
 	s.data = append(s.data, e.Delta...)
+	s.changes++
+	l.size += changeBytes
 }
 
 func (l *Backlog) segmentSize() int { return int(min(max(l.bound/8, minSegment), maxSegment)) }
@@ -133,7 +139,7 @@ func (l *Backlog) trim() {
 		l.segments[0] = nil
 		l.segments = l.segments[1:]
 		l.first++
-		l.size -= int64(cap(s.data))
+		l.size -= int64(cap(s.data)) + s.changes*changeBytes
 	}
 }
 
