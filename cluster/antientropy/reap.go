@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
@@ -25,6 +29,8 @@ import (
 //
 // An unreachable node aborts any phase. If phase 4 is interrupted, anti-entropy restores the tombstone from the nodes
 // that still hold it, and it is reaped later.
+//
+// Many batches are in phase 2 at once. Otherwise its seconds would limit reaping to a fraction of the rate of deletes.
 const (
 	// reapPause is the default of Options.ReapPause.
 	reapPause = 5 * time.Second
@@ -34,15 +40,21 @@ const (
 	// forgetTries is the number of attempts to send kindForget to a node, forgetPause apart.
 	forgetTries = 3
 	forgetPause = time.Second
+	// waitingBytes limits the memory of the batches between phases 1 and 4.
+	waitingBytes = 32 << 20
 	// recordCost is the approximate cost of scanning a record, in bytes charged to the throttle.
 	recordCost = 64
 )
 
-// reapLoop reaps tombstones until ctx ends.
+// reapLoop reaps tombstones until ctx ends. It pauses between passes unless there are many.
 func (r *Repairer) reapLoop(ctx context.Context) {
-	for throttle.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.limiter.Wait(ctx) == nil {
+	for pause := r.jittered(r.o.ReapPause); throttle.Sleep(ctx, pause) == nil && r.limiter.Wait(ctx) == nil; {
+		before := r.stats.reaped.Load()
 		if err := r.reapAll(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Debug("reaping was aborted", "error", err)
+		}
+		if pause = 0; r.stats.reaped.Load()-before < tombstonesAtOnce {
+			pause = r.jittered(r.o.ReapPause)
 		}
 	}
 }
@@ -53,21 +65,28 @@ type reapPass struct {
 	table *ring.Table
 	nodes []ring.NodeID // all other nodes
 	from  engine.Cursor
-	held  [reasons]int64
+	held  [reasons]atomic.Int64
+
+	batches errgroup.Group      // those past phase 1
+	room    *semaphore.Weighted // of waitingBytes
+	ending  *semaphore.Weighted // one batch at a time is in phases 3 and 4
 }
 
 // reapAll makes one pass over the tombstones. Stats reports those held back until the next pass.
 func (r *Repairer) reapAll(ctx context.Context) error {
-	w := &reapPass{r: r, table: r.o.Ring()}
+	w := &reapPass{
+		r: r, table: r.o.Ring(), room: semaphore.NewWeighted(waitingBytes), ending: semaphore.NewWeighted(1),
+	}
 	for _, n := range w.table.Nodes() {
 		if n.ID != r.o.Self {
 			w.nodes = append(w.nodes, n.ID)
 		}
 	}
-	slots := w.slots()
-	err := w.reapSlots(ctx, slots)
+	err := errors.Join(w.reapSlots(ctx, w.slots()), w.batches.Wait())
 	r.mu.Lock()
-	r.held = w.held
+	for reason := range r.held {
+		r.held[reason] = w.held[reason].Load()
+	}
 	r.mu.Unlock()
 	return err
 }
@@ -85,7 +104,7 @@ func (w *reapPass) slots() *engine.SlotSet {
 
 func (w *reapPass) reapSlots(ctx context.Context, slots *engine.SlotSet) error {
 	if reason, ok := w.blocked(); ok {
-		w.held[reason] += w.r.o.Store.Tombstones(slots)
+		w.held[reason].Add(w.r.o.Store.Tombstones(slots))
 		return nil
 	}
 	for more := true; more; {
@@ -122,6 +141,7 @@ func (w *reapPass) blocked() (Reason, bool) {
 func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
 	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
 	records, names := 0, 0
+	var kept mem.Strings
 	err = w.r.o.Store.Scan(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes) && p != w.from {
 			w.from, more = p, true
@@ -132,10 +152,11 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 		switch {
 		case !o.Tombstone():
 		case w.r.o.Without&RuleLate == 0 && o.Context.Newest().Milliseconds() > young:
-			w.held[HeldYoung]++
+			w.held[HeldYoung].Add(1)
 		case w.r.o.Regions != nil && !w.r.o.Regions.MayReap(key, o.Context.Newest()):
-			w.held[HeldDown]++
+			w.held[HeldDown].Add(1)
 		case len(items) < tombstonesAtOnce:
+			key.Name = kept.Of([]byte(key.Name)) // it shares memory with the names of live keys
 			items = append(items, item{key, o.Context.Digest()})
 			names += len(key.Name)
 		}
@@ -145,46 +166,79 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 	return items, more, err
 }
 
-// reap takes a batch of tombstones through the four phases.
-func (w *reapPass) reap(ctx context.Context, items []item) error {
-	returned := w.r.returned.Load()
-	before, err := w.poll(ctx, items)
-	if err != nil {
+// reapBatch is the tombstones on which all nodes have agreed in phase 1.
+type reapBatch struct {
+	items    []item
+	votes    []*vote
+	indices  []int     // of the items in the votes
+	due      time.Time // the end of phase 2
+	returned uint64    // Repairer.returned before phase 1
+}
+
+// reap takes a batch of tombstones through phase 1, and starts the others.
+func (w *reapPass) reap(ctx context.Context, items []item) (err error) {
+	b := &reapBatch{returned: w.r.returned.Load()}
+	if b.votes, err = w.poll(ctx, items); err != nil {
 		return w.holdAll(items, err)
 	}
-	agreed, indices := w.agreed(items, before)
-	if len(agreed) == 0 {
+	b.due = time.Now().Add(maxAgeFactor * oldestOf(b.votes))
+	if b.items, b.indices = w.agreed(items, b.votes); len(b.items) == 0 {
 		return nil
 	}
-	if w.r.o.Without&RuleLate == 0 {
-		polled := time.Now()
-		confirmed := w.askRegions(ctx, agreed)
-		if err := throttle.Sleep(ctx, maxAgeFactor*oldestOf(before)-time.Since(polled)); err != nil {
-			return err
-		}
-		after, err := w.poll(ctx, agreed)
-		if err != nil {
-			return w.holdAll(agreed, err)
-		}
-		var last []item
-		for i := range agreed {
-			held, ok := verdict(after, i, w.r.o.Without)
-			switch {
-			case !ok:
-				w.held[held]++
-			case !steady(before, after, indices[i], i) || !confirmed[i]:
-				w.held[HeldDiffers]++
-			default:
-				last = append(last, agreed[i])
-			}
-		}
-		agreed = last
+	size := min(batchBytes(items, len(b.votes)), waitingBytes)
+	if err := w.room.Acquire(ctx, size); err != nil {
+		return err
 	}
-	if reason, ok := w.blocked(); ok || w.r.returned.Load() != returned {
-		w.held[reason] += int64(len(agreed)) // a reconnect counts as HeldDown, the zero Reason
+	w.batches.Go(func() error {
+		defer w.room.Release(size)
+		return w.finish(ctx, b)
+	})
+	return nil
+}
+
+// batchBytes returns about the memory of a reapBatch.
+func batchBytes(items []item, nodes int) (n int64) {
+	const itemBytes, stateBytes = 40, 16
+	for _, i := range items {
+		n += int64(itemBytes + len(i.key.Name) + nodes*stateBytes)
+	}
+	return n
+}
+
+// finish takes a batch through phases 2 to 4.
+func (w *reapPass) finish(ctx context.Context, b *reapBatch) error {
+	if w.r.o.Without&RuleLate != 0 {
+		return w.forget(ctx, b.items)
+	}
+	confirmed := w.askRegions(ctx, b.items)
+	if err := throttle.Sleep(ctx, time.Until(b.due)); err != nil {
+		return err
+	}
+	if err := w.ending.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer w.ending.Release(1)
+	after, err := w.poll(ctx, b.items)
+	if err != nil {
+		return w.holdAll(b.items, err)
+	}
+	var last []item
+	for i := range b.items {
+		held, ok := verdict(after, i, w.r.o.Without)
+		switch {
+		case !ok:
+			w.held[held].Add(1)
+		case !steady(b.votes, after, b.indices[i], i) || !confirmed[i]:
+			w.held[HeldDiffers].Add(1)
+		default:
+			last = append(last, b.items[i])
+		}
+	}
+	if reason, ok := w.blocked(); ok || w.r.returned.Load() != b.returned {
+		w.held[reason].Add(int64(len(last))) // a reconnect counts as HeldDown, the zero Reason
 		return nil
 	}
-	return w.forget(ctx, agreed)
+	return w.forget(ctx, last)
 }
 
 // askRegions reports for each tombstone whether the other regions agree.
@@ -205,7 +259,7 @@ func (w *reapPass) holdAll(items []item, err error) error {
 	if errors.Is(err, ErrNotShared) {
 		reason = HeldChanging
 	}
-	w.held[reason] += int64(len(items))
+	w.held[reason].Add(int64(len(items)))
 	return err
 }
 
@@ -214,7 +268,7 @@ func (w *reapPass) agreed(items []item, votes []*vote) (out []item, indices []in
 	for i := range items {
 		held, ok := verdict(votes, i, w.r.o.Without)
 		if !ok {
-			w.held[held]++
+			w.held[held].Add(1)
 			continue
 		}
 		out, indices = append(out, items[i]), append(indices, i)
@@ -294,84 +348,4 @@ func (w *reapPass) forget(ctx context.Context, items []item) error {
 	reaped, err := w.r.forget(items)
 	w.r.stats.reaped.Add(uint64(reaped))
 	return err
-}
-
-// serveAgree responds with this node's state of each tombstone, after syncing that state to disk.
-func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
-	version, items, err := decodeAgreeRequest(payload)
-	if err != nil {
-		return nil, err
-	}
-	table := r.o.Ring()
-	if table.Version() != version || table.Changing() {
-		return nil, ErrNotShared
-	}
-	o := &vote{oldest: min(r.o.Settings().Oldest, maxOldest)}
-	for _, i := range items {
-		slot := i.key.Slot()
-		changed := r.o.Store.Changed(slot)
-		own, err := r.o.Store.Peek(i.key)
-		s := state{state: agreeDiffers}
-		switch {
-		case err != nil:
-			return nil, err
-		case r.o.Hints(i.key):
-			s.state = agreeHints
-		case i.isTombstone(own):
-			s.state = agreeHolds
-		case own == nil && !slices.Contains(table.Primaries(slot), r.o.Self):
-			s = state{agreeNothing, changed}
-		}
-		o.states = append(o.states, s)
-	}
-	mark := r.o.Store.SyncMark()
-	if !r.o.Store.Synced(mark) && r.o.Without&RuleSynced == 0 {
-		if err := r.o.Store.Sync(); err != nil {
-			return nil, fmt.Errorf("sync: %w", err)
-		}
-	}
-	return o.append(nil), nil
-}
-
-// serveForget erases tombstones on which all nodes have agreed.
-func (r *Repairer) serveForget(payload []byte) ([]byte, error) {
-	items, err := decodeItems(payload, tombstonesAtOnce)
-	if err == nil {
-		_, err = r.forget(items)
-	}
-	return nil, err
-}
-
-// Run erases the tombstone if it is unchanged.
-func (f *forgetTxn) Run(access *engine.Access) {
-	if f.isTombstone(access.Raw(f.key)) {
-		access.Reap(f.key)
-	}
-}
-
-// forget erases the tombstones that this store still has, and returns their number.
-func (r *Repairer) forget(items []item) (forgot int, err error) {
-	return forgetAll(r.o.Store, items, func(i item) engine.Func { return &forgetTxn{i} })
-}
-
-// forgetAll runs for each item a txn function that may erase its key, and returns the number of erased keys.
-func forgetAll(store *engine.Store, items []item, fn func(item) engine.Func) (forgot int, err error) {
-	tasks := make([]*engine.Task, len(items))
-	for i := range items {
-		tasks[i] = &engine.Task{Slot: items[i].key.Slot(), Func: fn(items[i])}
-	}
-	done := make(chan struct{})
-	if !store.Do(tasks, func() { close(done) }) {
-		<-done
-	}
-	for _, t := range tasks {
-		if t.Err != nil {
-			return forgot, t.Err
-		}
-		forgot += len(t.Changes)
-	}
-	if forgot > 0 {
-		mutant.Reach(mutant.AfterForget, uint64(store.Node()))
-	}
-	return forgot, nil
 }

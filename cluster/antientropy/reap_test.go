@@ -87,6 +87,26 @@ func TestReaping(t *testing.T) {
 	})
 }
 
+// The batches of a pass share the wait for old messages, so that reaping keeps up with deletes.
+func TestManyTombstonesWaitOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newHarness(t, 3, false)
+		first, _, _ := w.coordinator("{k}")
+		for i := range 3 * tombstonesAtOnce {
+			key := fmt.Sprint("{k}", i)
+			first.set(key, "v")
+			w.everywhere(key, first.del(key))
+		}
+		old()
+		const wait = maxAgeFactor * testOldest
+		began := time.Now()
+		first.reapOnce()
+		if took := time.Since(began); w.tombstones() != 0 || took < wait || took >= 2*wait {
+			t.Errorf("%d tombstones are left after %s of fake time; one wait is %s", w.tombstones(), took, wait)
+		}
+	})
+}
+
 // TestReapingRules constructs, for each rule, a case in which a deleted value survives somewhere. With the rule it
 // stays deleted; without, it is resurrected.
 func TestReapingRules(t *testing.T) {
