@@ -31,6 +31,13 @@ func (s *Store) DeadlineRange() (first, last int64, ok bool, err error) {
 	return first, last, hasLow && hasHigh, s.db.Flush()
 }
 
+// Deadlines returns the number of entries in the expiry index.
+func (s *Store) Deadlines() int64 {
+	index := s.db.Tree(0, storage.IndexTree)
+	defer index.Unpin()
+	return index.Len()
+}
+
 // Expiring returns the number of keys of a database in slots that have a deadline, including expired keys that are not
 // yet removed.
 func (s *Store) Expiring(slots *SlotSet, db uint8) int64 {

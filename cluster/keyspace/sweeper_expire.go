@@ -23,9 +23,8 @@ const (
 	expireNotifyDelay = 100 * time.Millisecond
 	// postponedPause delays the next pass for each key that waits for another region, so that a long cut costs little.
 	postponedPause = 20 * time.Microsecond
-	// expireBatch is how many keys a standalone store purges at once, which a client may have to wait for. expireRound
-	// is how many keys are deleted in one quorum round trip, whose latency exceeds the cost of the keys.
-	expireBatch, expireRound = 256, 256
+	// expireBatch is how many keys are usually removed at once, which a client may have to wait for. See expirePace.
+	expireBatch, maxExpireBatch = 256, 4096
 )
 
 // expireDutyCycle pauses for half as long as a batch took, since checkpoints and compactions follow on another CPU, and
@@ -65,31 +64,47 @@ func (w *Sweeper) expireWithin(limit time.Duration) time.Duration {
 	return limit
 }
 
-// expirePass makes one pass over the expired keys, pausing after each batch.
+// expirePass makes one pass over the expired keys, pausing after each batch unless it falls behind.
 func (w *Sweeper) expirePass() (err error) {
-	worker := expireDutyCycle.Start()
+	worker, pace := expireDutyCycle.Start(), expirePace{lowest: math.MaxInt64}
 	for pos := engine.ExpiryCursor(nil); w.peers.Context().Err() == nil && !w.KeepsExpired(); {
-		pos, err = w.expireSome(pos)
+		batch := pace.next(w.store.Deadlines())
+		pos, err = w.expireSome(pos, batch)
 		if err != nil || pos == nil {
 			return err
+		}
+		if batch == maxExpireBatch {
+			worker = expireDutyCycle.Start()
 		}
 		worker.Yield(w.peers.Context())
 	}
 	return nil
 }
 
+// expirePace sizes the batches of a pass. Many keys that expire together are removed slowly. But while keys are overdue
+// the expiry index must not grow, or clients that keep setting short deadlines would fill the store.
+type expirePace struct {
+	lowest int64 // the least size of the index in this pass
+}
+
+// next returns the size of the next batch, given that of the index.
+func (p *expirePace) next(deadlines int64) int {
+	p.lowest = min(p.lowest, deadlines)
+	return int(min(expireBatch+deadlines-p.lowest, maxExpireBatch))
+}
+
 // expireSome removes one batch and returns the position of the next, or nil if there is none. A standalone store purges
 // the keys. Otherwise they are removed by ordinary quorum deletes, so that replicas stay equal.
-func (w *Sweeper) expireSome(pos engine.ExpiryCursor) (next engine.ExpiryCursor, err error) {
+func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.ExpiryCursor, err error) {
 	until := w.now().Add(-w.expireGrace()).UnixMilli()
 	var expired []object.Key
 	if w.store.Standalone() {
 		var gone []object.Key
-		gone, expired, next, err = w.store.ForgetExpired(until, pos, expireBatch)
+		gone, expired, next, err = w.store.ForgetExpired(until, pos, batch)
 		w.Expired.Add(uint64(len(gone)))
 		w.events.Ended(pubsub.ExpiredEvents, "expired", gone)
 	} else if slots := w.keyspace.Assignment().Slots[w.peers.Self]; slots != nil {
-		next, err = w.store.ScanExpired(slots, until, pos, expireRound, func(key object.Key, o *object.Object) {
+		next, err = w.store.ScanExpired(slots, until, pos, batch, func(key object.Key, o *object.Object) {
 			if record.Due(o) <= w.limit(key) {
 				expired = append(expired, key)
 			} else {
