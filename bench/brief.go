@@ -50,14 +50,14 @@ type step struct {
 var contests = map[string]func(*fleet) contest{
 	"one": (*fleet).oneNode, "three": (*fleet).threeNodes, "external": (*fleet).externalServers,
 	"memory": (*fleet).residentSize, "cache": (*fleet).evictingCache,
-	"disk": (*fleet).beyondMemory, "restart": (*fleet).restartTime,
+	"disk": (*fleet).beyondMemory, "hash": (*fleet).hashBeyondMemory, "restart": (*fleet).restartTime,
 	"locks": (*fleet).serialLocks, "failover": (*fleet).serialFailover, "ordered": (*fleet).orderedWrites,
 }
 
 // briefSections take ten minutes together; each of longSections takes several.
 const (
 	briefSections = "one,three,external,memory,cache"
-	longSections  = "disk,restart,ordered,locks,failover"
+	longSections  = "disk,hash,restart,ordered,locks,failover"
 )
 
 // measureBrief prints the given sections. It continues after a section that fails.

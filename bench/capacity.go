@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -100,23 +101,64 @@ func zipfHits(port, requests int) (float64, error) {
 
 // beyondMemory reads and writes ten times as much data as the servers may keep in memory.
 func (f *fleet) beyondMemory() contest {
-	keys := f.scale(10 * maxmemoryMB << 20 / (len(numbered(0)) + len(value)))
-	table := fmt.Sprintf("%d keys, `maxmemory %dmb`", keys, maxmemoryMB)
-	rate := func(name, test string, pipeline, requests int) step {
-		return f.rate(table, name, 1, load{test: test, pipeline: pipeline, requests: requests, random: keys})
+	keys := f.tenTimesMemory()
+	return f.onDisk("Data larger than memory", "keys",
+		func(s *system) error { return fill(s.port, keys, writeRandomKeys) },
+		load{test: "get", pipeline: 1, requests: 100_000}, load{test: "get", pipeline: 16, requests: 300_000},
+		load{test: "set", pipeline: 1, requests: 100_000}, load{test: "set", pipeline: 16, requests: 600_000})
+}
+
+// hashBeyondMemory is beyondMemory for the fields of one hash.
+func (f *fleet) hashBeyondMemory() contest {
+	read, write := []string{"HGET", "hash", "key:__rand_int__"}, []string{"HSET", "hash", "key:__rand_int__", value}
+	return f.onDisk("A hash larger than memory", "fields", f.fillLargeHash,
+		load{command: read, pipeline: 1, requests: 50_000}, load{command: read, pipeline: 16, requests: 100_000},
+		load{command: write, pipeline: 1, requests: 50_000}, load{command: write, pipeline: 16, requests: 150_000})
+}
+
+func (f *fleet) tenTimesMemory() int {
+	return f.scale(10 * maxmemoryMB << 20 / (len(numbered(0)) + len(value)))
+}
+
+// fillLargeHash lifts Kindred's maxmemory until a restart, because filling the hash within it takes many minutes.
+func (f *fleet) fillLargeHash(s *system) error {
+	if !slices.Contains(s.processes[0].cmd.Args, "--maxmemory") {
+		return fill(s.port, f.tenTimesMemory(), writeRandomFields)
 	}
-	populate := func(s *system) error { return errors.Join(fill(s.port, keys, writeRandomKeys), s.settle(1)) }
+	c := connect(s.port)
+	defer c.Close()
+	return errors.Join(c.ConfigSet(context.Background(), "maxmemory", "0").Err(),
+		fill(s.port, f.tenTimesMemory(), writeRandomFields), s.settle(10), s.processes[0].kill(), f.relaunch(s))
+}
+
+// onDisk compares with Kvrocks on the items that populate writes.
+func (f *fleet) onDisk(title, items string, populate func(*system) error, loads ...load) contest {
+	table := fmt.Sprintf("%d %s, `maxmemory %dmb`", f.tenTimesMemory(), items, maxmemoryMB)
+	var r round
+	for _, l := range loads {
+		name := strings.ToUpper(l.test)
+		if l.command != nil {
+			name = l.command[0]
+		}
+		l.random = f.tenTimesMemory()
+		r = append(r, f.rateInBursts(table, fmt.Sprintf("%s P%d /s", name, l.pipeline), 1, l))
+	}
 	c := contest{
-		title: "Data larger than memory", once: true,
+		title: title, once: true, interleaved: true, rounds: []round{append(r, f.bounded(table))},
 		contestants: f.singleNodes("", 0, "--maxmemory", fmt.Sprint(maxmemoryMB, "mb")),
-		rounds: []round{{
-			rate("GET P1 /s", "get", 1, 100_000).after(populate), rate("GET P16 /s", "get", 16, 300_000),
-			rate("SET P1 /s", "set", 1, 100_000), rate("SET P16 /s", "set", 16, 600_000), f.bounded(table),
-		}},
 	}
 	for _, p := range f.kvrocks {
 		start := func() (*system, error) { return f.startKvrocks(p) }
 		c.contestants = append(c.contestants, contestant{name: p.name, peer: true, start: start})
+	}
+	for i, empty := range c.contestants {
+		c.contestants[i].start = func() (*system, error) {
+			s, err := empty.start()
+			if err != nil {
+				return nil, err
+			}
+			return s, errors.Join(populate(s), s.settle(1))
+		}
 	}
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,14 +55,28 @@ func writeKeys(ctx context.Context, p redis.Pipeliner, from, to int) {
 	}
 }
 
-// writeRandomKeys writes values that do not compress.
-func writeRandomKeys(ctx context.Context, p redis.Pipeliner, from, to int) {
+// randomValue returns a value that does not compress.
+func randomValue() []byte {
 	random := make([]byte, len(value))
+	for i := range random {
+		random[i] = byte(rand.Uint32())
+	}
+	return random
+}
+
+func writeRandomKeys(ctx context.Context, p redis.Pipeliner, from, to int) {
 	for i := from; i < to; i++ {
-		for j := range random {
-			random[j] = byte(rand.Uint32())
-		}
-		p.Set(ctx, numbered(i), string(random), 0)
+		p.Set(ctx, numbered(i), randomValue(), 0)
+	}
+}
+
+func writeRandomFields(ctx context.Context, p redis.Pipeliner, from, to int) {
+	var fields []any
+	for i := from; i < to; i++ {
+		fields = append(fields, numbered(i), randomValue())
+	}
+	for some := range slices.Chunk(fields, 200) {
+		p.HSet(ctx, "hash", some...)
 	}
 }
 

@@ -110,16 +110,13 @@ func (f *fleet) crashAndStart(s *system, keys int) (time.Duration, error) {
 	if _, err := writes.run(s, s.port, false); err != nil {
 		return 0, err
 	}
-	crashed := s.processes[0]
-	if err := crashed.kill(); err != nil {
+	if err := s.processes[0].kill(); err != nil {
 		return 0, err
 	}
 	began := time.Now()
-	p, err := f.launch(filepath.Dir(crashed.log), s.port, crashed.cmd.Path, crashed.cmd.Args[1:]...)
-	if err != nil {
+	if err := f.relaunch(s); err != nil {
 		return 0, err
 	}
-	s.processes[0] = p
 	c, ctx := connect(s.port), context.Background()
 	defer c.Close()
 	read := c.Get(ctx, numbered(keys-1)).Err()
@@ -129,4 +126,14 @@ func (f *fleet) crashAndStart(s *system, keys int) (time.Duration, error) {
 		err = fmt.Errorf("%d of %d keys are there after a crash", found, keys)
 	}
 	return took, errors.Join(read, err)
+}
+
+// relaunch starts the process of a single server again, after it has ended.
+func (f *fleet) relaunch(s *system) error {
+	ended := s.processes[0]
+	p, err := f.launch(filepath.Dir(ended.log), s.port, ended.cmd.Path, ended.cmd.Args[1:]...)
+	if err == nil {
+		s.processes[0] = p
+	}
+	return err
 }

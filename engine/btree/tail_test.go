@@ -51,7 +51,8 @@ func newColdFile(t *testing.T, entries int) *coldFile {
 			f.reads.Add(1)
 			return bytes.Clone(f.rows[id]), nil
 		},
-		Fail: func(err error) { t.Error(err) }, Admit: func() bool { return f.admits }, Short: func() bool { return true },
+		Fail: func(err error) { t.Error(err) }, Admit: func() bool { return f.admits },
+		Short: func() bool { return true },
 	}).Open(1)
 	for i := range entries {
 		f.set(i, 0)
