@@ -58,9 +58,11 @@ type Options struct {
 	Founder bool
 	// Standby makes a joining node wait until an operator adds it to the ring.
 	Standby bool
-	// Removed, if set, is called if the cluster removed this node before it started. It must not wait for the node to
-	// stop.
+	// Removed, if set, is called if the cluster removed this node before it started, or automatically. It must not wait
+	// for the node to stop.
 	Removed func()
+	// AutoRemoval, if set, returns the policy for in-memory nodes that stay down.
+	AutoRemoval func() rebalance.AutoRemoval
 	// OtherCluster, if set, is called, possibly repeatedly, if this node formed a cluster of its own and is now to join
 	// another. It must not wait for the node to stop.
 	OtherCluster func()
@@ -169,7 +171,7 @@ func (n *Node) initPeers(o *Options) error {
 	if self.State == ring.Joining && self.Change == 0 && !o.Standby {
 		self.Change = peers.ChangeIDAt(o.Now())
 	}
-	oddities := &peers.ConfigWarner{Self: self.ID, Logger: o.Logger}
+	oddities := &peers.ConfigWarner{Self: self.ID, HasSeeds: len(o.Membership.Join) > 0, Logger: o.Logger}
 	n.peers = peers.New(peers.Options{
 		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, NeedsBootstrap: lacks,
 		Now: o.Now, Logger: o.Logger,
@@ -256,7 +258,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
 		CopyRegisters: n.copyRegisters, CloseSlots: n.serial.CloseSlots, Founder: o.Founder, Removed: o.Removed,
-		Logger: o.Logger,
+		Planner: n.planner, AutoRemoval: o.AutoRemoval, Logger: o.Logger,
 	})
 	n.guard = peers.NewGuard(peers.GuardOptions{
 		Peers: n.peers, Store: o.Store, MaxDrift: o.Transport.MaxClockDrift, Duplicate: o.Duplicate, Logger: o.Logger,

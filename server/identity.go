@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -18,8 +19,8 @@ import (
 // The node id is kept both in the store and in a separate file, so that it survives the quarantine of a corrupt store.
 const metaNodeID, fileNodeID = "node-id", "node-id"
 
-// identity returns the node id: the configured one, else the stored one, else a new one.
-func identity(c *config.Config, files disk.FS, store *engine.Store, random func() uint64) (ring.NodeID, error) {
+// identity returns the node id: the configured one, else the stored one, else newID.
+func identity(c *config.Config, files disk.FS, store *engine.Store, newID string) (ring.NodeID, error) {
 	stored, err := store.LoadMeta(metaNodeID)
 	if err != nil {
 		return "", fmt.Errorf("node id: %w", err)
@@ -28,14 +29,12 @@ func identity(c *config.Config, files disk.FS, store *engine.Store, random func(
 	if err != nil {
 		return "", fmt.Errorf("node id: %w", err)
 	}
-	id := cmp.Or(c.NodeID, string(stored), filed)
+	id := cmp.Or(c.NodeID, string(stored), filed, newID)
 	switch {
 	case stored != nil && id != string(stored):
 		return "", fmt.Errorf("node-id is %s, but the store in %q belongs to node %s", id, c.Dir, stored)
 	case filed != "" && id != filed:
 		return "", fmt.Errorf("node-id is %s, but the file %s in %q says %s", id, fileNodeID, c.Dir, filed)
-	case id == "":
-		id = drawID(random)
 	}
 	parsed, err := ring.ParseNodeID(id)
 	if err == nil && filed == "" {
@@ -48,6 +47,21 @@ func identity(c *config.Config, files disk.FS, store *engine.Store, random func(
 		return "", fmt.Errorf("node id: %w", err)
 	}
 	return parsed, nil
+}
+
+// newID returns the id of a node that has none. An in-memory node cannot store it, so it derives it from its address.
+// After a restart it is then a member that has lost its store, rather than one more node beside a dead one.
+func (n *Node) newID(c *config.Config) string {
+	if c.Dir != "" {
+		return drawID(n.seams.Random.Uint64)
+	}
+	return deriveID(fmt.Sprintf("%q %q %d", c.ClusterName, n.advertised, c.PeerPort()))
+}
+
+// deriveID must not change between versions.
+func deriveID(from string) string {
+	sum := sha256.Sum256([]byte(from))
+	return hex.EncodeToString(sum[:20])
 }
 
 // readNodeID reads the id file. It returns "" if there is none.

@@ -298,7 +298,7 @@ func (n *Node) storeOptions(c *config.Config) engine.Options {
 
 // join starts the cluster layer of this node.
 func (n *Node) join(c *config.Config) (*cluster.Node, error) {
-	id, err := identity(c, n.seams.FS, n.store, n.seams.Random.Uint64)
+	id, err := identity(c, n.seams.FS, n.store, n.newID(c))
 	if err != nil {
 		return nil, err
 	}
@@ -309,7 +309,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Weight: uint16(c.Weight), Zone: c.Zone, State: ring.Member,
 		Replicas: uint16(c.Replicas), Vnodes: uint16(c.Vnodes), Software: n.version,
 		Databases: uint16(c.Databases), Started: n.started.UnixMilli(), Announced: announced(c),
-		SerialKeys: membership.PatternsOf(c.SerialKeys),
+		SerialKeys: membership.PatternsOf(c.SerialKeys), Flags: membership.Flags{InMemory: c.Dir == ""},
 	}
 	if len(n.seeds) > 0 {
 		self.State = ring.Joining
@@ -348,6 +348,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Regions:        n.regionHost(),
 		Standby:        c.Standby,
 		Removed:        func() { n.leave(nil) },
+		AutoRemoval:    n.autoRemoval,
 		OtherCluster:   func() { n.leave(n.explainJoin(c, membership.ErrOtherCluster)) },
 		Duplicate:      n.leave,
 		Backlog:        backlogBytes(c),

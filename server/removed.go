@@ -3,9 +3,11 @@ package server
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster/membership"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/disk"
@@ -41,6 +43,42 @@ func (n *Node) openMember(c *config.Config) (*engine.Store, error) {
 		return nil, fmt.Errorf("set the data of a removed node aside: %w", err)
 	}
 	return n.openStore(c)
+}
+
+// successor returns the configuration with which a removed node starts again. An in-memory node has no store to tell it
+// of the removal or of its peers. It takes the first id in a fixed sequence that has not been removed, so that its later
+// processes arrive at the same one.
+func successor(c config.Config, id string, records []membership.Record) config.Config {
+	if c.Dir != "" {
+		return c
+	}
+	removed, known := map[string]bool{}, []config.Seed(nil)
+	for _, r := range records {
+		if r.State == ring.Removed {
+			removed[string(r.ID)] = true
+		} else if len(known) < successorSeeds {
+			known = append(known, config.Seed{Host: r.Host, Port: int(r.Port), GossipPort: int(r.GossipPort)})
+		}
+	}
+	for c.NodeID = id; removed[c.NodeID]; {
+		c.NodeID = deriveID(c.NodeID)
+	}
+	c.Join = append(slices.DeleteFunc(known, func(s config.Seed) bool { return slices.Contains(c.Join, s) }), c.Join...)
+	return c
+}
+
+// successorSeeds is the number of known members that a successor has as seeds, besides those in join.
+const successorSeeds = 3
+
+func (n *Node) autoRemoval() rebalance.AutoRemoval {
+	c := n.live.Config()
+	if c.AutoRemove == config.RemoveNone {
+		return rebalance.AutoRemoval{}
+	}
+	return rebalance.AutoRemoval{
+		After: c.AutoRemoveAfter, AnyMinority: c.AutoRemove == config.RemoveMinority,
+		Evicts: n.bound.Load().eviction.Evicts,
+	}
 }
 
 // wasRemoved returns the node's id if it was removed from its cluster, or else "".

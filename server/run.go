@@ -116,7 +116,11 @@ func (p *process) run() (again bool, err error) {
 			}
 			p.log.Warn("this node was removed from the cluster while it was down: restarting as a new node")
 			p.supervisor.reloading("Restarting: the cluster has removed this node")
-			return true, n.stop(p.signals.hurry, now)
+			records, err := storedRecords(n.store)
+			next := *p.loaded
+			next.Config = successor(*n.live.Config(), n.cluster.ID(), records)
+			p.loaded = &next
+			return true, errors.Join(err, n.stop(p.signals.hurry, now))
 		}
 	}
 }

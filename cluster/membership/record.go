@@ -61,6 +61,15 @@ type Record struct {
 	Announced Announced `json:"announced,omitzero"`
 	// SerialKeys are the node's patterns of serial keys. Nodes below transport.VersionSerial drop them.
 	SerialKeys Patterns `json:"serialKeys,omitempty"`
+	Flags
+}
+
+// Flags are the fields of a Record that earlier versions drop when they pass it on.
+type Flags struct {
+	// InMemory means that the node's store ends with its process.
+	InMemory bool `json:"inMemory,omitempty"`
+	// AutoRemoved means that no operator asked for the node's removal, so it joins again when it learns of it.
+	AutoRemoved bool `json:"autoRemoved,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -116,7 +125,7 @@ func (r *Record) Left() bool { return r.State == ring.Removed && r.Ready != 0 }
 func (r *Record) adopt(o *Record) {
 	r.Version, r.State, r.Weight, r.Zone = o.Version, o.State, o.Weight, o.Zone
 	r.Change, r.Phase, r.NextWeight, r.NextZone, r.Replaces = o.Change, o.Phase, o.NextWeight, o.NextZone, o.Replaces
-	r.Removal, r.Follows = o.Removal, o.Follows
+	r.Removal, r.Follows, r.AutoRemoved = o.Removal, o.Follows, o.AutoRemoved
 	if r.Store == o.Store && o.State == ring.Member { // a founding member that still has the same store
 		r.Incomplete = r.Incomplete && o.Incomplete
 	}
@@ -145,9 +154,15 @@ func (r *Record) newer(o *Record) bool {
 	if r.SerialKeys != o.SerialKeys {
 		return r.SerialKeys > o.SerialKeys
 	}
-	a, _ := json.Marshal(r)
-	b, _ := json.Marshal(o)
-	return bytes.Compare(a, b) > 0
+	return bytes.Compare(content(*r), content(*o)) > 0
+}
+
+// content encodes a record for comparison. The flags come last, so that versions without them agree on the order.
+func content(r Record) []byte {
+	flags := r.Flags
+	r.Flags = Flags{}
+	b, _ := json.Marshal(r)
+	return fmt.Append(b, flags) // true sorts after false
 }
 
 // Records holds the newest record of each node. The newest wins a merge, so the order of updates does not matter.

@@ -205,3 +205,13 @@ func TestMetaFitsMemberlist(t *testing.T) {
 		t.Errorf("the metadata has %d bytes", n)
 	}
 }
+
+// A node would otherwise refute its own record forever, or disagree with earlier versions on the newest.
+func TestFlagsBreakTiesLast(t *testing.T) {
+	for _, flags := range []Flags{{InMemory: true}, {AutoRemoved: true}, {InMemory: true, AutoRemoved: true}} {
+		dropped, flagged, other := Record{Zone: "a"}, Record{Zone: "a", Flags: flags}, Record{Zone: "b"}
+		if !flagged.newer(&dropped) || dropped.newer(&flagged) || flagged.newer(&other) || !other.newer(&flagged) {
+			t.Errorf("wrong order with %+v", flags)
+		}
+	}
+}

@@ -11,8 +11,9 @@ import (
 // ConfigWarner logs, once each, the problems with this node's configuration that other nodes' records reveal, and that
 // an operator would otherwise discover late.
 type ConfigWarner struct {
-	Self   ring.NodeID
-	Logger *slog.Logger
+	Self     ring.NodeID
+	HasSeeds bool
+	Logger   *slog.Logger
 
 	mu     sync.Mutex      // guards logged
 	logged map[string]bool // the warnings already logged
@@ -50,6 +51,10 @@ func (o *ConfigWarner) Check(records []membership.Record) {
 		}
 		if r.PeerAddress() == own.PeerAddress() && o.first(string(r.ID)) {
 			o.warnPredecessor(own, r)
+		}
+		if own.InMemory && !o.HasSeeds && o.first("join") {
+			o.Logger.Warn("this in-memory node has no join, so after a restart it would found a separate cluster. " +
+				"Add other members to its join before it restarts")
 		}
 		if r.Databases != own.Databases && r.Databases != 0 && own.Databases != 0 && o.first("databases") {
 			o.Logger.Warn("another node has another number of databases, so its clients cannot select the same ones. "+

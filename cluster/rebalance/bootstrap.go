@@ -59,11 +59,14 @@ func (b *Rebalancer) changeLoop() {
 			f = newBootstrapState(table.ChangeID())
 		}
 		pause := time.Hour
-		if r, ok := b.peers.Record(b.peers.Self); ok && r.State == ring.Removed {
-			b.depart(r)
+		own, _ := b.peers.Record(b.peers.Self)
+		switch old, succeeds := predecessor(own, b.peers.Records()); {
+		case own.State == ring.Removed:
+			b.depart(own)
 			return
-		}
-		switch {
+		case succeeds:
+			pause = peers.RetryInterval
+			b.replace(old)
 		case b.peers.Joining() && !b.peers.HasMember():
 			pause = peers.RetryInterval
 			b.maybeFound()

@@ -37,6 +37,8 @@ type Change struct {
 	Zone   string
 	// Force removes or replaces a node even if it is alive or most nodes are unreachable.
 	Force bool
+
+	automatic bool // see AutoRemoval
 }
 
 // maxWeight is the greatest weight of a node.
@@ -154,6 +156,7 @@ func (c *composer) apply(change *Change) error {
 	case Leave:
 		err = c.leave(&r)
 	case Remove:
+		r.AutoRemoved = change.automatic
 		err = c.remove(&r, change.Force)
 	case Replace:
 		err = c.replace(&r, change)

@@ -8,7 +8,8 @@ import (
 // depart runs when this node has been removed from the ring. Its data is dropped only after a graceful leave, because
 // otherwise the other nodes may be missing some of it.
 func (b *Rebalancer) depart(own membership.Record) {
-	if !own.Left() && b.removed != nil && peers.ChangeTime(own.Change).Before(b.peers.StartTime) {
+	whileDown := own.Store != b.store.Node() || (!own.Left() && peers.ChangeTime(own.Change).Before(b.peers.StartTime))
+	if b.removed != nil && (whileDown || own.AutoRemoved) {
 		b.removed()
 		return
 	}

@@ -37,10 +37,14 @@ func (p *Planner) livenessFor(changes []Change) liveness {
 	}
 	up := map[ring.NodeID]bool{}
 	for _, r := range records {
-		up[r.ID] = r.ID == p.peers.Self || p.peers.Up(string(r.ID)) || p.peers.Members.Alive(r.ID)
+		up[r.ID] = p.isAlive(r.ID)
 	}
 	return liveness{
 		alive:     func(id ring.NodeID) bool { return up[id] },
 		responded: func(id ring.NodeID) bool { return responded[id] },
 	}
+}
+
+func (p *Planner) isAlive(id ring.NodeID) bool {
+	return p.peers.IsReachable(id) || p.peers.Members.Alive(id)
 }

@@ -91,13 +91,21 @@ func (p *Planner) Commit(changes ...Change) error {
 	case len(changes) == 0:
 		changes = staged
 	}
+	err := p.begin(changes)
+	if err == nil {
+		staged = nil
+	}
+	return err
+}
+
+// begin begins ring changes together, whatever is staged.
+func (p *Planner) begin(changes []Change) error {
 	live, stamp := p.livenessFor(changes), p.peers.NewChangeID()
 	err := p.peers.Members.Change(func(records membership.Records) ([]membership.Record, error) {
 		return compose(records, changes, stamp, live)
 	})
 	if err == nil {
 		p.logger.Info("a ring change begins", "change", stamp, "nodes", len(changes))
-		staged = nil
 	}
 	return err
 }

@@ -23,6 +23,7 @@ type Options struct {
 	Peers       *peers.Peers
 	Store       *engine.Store
 	Coordinator *coordinator.Coordinator
+	Planner     *Planner
 	// Handoff compares slots with other nodes, throttled to the rate allowed for ring changes.
 	Handoff *antientropy.Repairer
 	// Copies fetches objects that are too large for a message.
@@ -33,9 +34,11 @@ type Options struct {
 	CloseSlots func([]object.Slot) error
 	// Founder allows this node to found the cluster.
 	Founder bool
-	// Removed is called if the cluster removed this node before it started. It may be nil.
+	// Removed is called if the cluster removed this node before it started, or automatically. It may be nil.
 	Removed func()
-	Logger  *slog.Logger
+	// AutoRemoval returns the current policy. It may be nil.
+	AutoRemoval func() AutoRemoval
+	Logger      *slog.Logger
 }
 
 // Rebalancer does a node's part in ring changes.
@@ -52,6 +55,8 @@ type Rebalancer struct {
 	copyRegisters func(ring.NodeID, *engine.SlotSet) error
 	founder       bool
 	removed       func()
+	planner       *Planner
+	autoRemoval   func() AutoRemoval
 	logger        *slog.Logger
 
 	transfers transfers
@@ -67,7 +72,7 @@ type Rebalancer struct {
 func New(o Options) *Rebalancer {
 	return &Rebalancer{
 		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, handoff: o.Handoff, copies: o.Copies,
-		copyRegisters: o.CopyRegisters, closeSlots: o.CloseSlots,
+		copyRegisters: o.CopyRegisters, closeSlots: o.CloseSlots, planner: o.Planner, autoRemoval: o.AutoRemoval,
 		founder: o.Founder, removed: o.Removed, logger: o.Logger,
 	}
 }
@@ -77,6 +82,9 @@ func (b *Rebalancer) Run() {
 	b.peers.Go(b.dropLoop)
 	b.peers.Go(b.changeLoop)
 	b.peers.Go(b.claimantLoop)
+	if b.autoRemoval != nil {
+		b.peers.Go(b.autoRemoveLoop)
+	}
 	if b.peers.NeedsBootstrap() {
 		b.peers.Go(b.rebuild)
 	}

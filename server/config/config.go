@@ -76,6 +76,9 @@ type Config struct {
 	HandoffRate int64
 	// Standby makes a joining node wait until an operator adds it to the ring.
 	Standby bool
+	// AutoRemove says which in-memory nodes are removed once they have been down for AutoRemoveAfter.
+	AutoRemove      AutoRemove
+	AutoRemoveAfter time.Duration
 	// ReplBacklogSize bounds the memory for the latest changes of large collections.
 	ReplBacklogSize int64
 	// HintMaxBytes limits the total size of hints.
@@ -168,6 +171,18 @@ type Config struct {
 	// inert holds the values of inert directives by name, formatted; replaced, not changed, once the Config is shared.
 	inert map[string]string
 }
+
+// AutoRemove is no, safe or minority.
+type AutoRemove string
+
+const (
+	// RemoveNone leaves all removals to operators.
+	RemoveNone AutoRemove = "no"
+	// RemoveSafely removes nodes if the others have all acknowledged writes, and room for the data.
+	RemoveSafely AutoRemove = "safe"
+	// RemoveMinority removes nodes whenever most are up.
+	RemoveMinority AutoRemove = "minority"
+)
 
 // ConflictPolicy is siblings or lww.
 type ConflictPolicy string

@@ -31,7 +31,8 @@ func ownRows() []Directive {
 			"Name of the cluster. Nodes with a different name are rejected."),
 		row("node-id", "", text[string]("40 hexadecimal digits", checkNodeID),
 			func(c *Config) *string { return &c.NodeID },
-			"Id of the node. Empty: generated at the first start and stored in dir."),
+			"Id of the node. Empty: generated at the first start and stored in dir; without a dir, derived from the "+
+				"address."),
 		row("advertise", "", text[string]("host", checkOptionalHost), func(c *Config) *string { return &c.Advertise },
 			"Host name or address at which clients and peers reach this node. Empty: derived from bind."),
 		mutable(row("zone", "", text[string]("name", ring.CheckZone), func(c *Config) *string { return &c.Zone },
@@ -87,6 +88,13 @@ func ownRows() []Directive {
 			"Bytes per second that this node fetches or hands off during a ring change. 0 pauses the transfer.")),
 		row("standby", "no", yesNo(), func(c *Config) *bool { return &c.Standby },
 			"A joining node waits until RING STAGE JOIN or RING REPLACE adds it to the ring."),
+		mutable(row("auto-remove", "safe", enum(RemoveNone, RemoveSafely, RemoveMinority),
+			func(c *Config) *AutoRemove { return &c.AutoRemove },
+			"Removes in-memory nodes that stay down; they join again when they return. safe: only if the others have "+
+				"all their writes, and room. minority: whenever most nodes are up.")),
+		mutable(row("auto-remove-after", "1m", duration(time.Second, 365*24*time.Hour),
+			func(c *Config) *time.Duration { return &c.AutoRemoveAfter },
+			"How long an in-memory node must be down before auto-remove applies.")),
 		mutable(row("hint-max-bytes", "1gb", memory(0, math.MaxInt64),
 			func(c *Config) *int64 { return &c.HintMaxBytes },
 			"Maximum size of the hints that this node keeps for primaries that are down. Further hints are dropped "+

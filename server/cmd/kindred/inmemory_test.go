@@ -1,0 +1,102 @@
+package main
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// inMemoryCluster starts three in-memory nodes with 1000 keys, and returns the flags to start them again with.
+func inMemoryCluster(t *testing.T, program string, flags ...string) ([]*node, []string) {
+	t.Helper()
+	var nodes []*node
+	var addresses []string
+	for range 3 {
+		n := &node{port: freePort(t)}
+		nodes, addresses = append(nodes, n), append(addresses, n.address(0))
+	}
+	flags = append(flags, "--join", strings.Join(addresses, ","))
+	for i, n := range nodes {
+		nodes[i] = launchProgram(t, program, n.port, "", flags...)
+		nodes[i].ready()
+	}
+	awaitMembers(t, nodes...)
+	if errors := nodes[0].client().fill("k%d", 0, 1000); len(errors) > 0 {
+		t.Fatal(errors[0])
+	}
+	return nodes, flags
+}
+
+// awaitRestart waits until a node has started again within its process.
+func (n *node) awaitRestart() {
+	n.t.Helper()
+	await(n.t, "a restart", func() bool { return strings.Count(n.log.String(), "ready for clients") > 1 })
+}
+
+func TestRollingRestartInMemory(t *testing.T) {
+	t.Parallel()
+	restart := func(t *testing.T, from string) {
+		nodes, flags := inMemoryCluster(t, from)
+		for i, old := range nodes {
+			id := old.id()
+			old.kill()
+			nodes[i] = launchProgram(t, binary, old.port, "", flags...)
+			nodes[i].cli(0, "health", "-w")
+			if from == binary && nodes[i].id() != id {
+				t.Errorf("node %s has become %s", id, nodes[i].id())
+			}
+		}
+		awaitMembers(t, nodes...)
+		c := nodes[0].client()
+		await(t, "no dead member is left", func() bool { return strings.Count(c.do("RING", "NODES"), " state ") == 3 })
+		c.want("1000", "DBSIZE")
+	}
+	restart(t, binary)
+	t.Run("upgrade", func(t *testing.T) { forEachRelease(t, restart) })
+}
+
+// A node that stays down is removed, so that tombstones are reaped. It then returns without what was deleted.
+func TestAutoRemove(t *testing.T) {
+	t.Parallel()
+	nodes, flags := inMemoryCluster(t, binary, "--auto-remove-after", "1s", "--request-timeout", "1s")
+	c, other, first := nodes[0].client(), nodes[1].client(), nodes[2].id()
+	nodes[2].signal(syscall.SIGSTOP)
+	awaitMembers(t, nodes[:2]...)
+	c.want("1", "DEL", "k0")
+	await(t, "the tombstone is reaped", func() bool {
+		return c.info("repair_tombstones_reaped")+other.info("repair_tombstones_reaped") > 0
+	})
+	c.want("OK", "CONFIG", "SET", "auto-remove", "no")
+	other.want("OK", "CONFIG", "SET", "auto-remove", "no")
+
+	nodes[2].signal(syscall.SIGCONT)
+	nodes[2].awaitRestart()
+	awaitMembers(t, nodes...)
+	second := nodes[2].id()
+	c.want("0", "QUORUM", "R", "3", "--", "EXISTS", "k0")
+
+	nodes[2].kill()
+	nodes[2] = launchProgram(t, binary, nodes[2].port, "", flags...)
+	nodes[2].awaitRestart()
+	awaitMembers(t, nodes...)
+	if third := nodes[2].id(); second == first || third != second {
+		t.Errorf("its ids were %s, %s after the removal, and %s after a restart", first, second, third)
+	}
+	nodes[2].client().want("999", "DBSIZE")
+}
+
+func TestInMemoryNodeJoinsAgainAfterLeaving(t *testing.T) {
+	t.Parallel()
+	a := serve(t, "")
+	b := serve(t, "", joining(a)...)
+	awaitMembers(t, a, b)
+	if warning := "this in-memory node has no join"; !a.logged(warning) || b.logged(warning) {
+		t.Errorf("only the first node should warn:\n%s\n%s", a.log, b.log)
+	}
+	a.cli(0, "leave", b.id(), "-w")
+	await(t, "it has left", func() bool { return b.logged("this node has left the cluster") })
+	b.stop()
+	b = launchProgram(t, binary, b.port, "", joining(a)...)
+	b.awaitRestart()
+	awaitMembers(t, a, b)
+}
