@@ -103,6 +103,8 @@ type change struct {
 	amount int64
 	// base is the context of what it changed.
 	base causal.Context
+	// token is the context that the client passed.
+	token causal.Context
 	// wrote holds the versions it created, with hashes of their payloads. killed holds the versions it removed, which
 	// it found alive or knew from its token.
 	wrote  map[version]uint64

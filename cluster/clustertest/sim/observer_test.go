@@ -171,6 +171,8 @@ func (r runner) note(
 		}
 		if token := tokenOf(c.Args); token != "" {
 			ch.killed = append(ch.killed, w.tokens[token]...)
+			passed, _ := object.DecodeToken(key, []byte(token)) // the command has accepted it
+			ch.token = passed.Context
 		}
 	} else if token := tokenIn(c.Reply); token != "" && c.Mode&cluster.Write == 0 {
 		w.tokens[token] = versionsOf(before)

@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"slices"
+	"testing"
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -49,7 +50,7 @@ func (w *observer) noteProposal(access *engine.Access, key object.Key, c *change
 func (h *history) dropUncommitted(f final) {
 	dropped := map[*change]bool{}
 	for key, changes := range h.changes {
-		committed, actors := map[*change]bool{}, map[causal.Actor]bool{}
+		committed, actors, recalled := map[*change]bool{}, map[causal.Actor]bool{}, recalledActors(changes)
 		for _, e := range f.of(key).Context {
 			actors[e.Actor] = true
 			for c := proposalOf(changes, f.of(key).Context, e.Actor); c != nil; {
@@ -58,12 +59,47 @@ func (h *history) dropUncommitted(f final) {
 			}
 		}
 		h.changes[key] = slices.DeleteFunc(changes, func(c *change) bool {
-			dropped[c] = c.proposal != nil && !committed[c] && (actors[c.dot.Actor] || c.refused())
+			reaped := !actors[c.dot.Actor] || (recalled[c.dot.Actor] && !f.of(key).Context.Covers(c.dot))
+			dropped[c] = c.proposal != nil && !committed[c] && (!reaped || c.refused())
 			return dropped[c]
 		})
 	}
 	for _, o := range h.ops {
 		o.changes = slices.DeleteFunc(o.changes, func(c *change) bool { return dropped[c] })
+	}
+}
+
+// recalledActors returns the actors that a client's token has added to a context. If they had been reaped, the token
+// lacks their later changes.
+func recalledActors(changes []*change) map[causal.Actor]bool {
+	recalled := map[causal.Actor]bool{}
+	for _, c := range changes {
+		for _, e := range c.token {
+			if !slices.ContainsFunc(c.base, func(had causal.Entry) bool { return had.Actor == e.Actor }) {
+				recalled[e.Actor] = true
+			}
+		}
+	}
+	return recalled
+}
+
+// A value is deleted by an ordered write, and a token from before the deletion is used after the tombstone is reaped.
+func TestATokenRecallsAReapedActor(t *testing.T) {
+	for _, wasReaped := range []bool{true, false} {
+		s, a, b := newScript("r"), at(1, 10), at(2, 30)
+		set, del, resolve := wrote(a, "old"), wrote(at(1, 20), "", valueAt(a)), wrote(b, "new", valueAt(a))
+		del.base, resolve.token = causal.Context{}.With(a), causal.Context{}.With(a)
+		var want []string
+		if !wasReaped { // the deletion was lost
+			resolve.base, want = del.base, []string{"acknowledged and never run"}
+		}
+		for _, c := range []*change{set, del, resolve} {
+			c.proposal = &proposal{last: true, until: c.dot.Time}
+			s.op(acknowledged, changes, c)
+		}
+		f := final{"r": left(map[causal.Dot]string{b: "new"}, a)}
+		s.h.dropUncommitted(f)
+		expect(t, checkDurability(s.h, f), want...)
 	}
 }
 
