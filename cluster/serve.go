@@ -46,6 +46,8 @@ func (n *Node) serve(request *transport.Request) {
 			request.Respond(coordinator.StatusRefused, []byte(err.Error()))
 			return
 		}
+	case peers.KindEvict:
+		out, err = n.sweeper.ServeEvict(request.Payload)
 	case peers.KindWhere:
 		out, err = n.inspector.ServeWhere(request.Payload)
 	default:
@@ -70,7 +72,7 @@ func (n *Node) serve(request *transport.Request) {
 // mayWait reports whether a kind of request may wait for a lock, a sync or a change.
 func mayWait(kind uint8) bool {
 	return serial.Handles(kind) || feed.KeysHandles(kind) || feed.MonitorHandles(kind) ||
-		kind == peers.KindChangeLog || kind == peers.KindRegion
+		kind == peers.KindChangeLog || kind == peers.KindRegion || kind == peers.KindEvict
 }
 
 // isTransient reports whether an error is temporary and expected, and so not worth logging.

@@ -48,6 +48,7 @@ type Sweeper struct {
 	held      atomic.Pointer[func() bool] // see HoldWhile
 	postponed int                         // keys of the current pass that are beyond their ExpiryLimit
 	exhausted atomic.Bool                 // the store is full, and samples have found no evictable key
+	sampling  chan *sample                // holds the sample while evictSome does not run
 	byWriters writerEviction
 }
 
@@ -56,8 +57,9 @@ func NewSweeper(o SweeperOptions) *Sweeper {
 	s := &Sweeper{
 		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage,
 		now: o.Now, logger: o.Logger,
-		paused: o.Paused, limit: o.ExpiryLimit,
+		paused: o.Paused, limit: o.ExpiryLimit, sampling: make(chan *sample, 1),
 	}
+	s.sampling <- &sample{}
 	if s.paused == nil {
 		s.paused = func() bool { return false }
 	}

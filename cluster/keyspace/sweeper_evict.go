@@ -127,11 +127,11 @@ func selectNth(s []float64, n int) {
 	}
 }
 
-// Evict removes keys from the slots that this node coordinates whenever its store is over its memory limit, until the
-// node stops. Keys are removed by ordinary quorum deletes, so that replicas stay equal. A standalone node has no
-// replicas to inform, so it purges keys and tombstones instead.
+// Evict removes keys whenever the store is over its memory limit, until the node stops. Their coordinators do so by
+// ordinary quorum deletes, so that replicas stay equal. A standalone node has no replicas to inform, so it purges keys
+// and tombstones instead.
 func (w *Sweeper) Evict() {
-	var s sample
+	var s shares
 	for {
 		select {
 		case <-w.peers.Context().Done():
@@ -139,7 +139,7 @@ func (w *Sweeper) Evict() {
 		case <-w.store.MemoryPressure():
 		}
 		for missed := 0; w.peers.Context().Err() == nil && w.store.FreeMemory() < 0; {
-			if w.evictSome(&s) {
+			if w.makeRoom(&s) {
 				missed = 0
 				w.exhausted.Store(false)
 				continue
@@ -157,9 +157,11 @@ func (w *Sweeper) Evict() {
 func (w *Sweeper) Evicting() bool { return w.policy().Evicts && !w.exhausted.Load() }
 
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
-func (w *Sweeper) evictSome(s *sample) bool {
+func (w *Sweeper) evictSome(slots *engine.SlotSet) bool {
+	s := <-w.sampling
+	defer func() { w.sampling <- s }()
 	standalone := len(w.peers.Ring().Nodes()) == 1 && !w.keyspace.coordinator.Journal.On()
-	keys, ok := w.choose(s, w.policy(), standalone)
+	keys, ok := w.choose(s, slots, w.policy(), standalone)
 	if !ok {
 		return false
 	}
@@ -174,8 +176,7 @@ func (w *Sweeper) evictSome(s *sample) bool {
 }
 
 // choose takes a sample, and returns the keys to evict.
-func (w *Sweeper) choose(s *sample, policy Eviction, standalone bool) (keys []object.Key, ok bool) {
-	slots := w.keyspace.Assignment().Slots[w.peers.Self]
+func (w *Sweeper) choose(s *sample, slots *engine.SlotSet, policy Eviction, standalone bool) ([]object.Key, bool) {
 	if slots == nil {
 		return nil, false
 	}

@@ -1,8 +1,10 @@
 package keyspace
 
 import (
+	"math/rand/v2"
 	"testing"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -37,6 +39,19 @@ func TestUnusedKeysAgeFaster(t *testing.T) {
 		}
 		if got := table.age(key, written, now); got != c.want {
 			t.Errorf("%s: got %d ms, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestCoordinatorsEvictByTheirShare(t *testing.T) {
+	random, keys := rand.New(rand.NewPCG(1, 2)), map[ring.NodeID]int64{"a": 1000, "b": 3000, "c": 6000}
+	first := map[ring.NodeID]int64{}
+	for range 10_000 {
+		first[weightedOrder(keys, random.ExpFloat64)[0]]++
+	}
+	for id, want := range keys {
+		if got := first[id]; got < want*9/10 || got > want*11/10 {
+			t.Errorf("%s was first %d times, want about %d", id, got, want)
 		}
 	}
 }

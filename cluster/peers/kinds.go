@@ -50,4 +50,6 @@ const (
 	KindChangeLog uint8 = 90
 	// KindRegion carries the requests of package region. Since protocol version 23.
 	KindRegion uint8 = 91
+	// KindEvict asks a coordinator to evict from some slots, and whether it could. Since protocol version 25.
+	KindEvict uint8 = 92
 )

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionOrdered
+	maxVersion       = VersionEviction
 )
 
 const (
@@ -45,6 +45,8 @@ const (
 	VersionRegions uint8 = 23
 	// VersionOrdered has one register for a replica group instead of a slot, and adds ordered writes.
 	VersionOrdered uint8 = 24
+	// VersionEviction lets a full node ask coordinators to evict.
+	VersionEviction uint8 = 25
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

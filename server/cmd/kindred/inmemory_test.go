@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -99,4 +100,24 @@ func TestInMemoryNodeJoinsAgainAfterLeaving(t *testing.T) {
 	b = launchProgram(t, binary, b.port, "", joining(a)...)
 	b.awaitRestart()
 	awaitMembers(t, a, b)
+}
+
+// The smallest node bounds the cache in all slots, and not only in those that it coordinates.
+func TestOneFullNodeEvictsFromAllSlots(t *testing.T) {
+	t.Parallel()
+	nodes, _ := inMemoryCluster(t, binary, "--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru")
+	c, value := nodes[0].client(), strings.Repeat("x", 4000)
+	c.want("OK", "CONFIG", "SET", "maxmemory", "8mb")
+	const written, recent = 5000, 100
+	exists := []string{"EXISTS"}
+	for i := range written {
+		c.want("OK", "SET", strconv.Itoa(i), value)
+		if i >= written-recent {
+			exists = append(exists, strconv.Itoa(i))
+		}
+	}
+	await(t, "the keys fit", func() bool { return c.number("DBSIZE")*len(value) < 8<<20 })
+	if found := c.number(exists...); found < recent*8/10 {
+		t.Errorf("%d of the latest %d keys are left", found, recent)
+	}
 }

@@ -1,0 +1,90 @@
+package keyspace
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// Only a key's coordinator knows how it is used, and most keys of a node have other coordinators. A node that is full
+// therefore has all of them evict, each as often as its share of the keys. All slots then keep keys equally long.
+
+const (
+	// evictTimeout is how long a coordinator may take before the next is asked.
+	evictTimeout = 100 * time.Millisecond
+	// sharesMaxAge is how long shares are used before the keys are counted again.
+	sharesMaxAge = 100 * time.Millisecond
+)
+
+// shares divides the keys of this node's store by coordinator.
+type shares struct {
+	counted time.Time
+	keys    map[ring.NodeID]int64
+	slots   map[ring.NodeID]*engine.SlotSet
+}
+
+func (w *Sweeper) countShares() shares {
+	s := shares{time.Now(), map[ring.NodeID]int64{}, map[ring.NodeID]*engine.SlotSet{}}
+	stored := w.store.NonEmptySlots()
+	for id, slots := range w.keyspace.Assignment().Slots {
+		if n := w.store.Keys(slots) - w.store.Tombstones(slots); n > 0 {
+			s.keys[id], s.slots[id] = n, intersection(slots, stored)
+		}
+	}
+	return s
+}
+
+func intersection(a, b *engine.SlotSet) *engine.SlotSet { return a.Without(a.Without(b)) }
+
+// makeRoom has one coordinator evict from a sample. It reports whether anything was removed.
+func (w *Sweeper) makeRoom(s *shares) bool {
+	if w.peers.IsStandalone() || !w.policy().Evicts {
+		return w.evictSome(w.ownSlots())
+	}
+	if time.Since(s.counted) >= sharesMaxAge {
+		*s = w.countShares()
+	}
+	return slices.ContainsFunc(weightedOrder(s.keys, rand.ExpFloat64), func(id ring.NodeID) bool {
+		if id == w.peers.Self {
+			return w.evictSome(w.ownSlots())
+		}
+		_, silence := w.peers.Reach(string(id))
+		if silence > 0 || !w.peers.Speaks(string(id), transport.VersionEviction) {
+			return false
+		}
+		evicted, err := w.peers.Request(id, peers.KindEvict, peers.AppendSlots(nil, s.slots[id]), evictTimeout)
+		r := wire.NewReader(evicted)
+		return err == nil && r.Bool()
+	})
+}
+
+// ownSlots returns the slots that this node coordinates, or nil if there are none.
+func (w *Sweeper) ownSlots() *engine.SlotSet { return w.keyspace.Assignment().Slots[w.peers.Self] }
+
+// weightedOrder shuffles nodes so that each comes first in proportion to its weight.
+func weightedOrder(weights map[ring.NodeID]int64, exponential func() float64) []ring.NodeID {
+	nodes, arrival := slices.Sorted(maps.Keys(weights)), map[ring.NodeID]float64{}
+	for _, id := range nodes {
+		arrival[id] = exponential() / float64(weights[id])
+	}
+	slices.SortFunc(nodes, func(a, b ring.NodeID) int { return cmp.Compare(arrival[a], arrival[b]) })
+	return nodes
+}
+
+// ServeEvict evicts from one sample of the slots that a full peer names, under this node's policy.
+func (w *Sweeper) ServeEvict(payload []byte) ([]byte, error) {
+	slots, _, err := peers.DecodeSlots(payload)
+	if err != nil {
+		return nil, err
+	}
+	own := w.ownSlots()
+	return wire.AppendBool(nil, own != nil && w.evictSome(intersection(own, slots))), nil
+}
