@@ -46,8 +46,8 @@ func (n *Node) openMember(c *config.Config) (*engine.Store, error) {
 }
 
 // successor returns the configuration with which a removed node starts again. An in-memory node has no store to tell it
-// of the removal or of its peers. It takes the first id in a fixed sequence that has not been removed, so that its later
-// processes arrive at the same one.
+// of the removal or of its peers. It takes the first id in a fixed sequence that has not been removed, so that its
+// later processes arrive at the same one.
 func successor(c config.Config, id string, records []membership.Record) config.Config {
 	if c.Dir != "" {
 		return c

@@ -137,7 +137,8 @@ func (b *Rebalancer) removeAll(nodes []ring.NodeID) error {
 
 // predecessor returns the member whose address a joining in-memory node has, if it has yet to take its place.
 func predecessor(own membership.Record, records []membership.Record) (ring.NodeID, bool) {
-	if !own.InMemory || own.State != ring.Joining || own.Change == 0 || own.Phase != ring.Filling || own.Replaces != "" {
+	filling := own.State == ring.Joining && own.Change != 0 && own.Phase == ring.Filling
+	if !own.InMemory || !filling || own.Replaces != "" {
 		return "", false
 	}
 	for _, r := range records {
