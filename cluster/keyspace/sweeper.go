@@ -48,7 +48,7 @@ type Sweeper struct {
 	held      atomic.Pointer[func() bool] // see HoldWhile
 	postponed int                         // keys of the current pass that are beyond their ExpiryLimit
 	exhausted atomic.Bool                 // the store is full, and samples have found no evictable key
-	sampling  chan *sample                // holds the sample while evictSome does not run
+	sampling  chan *sample                // holds the sample of evictSome while it is not in use
 	byWriters writerEviction
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -158,17 +159,14 @@ func (w *Sweeper) Evicting() bool { return w.policy().Evicts && !w.exhausted.Loa
 
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
 func (w *Sweeper) evictSome(slots *engine.SlotSet) bool {
-	s := <-w.sampling
-	defer func() { w.sampling <- s }()
 	standalone := len(w.peers.Ring().Nodes()) == 1 && !w.keyspace.coordinator.Journal.On()
-	keys, ok := w.choose(s, slots, w.policy(), standalone)
-	if !ok {
-		return false
-	}
-	keys = s.keepAll(keys)
+	s := <-w.sampling
+	keys := s.keepAll(slices.Clone(w.choose(s, slots, w.policy(), standalone)))
 	if !standalone {
+		w.sampling <- s // the next sample need not wait for the replicas
 		return w.evicted(w.deleteEach(keys))
 	}
+	defer func() { w.sampling <- s }()
 	if len(s.tombstones) > 0 {
 		return len(w.purge(s, s.tombstones)) > 0
 	}
@@ -176,16 +174,13 @@ func (w *Sweeper) evictSome(slots *engine.SlotSet) bool {
 }
 
 // choose takes a sample, and returns the keys to evict.
-func (w *Sweeper) choose(s *sample, slots *engine.SlotSet, policy Eviction, standalone bool) ([]object.Key, bool) {
-	if slots == nil {
-		return nil, false
-	}
+func (w *Sweeper) choose(s *sample, slots *engine.SlotSet, policy Eviction, standalone bool) []object.Key {
 	if err := w.sample(s, policy, slots, standalone); err != nil {
 		w.logger.Warn("looking for keys to evict", "error", err)
-		return nil, false
+		return nil
 	}
 	w.addUsage(policy, s.live)
-	return s.worst(), true
+	return s.worst()
 }
 
 // evicted counts evicted keys and publishes their events. It reports whether there were any.

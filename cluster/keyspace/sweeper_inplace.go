@@ -31,7 +31,7 @@ func (w *Sweeper) EvictInPlace() {
 	if policy.Volatile || !w.Evicting() || w.events.Wants(pubsub.EvictedEvents) || !e.TryLock() {
 		return
 	}
-	keys, _ := w.choose(&e.sample, w.ownSlots(), policy, true)
+	keys := w.choose(&e.sample, w.ownSlots(), policy, true)
 	if len(e.sample.tombstones) > 0 {
 		keys = nil
 	}

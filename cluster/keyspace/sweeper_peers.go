@@ -20,8 +20,8 @@ import (
 const (
 	// evictTimeout is how long a coordinator may take before the next is asked.
 	evictTimeout = 100 * time.Millisecond
-	// sharesMaxAge is how long shares are used before the keys are counted again.
-	sharesMaxAge = 100 * time.Millisecond
+	// sharesMaxAge is how long shares are used while evictions succeed. Counting them takes milliseconds.
+	sharesMaxAge = time.Second
 )
 
 // shares divides the keys of this node's store by coordinator.
@@ -49,9 +49,14 @@ func (w *Sweeper) makeRoom(s *shares) bool {
 	if w.peers.IsStandalone() || !w.policy().Evicts {
 		return w.evictSome(w.ownSlots())
 	}
-	if time.Since(s.counted) >= sharesMaxAge {
-		*s = w.countShares()
+	if time.Since(s.counted) < sharesMaxAge && w.evictFrom(s) {
+		return true
 	}
+	*s = w.countShares()
+	return w.evictFrom(s)
+}
+
+func (w *Sweeper) evictFrom(s *shares) bool {
 	return slices.ContainsFunc(weightedOrder(s.keys, rand.ExpFloat64), func(id ring.NodeID) bool {
 		if id == w.peers.Self {
 			return w.evictSome(w.ownSlots())
@@ -66,8 +71,13 @@ func (w *Sweeper) makeRoom(s *shares) bool {
 	})
 }
 
-// ownSlots returns the slots that this node coordinates, or nil if there are none.
-func (w *Sweeper) ownSlots() *engine.SlotSet { return w.keyspace.Assignment().Slots[w.peers.Self] }
+// ownSlots returns the slots that this node coordinates.
+func (w *Sweeper) ownSlots() *engine.SlotSet {
+	if own := w.keyspace.Assignment().Slots[w.peers.Self]; own != nil {
+		return own
+	}
+	return &engine.SlotSet{}
+}
 
 // weightedOrder shuffles nodes so that each comes first in proportion to its weight.
 func weightedOrder(weights map[ring.NodeID]int64, exponential func() float64) []ring.NodeID {
@@ -85,6 +95,5 @@ func (w *Sweeper) ServeEvict(payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := w.ownSlots()
-	return wire.AppendBool(nil, own != nil && w.evictSome(intersection(own, slots))), nil
+	return wire.AppendBool(nil, w.evictSome(intersection(w.ownSlots(), slots))), nil
 }
