@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -17,6 +18,15 @@ func (n *Node) newRegister() (*metadata.Register, error) {
 		Storage: registerRows{n.store}, Peers: registerPeers{n}, Stamp: n.peers.NewChangeID,
 		Go: n.peers.Go, Logger: n.logger,
 	})
+}
+
+// AwaitSeeds waits until this node knows of a peer, has dialed all its seeds, or ctx ends. It reports whether there is
+// a peer.
+func (n *Node) AwaitSeeds(ctx context.Context) bool {
+	for ctx.Err() == nil && n.peers.IsStandalone() && n.peers.Joining() && !n.peers.Members.SeedsDialed() {
+		time.Sleep(time.Millisecond)
+	}
+	return !n.peers.IsStandalone()
 }
 
 // AwaitRegister waits until this node has the shared settings: a peer has sent them, or there are no peers. It returns

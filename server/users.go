@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// usersTimeout is how long a cluster member waits at startup to get the current ACL users from a peer. It then serves
+// usersTimeout is how long a node waits at startup to get the current ACL users from a peer. It then serves
 // clients with the users it last knew, since it may be the only node left.
 const usersTimeout = 2 * time.Second
 
@@ -23,13 +23,13 @@ func (n *Node) shareUsers(stop context.Context, c *config.Config) error {
 		return err
 	}
 	n.cancelUsersWait = func() {}
+	n.handler.PresumeUsers(users)
 	n.handler.Share(n.cluster.Register())
-	timeout := usersTimeout
-	if len(n.cluster.Status().Nodes) == 1 {
-		timeout = 0
-	}
-	ctx, cancel := context.WithTimeout(stop, timeout)
+	ctx, cancel := context.WithTimeout(stop, usersTimeout)
 	defer cancel()
+	if !n.cluster.AwaitSeeds(ctx) {
+		cancel()
+	}
 	if n.cluster.AwaitRegister(ctx) {
 		return n.handler.ConfiguredUsers(users)
 	}

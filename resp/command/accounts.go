@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
@@ -29,8 +30,10 @@ type accounts struct {
 	// base is the default user's account. Its rules are shared once someone changes them. Until then it has all
 	// permissions, and the password from each node's configuration.
 	base       *acl.Account
+	baseMu     sync.Mutex // serializes setDefault
 	baseShared atomic.Bool
 	configured atomic.Pointer[configured]
+	presumed   atomic.Bool  // base has the rules from PresumeUsers
 	known      atomic.Bool  // the users have been synchronized with the cluster
 	inner      *acl.Account // the node's own account, with all permissions
 }
@@ -55,11 +58,41 @@ func (h *Handler) Share(r *metadata.Register) {
 	r.Subscribe(userPrefix, h.applyUsers)
 }
 
+// PresumeUsers puts the configured rules of the default user into effect until ConfiguredUsers, so that a new node is
+// not open while it looks for its cluster. Call it before Share.
+func (h *Handler) PresumeUsers(configured []*acl.User) {
+	for _, u := range configured {
+		if u.Name == acl.Default {
+			h.Accounts.base.Change(u)
+			h.Accounts.presumed.Store(true)
+		}
+	}
+	h.notifyUsersChanged()
+}
+
+// dropPresumed ends rules from PresumeUsers that the cluster has seen and deleted.
+func (h *Handler) dropPresumed() {
+	a := &h.Accounts
+	a.baseMu.Lock()
+	defer a.baseMu.Unlock()
+	if a.presumed.Load() {
+		a.setDefault(nil)
+		h.notifyUsersChanged()
+	}
+}
+
+func (h *Handler) notifyUsersChanged() {
+	if h.UsersChanged != nil {
+		h.UsersChanged()
+	}
+}
+
 // applyUsers applies changes to users, and closes the connections that they invalidate.
 func (h *Handler) applyUsers(changes []metadata.Change) {
 	a := &h.Accounts
 	named := maps.Clone(*a.named.Load())
 	var gone, changed []string
+	before := h.AuthState(acl.Default)
 	for _, c := range changes {
 		name := strings.TrimPrefix(c.Name, userPrefix)
 		account := named[name]
@@ -77,11 +110,9 @@ func (h *Handler) applyUsers(changes []metadata.Change) {
 		}
 		switch {
 		case account == a.base:
-			a.baseShared.Store(u != nil)
-			if u == nil {
-				u = a.Commands.NewDefault()
-			}
-			account.Change(u)
+			a.baseMu.Lock()
+			a.setDefault(u)
+			a.baseMu.Unlock()
 			changed = append(changed, name)
 		case u == nil && account != nil:
 			account.Change(nil)
@@ -95,14 +126,28 @@ func (h *Handler) applyUsers(changes []metadata.Change) {
 		}
 	}
 	a.named.Store(&named)
-	if h.UsersChanged != nil {
-		h.UsersChanged()
+	if now := h.AuthState(acl.Default); !a.known.Load() && !now.Open && now != before {
+		gone = append(gone, acl.Default) // its clients were admitted without the cluster's password
 	}
+	h.notifyUsersChanged()
 	for _, name := range gone {
 		h.closeRemoved(name)
 	}
 	for _, name := range changed {
 		h.closeForbiddenSubscribers(name)
+	}
+}
+
+// setDefault gives the default user shared rules, or those of requirepass if u is nil. The order of the steps keeps it
+// from being open in between.
+func (a *accounts) setDefault(u *acl.User) {
+	if u != nil {
+		a.base.Change(u)
+	}
+	a.baseShared.Store(u != nil)
+	a.presumed.Store(false)
+	if u == nil {
+		a.base.Change(a.Commands.NewDefault())
 	}
 }
 
@@ -151,7 +196,7 @@ func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
 // DefaultUser returns the default user, including its password.
 func (h *Handler) DefaultUser() *acl.User {
 	a := &h.Accounts
-	if a.baseShared.Load() {
+	if a.presumed.Load() || a.baseShared.Load() {
 		return a.base.User()
 	}
 	password := h.Settings().RequirePass

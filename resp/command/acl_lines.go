@@ -51,10 +51,13 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 					"has changed them since", "user", u.Name)
 			}
 		}
-		if len(changes) == 0 {
-			return nil
+		if len(changes) > 0 {
+			if err := shared.Apply(changes...); err != nil {
+				return err
+			}
 		}
-		return shared.Apply(changes...)
+		h.dropPresumed()
+		return nil
 	})
 }
 

@@ -95,6 +95,21 @@ func TestUsersAreThoseOfAllNodes(t *testing.T) {
 	expect(b, other, "get b1", "$1")
 }
 
+// The default user's line applies before a node knows the cluster's users, and afterwards only if it is new to them.
+func TestPresumedDefaultUser(t *testing.T) {
+	a, b, shared := twoNodes(t)
+	users, err := a.Accounts.Commands.ParseFile("f", "user default off", false)
+	if err == nil {
+		err = command.MarkFileUsers(shared, users)
+	}
+	if b.PresumeUsers(users); err != nil || b.Open() {
+		t.Fatalf("before: open %v, error %v", b.Open(), err)
+	}
+	if err := b.ConfiguredUsers(users); err != nil || !b.Open() {
+		t.Errorf("afterwards: open %v, error %v", b.Open(), err)
+	}
+}
+
 // A configuration line is applied only once: a node that starts with an old file does not restore deleted users.
 func TestConfiguredUsersApplyOnce(t *testing.T) {
 	a, b, shared := twoNodes(t)

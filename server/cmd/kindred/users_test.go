@@ -108,3 +108,23 @@ func TestServesTLS(t *testing.T) {
 		}
 	}
 }
+
+// A node that has not met its cluster lets no client past the password, whether that is in its file or in the cluster.
+func TestJoiningNodeKeepsThePassword(t *testing.T) {
+	t.Parallel()
+	const noAuth = "-NOAUTH Authentication required."
+	users := []string{"--aclfile", writeFile(t, "user default on >pw ~* &* +@all\n")}
+	seed := &node{port: freePort(t)}
+	configured, bare := serve(t, "", append(users, joining(seed)...)...), serve(t, "", joining(seed)...)
+	member, early := configured.client(), bare.client()
+	member.want(noAuth, "PING")
+	member.want("OK", "AUTH", "pw")
+	early.want("PONG", "PING")
+
+	launchProgram(t, binary, seed.port, "", users...)
+	await(t, "the client with the password is served", func() bool { return member.do("SET", "k", "v") == "OK" })
+	if reply, err := early.r.reply(); err == nil || os.IsTimeout(err) {
+		t.Errorf("the connection without the password stays open: %q, %v", reply, err)
+	}
+	bare.client().want(noAuth, "GET", "k")
+}
