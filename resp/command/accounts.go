@@ -62,7 +62,8 @@ func (h *Handler) Share(r *metadata.Register) {
 // not open while it looks for its cluster. Call it before Share.
 func (h *Handler) PresumeUsers(configured []*acl.User) {
 	for _, u := range configured {
-		if u.Name == acl.Default {
+		liftsPassword := u.On() && u.NoPass() && !h.Open() // the line may be outdated
+		if u.Name == acl.Default && !liftsPassword {
 			h.Accounts.base.Change(u)
 			h.Accounts.presumed.Store(true)
 		}

@@ -110,6 +110,15 @@ func TestPresumedDefaultUser(t *testing.T) {
 	}
 }
 
+func TestPresumedDefaultUserKeepsRequirepass(t *testing.T) {
+	n, _, _ := twoNodes(t)
+	n.settings.RequirePass = "pw"
+	users, err := n.Accounts.Commands.ParseFile("f", "user default on nopass ~* +@all", false)
+	if n.PresumeUsers(users); err != nil || n.Open() {
+		t.Errorf("open %v, error %v", n.Open(), err)
+	}
+}
+
 // A configuration line is applied only once: a node that starts with an old file does not restore deleted users.
 func TestConfiguredUsersApplyOnce(t *testing.T) {
 	a, b, shared := twoNodes(t)
