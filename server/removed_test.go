@@ -85,3 +85,19 @@ func TestRemovedNodeBeginsAnew(t *testing.T) {
 		t.Errorf("%d directories aside, log %s", movedTo, log)
 	}
 }
+
+// An in-memory node must arrive at the same ids after an upgrade.
+func TestDerivedIDs(t *testing.T) {
+	const first, second = "4f1716e1e6326a3ea2b5b072dfb188b4349f911d", "a8d58de8843a630654f44e46fe07f722eac8c056"
+	loaded, err := config.Load([]string{"--dir", "", "--port", "4002"}, strings.NewReader(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := (&Node{advertised: "127.0.0.1"}).newID(&loaded.Config)
+	next := successor(loaded.Config, id, []membership.Record{
+		{ID: first, State: ring.Removed}, {State: ring.Member, Host: "peer"},
+	})
+	if id != first || next.NodeID != second || len(next.Join) != 1 || next.Join[0].Host != "peer" {
+		t.Errorf("id %s, and after its removal %s with the seeds %v", id, next.NodeID, next.Join)
+	}
+}
