@@ -43,7 +43,7 @@ func (in *Ingest) Set(key, value []byte) {
 	}
 }
 
-// Extend appends bytes to a row without reading it: Pebble's default merge operator concatenates.
+// Extend appends bytes to a row without reading it.
 func (in *Ingest) Extend(key, more []byte) {
 	if len(more) > 0 && in.prepare(key, len(more)) {
 		in.err = in.table.Merge(key, more)

@@ -51,6 +51,7 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
 		FS:                    &pebbleFS{d.guarded}, // a pointer, because Pebble compares file systems
 		Lock:                  d.lock,
+		Merger:                concatenate,
 		DisableWAL:            true,
 		CacheSize:             cmp.Or(d.options.BlockCacheBytes, defaultBlockCacheBytes),
 		MemTableSize:          memTableBytes,
