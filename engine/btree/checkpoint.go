@@ -21,7 +21,8 @@ type Checkpoint struct {
 // Dirty reports whether the file has unsaved changes.
 func (f *File) Dirty() bool { return !f.current.root.saved.Load() }
 
-// Checkpoint takes the current version in constant time. It must be followed by EndCheckpoint.
+// Checkpoint takes the current version in constant time. It must be followed by Archive, if it has Readers, and by
+// EndCheckpoint.
 func (f *File) Checkpoint() *Checkpoint {
 	f.taken = f.current.version
 	f.forgetUnpinned()
@@ -40,6 +41,8 @@ func (c *Checkpoint) Archive(from Source) {
 	for _, n := range c.retired {
 		if n.saved.Load() {
 			n.page.Store(placeholder)
+		} else if p := n.page.Load(); p.archive != nil {
+			n.page.Store(&page{archive: from, tail: p.tail})
 		}
 	}
 	c.retired = nil

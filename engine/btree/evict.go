@@ -1,7 +1,7 @@
 package btree
 
 // Evict continues a CLOCK sweep over about limit nodes: it evicts what is saved of the pages that were not used since
-// the previous sweep. It reports whether the sweep has reached the end of the file.
+// the previous sweep, and leaves a mini-page of a leaf until the next. It reports whether it has reached the end.
 func (f *File) Evict(limit int) (end bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -35,11 +35,10 @@ func (f *File) sweep(n *node, rank int64, left *int) bool {
 	}
 	switch used := n.used.Swap(false); {
 	case used:
+	case p.leaf() && n.id != rootID && f.shrink(n):
 	case evictable:
 		n.page.Store(nil)
 		f.account(-p.size())
-	default:
-		f.evictToTail(n)
 	}
 	return true
 }

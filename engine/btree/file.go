@@ -1,16 +1,13 @@
 package btree
 
 import (
-	"cmp"
-	"encoding/binary"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 )
 
-// Source returns a stored page in memory of its own, or nil if there is none.
-type Source func(file uint64, id PageID) ([]byte, error)
+// Source appends a stored page to buf. It returns nil if there is none.
+type Source func(buf []byte, file uint64, id PageID) ([]byte, error)
 
 // Pool is what the files of a store share.
 type Pool struct {
@@ -20,7 +17,7 @@ type Pool struct {
 	Fail func(error)
 	// Admit reports whether a leaf that was just read may stay in memory.
 	Admit func() bool
-	// Short, which may be nil, reports whether memory is so short that changed leaves should get tails.
+	// Short, which may be nil, reports whether memory is so short that leaves should get tails and mini-pages.
 	Short func() bool
 
 	// Resident is the bytes of pages in the current versions.
@@ -28,6 +25,8 @@ type Pool struct {
 	// Dirtied counts changes of saved pages.
 	Dirtied Changes
 }
+
+func (p *Pool) short() bool { return p.Short != nil && p.Short() }
 
 // Changes are running totals of what checkpoints have to save.
 type Changes struct {
@@ -106,10 +105,12 @@ func (f *File) IsCurrent(t *Tree) bool { return f.current == t }
 
 // Writable returns a version to change and then pass to Commit.
 func (f *File) Writable() *Tree {
-	if f.current.version == f.taken || f.current.Pinned() {
-		return f.current.Fork()
+	t := f.current
+	if t.version == f.taken || t.Pinned() {
+		t = t.Fork()
 	}
-	return f.current
+	t.changesMiniPages = f.pool.short()
+	return t
 }
 
 // Commit makes t current. It is the result of Writable, or a fork of the current version.
@@ -144,33 +145,35 @@ func (f *File) commitTails(t *Tree) {
 	defer f.mu.Unlock()
 	for _, n := range t.tailed {
 		if !f.pool.Admit() {
-			f.evictToTail(n)
+			f.shrink(n)
 		}
 	}
 	t.tailed, t.untailed = nil, 0
 }
 
-// retire leaves a node that was copied to older versions, with its page.
+// retire leaves a node that was copied to older versions, with its page or a placeholder that reads it.
 func (f *File) retire(o original) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if counted := o.node.page.Swap(o.page); counted != nil {
+	kept, checkpointed := o.page, o.node.owner <= f.taken
+	if len(f.old) > 0 && kept.leaf() && (checkpointed || kept.mini()) {
+		f.retired = append(f.retired, o.node)
+		if kept.mini() {
+			kept = &page{archive: f.pool.Read, tail: kept.tail}
+		}
+	}
+	if counted := o.node.page.Swap(kept); counted != nil {
 		f.account(-counted.size())
 	}
-	if o.node.owner > f.taken {
-		return // no checkpoint has seen it
-	}
 	switch dirtied := &f.pool.Dirtied; {
+	case !checkpointed:
 	case o.tailed:
-		dirtied.Leaves.Add(tailOverhead)
+		dirtied.Leaves.Add(miniOverhead)
 		dirtied.Tails.Add(1)
 	case o.page.leaf():
 		dirtied.Leaves.Add(o.page.size())
 	default:
 		dirtied.Inner.Add(o.page.size())
-	}
-	if len(f.old) > 0 && o.page.leaf() {
-		f.retired = append(f.retired, o.node)
 	}
 }
 
@@ -195,78 +198,4 @@ func (f *File) Drop() {
 	defer f.mu.Unlock()
 	f.account(-f.resident.Load())
 	f.dropped, f.current, f.freed, f.old, f.retired = true, nil, nil, nil, nil
-}
-
-// load reads an evicted page. rest is what is left of it: nil, or its tail.
-func (f *File) load(n *node, rest *page) *page {
-	var unsaved []byte
-	if rest != nil {
-		unsaved = rest.tail.unsaved
-		f.pool.Dirtied.Tails.Add(1)
-	}
-	p, err := f.read(f.pool.Read, n.id, unsaved)
-	if err == nil && rest != nil {
-		p.tail = cmp.Or(p.tail, &tail{})
-		p.tail.unsaved = slices.Clip(unsaved)
-	}
-
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if loaded := n.page.Load(); !loaded.evicted() {
-		return loaded // the node may have been retired meanwhile, and its row overwritten
-	}
-	if err != nil {
-		return f.unreadable(n.id, err)
-	}
-	// An inner page always stays, because all versions must share the nodes of its children.
-	if p.leaf() && (f.dropped || !f.pool.Admit()) {
-		return p
-	}
-	grown := p.size()
-	if rest := n.page.Swap(p); rest != nil {
-		grown -= rest.size()
-	}
-	if !f.dropped {
-		f.account(grown)
-	}
-	return p
-}
-
-// loadArchived reads a page of an old version, which is not cached: see Checkpoint.Archive.
-func (f *File) loadArchived(from Source, id PageID) *page {
-	p, err := f.read(from, id, nil)
-	if err != nil {
-		return f.unreadable(id, err)
-	}
-	return p
-}
-
-func (f *File) unreadable(id PageID, err error) *page {
-	f.pool.Fail(fmt.Errorf("page %x of tree %x: %w", id, f.id, err))
-	return &page{}
-}
-
-// read returns a stored page with further changes applied.
-func (f *File) read(from Source, id PageID, unsaved []byte) (*page, error) {
-	if from == nil {
-		return &page{}, nil
-	}
-	b, err := from(f.id, id)
-	switch {
-	case err != nil:
-		return nil, err
-	case b == nil && id == rootID:
-		return &page{}, nil
-	case b == nil:
-		return nil, ErrCorrupt
-	case id == rootID && len(b) >= 8:
-		last := binary.LittleEndian.Uint64(b)
-		f.lastStored.CompareAndSwap(0, last)
-		f.lastID.CompareAndSwap(0, last)
-		b = b[8:]
-	}
-	if len(unsaved) > 0 {
-		b = slices.Concat(b, unsaved)
-	}
-	return decodePage(b)
 }

@@ -24,8 +24,9 @@ const (
 type page struct {
 	slots     []slot // in key order
 	wide      bool   // data is so long that offsets take whole slots
+	filterLen uint8  // 0 except in a miniPage
 	prefixLen uint8
-	inserted  uint16   // 1 + the index of the latest insertion; 0 if there was none since the page was split
+	inserted  uint8    // 1 + the index of the latest insertion; 0 if there was none since the page was split
 	prefix    [28]byte // shared by all keys
 	data      []byte   // entries: the lengths of key and value as uvarints, key, value
 	children  []child  // nil in a leaf
@@ -206,7 +207,7 @@ func (p *page) insertSlot(i int, key string, offset, size int) {
 	copy(p.slots[i+1:], p.slots[i:])
 	p.slots[i] = slot(offset)
 	p.live += size
-	p.inserted = uint16(i + 1)
+	p.inserted = uint8(i + 1)
 	if rest, ok := strings.CutPrefix(key, p.sharedPrefix()); ok && len(p.slots) > 1 {
 		p.slots[i] |= p.headOf(rest)
 	} else {

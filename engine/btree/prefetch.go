@@ -48,7 +48,7 @@ func Prefetch(all []Lookup) {
 			case p == nil || !p.leaf(): // inner pages are mostly cached
 			case len(p.slots) > 0:
 				mem.PrefetchSlice(p.slots)
-			case p.evicted():
+			case p.mini() && !p.has(all[i].Key):
 				evicted = append(evicted, &all[i])
 			}
 		}
@@ -66,9 +66,10 @@ func readAll(all []*Lookup) {
 	var readers sync.WaitGroup
 	for part := range slices.Chunk(all, max(readerPages, (len(all)+maxReaders-1)/maxReaders)) {
 		readers.Go(func() {
+			mem.GrowStack()
 			for _, l := range part {
 				if l.Tree.file.pool.Admit() {
-					l.page = l.Tree.load(l.child.node)
+					l.page = l.Tree.loadFor(l.child.node, &l.Key)
 				}
 			}
 		})

@@ -14,18 +14,12 @@ import (
 //
 // Changes are idempotent. It therefore does not matter whether a running checkpoint has already appended some of them.
 type tail struct {
-	unsaved []byte // what the row may lack: for each change tailSet or tailDelete, and an entry
+	unsaved []byte // the changes that the row may lack
 	length  int    // of all changes, including the stored ones
-	alone   bool   // the page has no entries, because they were evicted
 }
-
-const tailSet, tailDelete = 1, 2
 
 // maxTail is the length beyond which a leaf is stored whole again. A page that was read with its tail is not wide.
 const maxTail = int(maxOffset) - maxBytes
-
-// tailOverhead is the memory of an evicted leaf besides its changes.
-const tailOverhead = int64(unsafe.Sizeof(page{}) + unsafe.Sizeof(tail{}))
 
 func (t *tail) size() int {
 	if t == nil {
@@ -34,31 +28,82 @@ func (t *tail) size() int {
 	return int(unsafe.Sizeof(*t)) + cap(t.unsaved)
 }
 
-// evicted reports whether a node's page, which may be nil, must be read from disk.
-func (p *page) evicted() bool { return p == nil || (p.tail != nil && p.tail.alone) }
+// value returns a copy of a tail, which may be nil.
+func (t *tail) value() tail {
+	if t == nil {
+		return tail{}
+	}
+	return *t
+}
+
+// change is encoded as op and an entry.
+type change struct {
+	op    byte
+	key   string
+	value []byte
+}
+
+const tailSet, tailDelete = 1, 2
+
+func (c change) size() int { return 1 + entrySize(c.key, c.value) }
+
+// entries returns how many entries have the key after the change.
+func (c change) entries() int64 {
+	if c.op == tailSet {
+		return 1
+	}
+	return 0
+}
+
+// live returns the size of those entries.
+func (c change) live() int { return int(c.entries()) * entrySize(c.key, c.value) }
+
+func (c change) appendTo(b []byte) []byte {
+	return appendEntry(append(slices.Grow(b, c.size()), c.op), c.key, c.value)
+}
+
+func lastChange(changes []byte, of string) (last change, found bool) {
+	for len(changes) > 0 {
+		key, value, size := parseEntry(changes[1:])
+		if key == of {
+			last, found = change{changes[0], key, value}, true
+		}
+		changes = changes[1+size:]
+	}
+	return last, found
+}
+
+// appendOthers appends the changes of all keys but one.
+func appendOthers(b, changes []byte, except string) []byte {
+	for len(changes) > 0 {
+		key, _, size := parseEntry(changes[1:])
+		if key != except {
+			b = append(b, changes[:1+size]...)
+		}
+		changes = changes[1+size:]
+	}
+	return b
+}
 
 // tailOfCopy returns the tail for a copy of a node's page, or nil if the copy is to be stored whole.
 func (t *Tree) tailOfCopy(n *node, p *page) *tail {
 	switch saved := n.saved.Load(); {
 	case !saved && p.tail != nil:
 		return &tail{unsaved: slices.Clip(p.tail.unsaved), length: p.tail.length}
-	case !saved || !p.leaf() || n.id == rootID || t.file.pool.Short == nil || !t.file.pool.Short():
+	case !saved || !p.leaf() || n.id == rootID || !t.file.pool.short():
 		return nil
-	case p.tail != nil:
-		return &tail{length: p.tail.length}
 	}
-	return &tail{}
+	return &tail{length: p.tail.value().length}
 }
 
 // extendTail adds a change to the tail of a writable leaf.
-func (t *Tree) extendTail(p *page, op byte, key string, value []byte) {
-	size := 1 + entrySize(key, value)
-	if p.tail.length += size; p.tail.length > maxTail {
+func (t *Tree) extendTail(p *page, c change) {
+	if p.tail.length += c.size(); p.tail.length > maxTail {
 		t.dropTail(p)
 		return
 	}
 	t.grown -= p.size()
-	p.tail.unsaved = appendEntry(append(slices.Grow(p.tail.unsaved, size), op), key, value)
+	p.tail.unsaved = c.appendTo(p.tail.unsaved)
 	t.grown += p.size()
 }
 
@@ -68,15 +113,6 @@ func (t *Tree) dropTail(p *page) {
 		t.grown -= int64(p.tail.size())
 		p.tail = nil
 		t.untailed += p.size()
-	}
-}
-
-// evictToTail evicts the entries of an unsaved node if it has a tail. f.mu must be held.
-func (f *File) evictToTail(n *node) {
-	if p := n.page.Load(); p.tail != nil && !p.tail.alone {
-		rest := &page{tail: &tail{unsaved: p.tail.unsaved, alone: true}}
-		n.page.Store(rest)
-		f.account(rest.size() - p.size())
 	}
 }
 

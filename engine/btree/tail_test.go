@@ -47,9 +47,9 @@ func coldKey(i int) string { return fmt.Sprintf("%08x", uint32(i)*2654435761) }
 func newColdFile(t *testing.T, entries int) *coldFile {
 	f := &coldFile{rows: map[PageID][]byte{}}
 	f.File = (&Pool{
-		Read: func(_ uint64, id PageID) ([]byte, error) {
+		Read: func(buf []byte, file uint64, id PageID) ([]byte, error) {
 			f.reads.Add(1)
-			return bytes.Clone(f.rows[id]), nil
+			return source(f.rows)(buf, file, id)
 		},
 		Fail: func(err error) { t.Error(err) }, Admit: func() bool { return f.admits },
 		Short: func() bool { return true },

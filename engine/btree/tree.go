@@ -7,9 +7,9 @@
 // Invariants:
 //
 //  1. A version changes only nodes that it created, and only while nobody else can see them. It copies all others.
-//  2. A copy keeps the id of the original, so a checkpoint overwrites its row. Older versions keep the original in
-//     memory until then, and afterwards read it from a snapshot of the disk.
-//  3. The ancestors of an unsaved node are unsaved, and only saved nodes are evicted entirely: see tail.
+//  2. A copy keeps the id of the original, so a checkpoint overwrites its row. Older versions read the original
+//     from a snapshot of the disk from then on, unless it stays in memory.
+//  3. The ancestors of an unsaved node are unsaved, and only saved nodes are evicted entirely: see miniPage.
 //
 // Slotted pages with prefixes and heads follow Leis et al., LeanStore (2018). Inner pages are not merged: see Sen and
 // Tarjan, Deletion Without Rebalancing in Multiway Search Trees (2014).
@@ -52,6 +52,8 @@ type Tree struct {
 	file    *File // nil for a tree that exists only in memory
 	version uint64
 	pins    atomic.Int32
+	// changesMiniPages is set by Writable while memory is short. Another fork might outlive the rows that they need.
+	changesMiniPages bool
 
 	// What File.Commit has yet to account for.
 	grown    int64
@@ -78,15 +80,18 @@ func New() *Tree {
 // Fork returns a writable copy in constant time. t must not change while the fork is in use.
 func (t *Tree) Fork() *Tree { return &Tree{root: t.root, file: t.file, version: versions.Add(1)} }
 
-func (t *Tree) load(n *node) *page {
+func (t *Tree) load(n *node) *page { return t.loadFor(n, nil) }
+
+// loadFor returns a node's page. If only one key is needed, that may be a mini-page that has it.
+func (t *Tree) loadFor(n *node, only *string) *page {
 	p := n.page.Load()
-	if p.evicted() {
-		p = t.file.load(n, p)
+	if p.evicted() && (only == nil || !p.has(*only)) {
+		p = t.file.load(n, p, only)
 	} else if !n.used.Load() {
 		n.used.Store(true)
 	}
 	if p.archive != nil {
-		return t.file.loadArchived(p.archive, n.id)
+		return t.file.loadArchived(n, p)
 	}
 	return p
 }
@@ -102,7 +107,11 @@ func (t *Tree) get(key string, way *position) (value []byte, ok bool) {
 	for !p.leaf() {
 		i := p.childFor(key)
 		way.add(i)
-		p = t.load(p.children[i].node)
+		p = t.loadFor(p.children[i].node, &key)
+	}
+	if p.mini() {
+		c, _ := p.find(key)
+		return c.value, c.op == tailSet
 	}
 	mem.PrefetchSlice(p.slots)
 	i, ok := p.search(key)

@@ -71,6 +71,15 @@ func (v version) change(rng *rand.Rand) {
 	}
 }
 
+func source(rows map[PageID][]byte) Source {
+	return func(buf []byte, _ uint64, id PageID) ([]byte, error) {
+		if rows[id] == nil {
+			return nil, nil
+		}
+		return append(buf, rows[id]...), nil
+	}
+}
+
 // measure returns the number and the size of a subtree's resident pages.
 func measure(n *node) (pages int, size int64) {
 	p := n.page.Load()
@@ -92,8 +101,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		rows := map[PageID][]byte{}
 		newPool := func(admit func() bool) *Pool {
-			read := func(_ uint64, id PageID) ([]byte, error) { return bytes.Clone(rows[id]), nil }
-			return &Pool{Read: read, Fail: func(err error) { t.Fatal(err) }, Admit: admit, Short: admit}
+			return &Pool{Read: source(rows), Fail: func(err error) { t.Fatal(err) }, Admit: admit, Short: admit}
 		}
 		pool := newPool(func() bool { return rng.IntN(3) > 0 })
 		f, want := pool.Open(1), map[string]string{}
@@ -130,8 +138,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 				if rng.IntN(2) == 0 {
 					write()
 				}
-				before := maps.Clone(rows)
-				c.Archive(func(_ uint64, id PageID) ([]byte, error) { return bytes.Clone(before[id]), nil })
+				c.Archive(source(maps.Clone(rows)))
 				if saved {
 					c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) },
 						func(id PageID, tail []byte) { rows[id] = slices.Concat(rows[id], tail) })
@@ -156,9 +163,6 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 
 func TestSlowReaderKeepsNoSavedPages(t *testing.T) {
 	rows := map[PageID][]byte{}
-	source := func(rows map[PageID][]byte) Source {
-		return func(_ uint64, id PageID) ([]byte, error) { return rows[id], nil }
-	}
 	f := (&Pool{Read: source(rows), Admit: func() bool { return true }}).Open(1)
 	rewrite := func(value string) {
 		w := f.Writable()

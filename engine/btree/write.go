@@ -19,6 +19,9 @@ const usualDepth = 6
 func (t *Tree) Set(key string, value []byte) { t.set(key, value, nil) }
 
 func (t *Tree) set(key string, value []byte, way *position) {
+	if t.changesMiniPages && way == nil && t.changeMiniPage(change{tailSet, key, value}) {
+		return
+	}
 	var buf [usualDepth]level
 	size := entrySize(key, value)
 	for ; ; way = nil {
@@ -32,7 +35,7 @@ func (t *Tree) set(key string, value []byte, way *position) {
 			t.grown += p.size()
 			addCount(path, 1)
 			if p.tail != nil {
-				t.extendTail(p, tailSet, key, value)
+				t.extendTail(p, change{tailSet, key, value})
 			}
 			return
 		}
@@ -44,6 +47,9 @@ func (t *Tree) set(key string, value []byte, way *position) {
 func (t *Tree) Delete(key string) { t.delete(key, nil) }
 
 func (t *Tree) delete(key string, way *position) {
+	if t.changesMiniPages && way == nil && t.changeMiniPage(change{op: tailDelete, key: key}) {
+		return
+	}
 	var buf [usualDepth]level
 	path, p, i, found := t.ownPath(buf[:0], key, way)
 	if !found {
@@ -51,16 +57,18 @@ func (t *Tree) delete(key string, way *position) {
 	}
 	t.removeEntry(path, p, i)
 	if p.tail != nil {
-		t.extendTail(p, tailDelete, key, nil)
+		t.extendTail(p, change{op: tailDelete, key: key})
 	}
 	switch {
 	case len(path) == 0:
 	case len(p.slots) == 0:
 		t.unlink(path)
-	case len(p.slots) < maxEntries/4 && p.live < maxBytes/4:
+	case underfull(len(p.slots), p.live):
 		t.merge(path, p)
 	}
 }
+
+func underfull(entries, live int) bool { return entries < maxEntries/4 && live < maxBytes/4 }
 
 func (t *Tree) removeEntry(path []level, p *page, i int) {
 	t.grown -= p.size()
@@ -101,7 +109,7 @@ func (t *Tree) own(at **node) *page {
 	n := *at
 	p := t.load(n)
 	if n.owner == t.version {
-		if resident := n.page.Load(); resident != p { // only its tail was in memory, and the cache is full
+		if resident := n.page.Load(); resident != p { // only its mini-page was in memory, and the cache is full
 			n.page.Store(p)
 			t.grown += p.size() - resident.size()
 			t.tailed = append(t.tailed, n)

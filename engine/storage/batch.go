@@ -142,24 +142,3 @@ func (b *Batch) RepairSummary(slot object.Slot, difference *Summary) {
 	b.latches |= b.db.latchOf(slot)
 	b.ops = wire.AppendBytes(append(b.ops, opRepair, byte(slot>>8), byte(slot)), difference.append(nil))
 }
-
-// prepareBytes returns the size from which changes are worth a fork of their tree. A fork copies every page that it
-// touches, which fragments the heap, so it pays off early only if pages may have to be read from disk.
-func (db *DB) prepareBytes() int {
-	if db.InMemory() || db.Resident() < db.cacheBytes.Load()/2 {
-		return 128 << 10
-	}
-	return minPrepared
-}
-
-const minPrepared = 16 << 10
-
-// Prepare applies many changes of the selected tree ahead of the commit, to a fork of base, a pinned version of it. If
-// that version is still current, the commit only has to switch to the fork, and so holds the latch briefly.
-func (b *Batch) Prepare(base *btree.Tree) {
-	if s := &b.spans[len(b.spans)-1]; s.end-s.start >= minPrepared && s.end-s.start >= b.db.prepareBytes() {
-		base.Pin()
-		s.base, s.fork = base, base.Fork()
-		applyEntries(s.fork, b.ops[s.start:s.end])
-	}
-}

@@ -61,8 +61,8 @@ func (d *dataset) evict() bool {
 	if d.pool.Resident.Load() <= limit {
 		return true
 	}
-	// The rest of this sweep, one that clears the used flags, and one that evicts.
-	for ends, c := 0, &d.cache; ends < 3; {
+	// The rest of this sweep, one that clears the used flags, one that evicts, and one for the mini-pages it leaves.
+	for ends, c := 0, &d.cache; ends < 4; {
 		switch {
 		case d.pool.Resident.Load() <= limit-min(limit/64, 1<<20):
 			return true

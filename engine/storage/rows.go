@@ -59,7 +59,7 @@ func decodeKey(s string) (Key, error) {
 }
 
 func (g generation) pagesIn(rows disk.Reader) btree.Source {
-	return func(tree uint64, page btree.PageID) ([]byte, error) {
-		return rows.Get(nil, g.pageRow(make([]byte, 0, 32), TreeID(tree), page))
+	return func(buf []byte, tree uint64, page btree.PageID) ([]byte, error) {
+		return rows.Get(buf, g.pageRow(make([]byte, 0, 32), TreeID(tree), page))
 	}
 }

@@ -2,7 +2,8 @@
 // (strings.go) allocates many short strings at once. Copy and Append (bulk.go) copy large buffers without stalling
 // other goroutines; string.go has their counterparts for strings, and a conversion without a copy. Prefetch
 // (prefetch.go) loads memory into the CPU cache ahead of use on amd64 and arm64, and does nothing elsewhere. Text
-// (text.go) holds a long string as blocks, so that a change copies only those that it touches.
+// (text.go) holds a long string as blocks, so that a change copies only those that it touches. GrowStack
+// (stack.go) saves a short-lived goroutine the repeated copying of its stack.
 package mem
 
 import "unsafe"
