@@ -23,9 +23,18 @@ var program struct {
 
 func main() {
 	os.Args = append(os.Args[:1:1], cli.Arrange(os.Args[1:])...)
-	ctx := kong.Parse(&program, kong.Name("kindred"), kong.UsageOnError(), kong.BindTo(os.Stdout, (*io.Writer)(nil)),
-		kong.Description("A Redis-protocol, leaderless, always-writable cache-store."))
-	ctx.FatalIfErrorf(ctx.Run(cli.Replayer(server.Replay)))
+	options := []kong.Option{
+		kong.Name("kindred"), kong.UsageOnError(), kong.BindTo(os.Stdout, (*io.Writer)(nil)),
+		kong.Description("A Redis-protocol, leaderless, always-writable cache-store."),
+	}
+	if ctx := kong.Parse(&program, options...); ctx.Selected().Name != "serve" {
+		ctx.FatalIfErrorf(ctx.Run(cli.Replayer(server.Replay)))
+		return
+	}
+	// A node does not keep the parser, which is a megabyte of small objects for every garbage collection to trace.
+	if err := program.Serve.Run(os.Stdout); err != nil {
+		kong.Must(&program, options...).FatalIfErrorf(err)
+	}
 }
 
 type serveCommand struct {
