@@ -67,7 +67,7 @@ const (
 	// largeEnvelope is the size at which a request stops growing, so that most stay below transport.MaxShort.
 	largeEnvelope = transport.MaxShort * 3 / 4
 	// keptEnvelope and freeEnvelopes bound what is kept for reuse.
-	keptEnvelope  = 64 << 10
+	keptEnvelope  = 2 * transport.MaxShort
 	freeEnvelopes = 16
 )
 

@@ -91,6 +91,7 @@ func (q *RunRequest) Encode(commands []*Command, within time.Duration, supportsI
 	if supportsIDs {
 		kind = KindRunWithIDs
 	}
+	m.b = slices.Grow(m.b, copiedBytes(commands))
 	for _, command := range commands {
 		switch {
 		case supportsIDs && command.RequestID.IsSet():
@@ -102,6 +103,20 @@ func (q *RunRequest) Encode(commands []*Command, within time.Duration, supportsI
 	}
 	q.parts = m.parts(q.parts[:0])
 	return kind, q.parts
+}
+
+// copiedBytes estimates the buffer that a run request needs.
+func copiedBytes(commands []*Command) (n int) {
+	const usualHeader = 48
+	for _, c := range commands {
+		n += usualHeader
+		for _, arg := range c.Args {
+			if len(arg) < StableArg {
+				n += 2 + len(arg)
+			}
+		}
+	}
+	return n
 }
 
 // DecodeOutcomes decodes the response to a run request into its commands. Remainders of long replies are fetched from

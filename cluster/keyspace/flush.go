@@ -126,8 +126,7 @@ func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator
 func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
 	var ordinary, serial []*coordinator.Command
 	for _, c := range batch {
-		o, _ := k.store.Peek(c.Key(1)) // if the store has failed, so will the command
-		if !k.store.Standalone() && k.isSerial(c.Key(1), o) {
+		if !k.store.Standalone() && k.storesSerial(c.Key(1)) {
 			serial = append(serial, c)
 		} else {
 			ordinary = append(ordinary, c)
@@ -169,4 +168,10 @@ func (k *Keyspace) deleteAll(keys []object.Key) error {
 		}
 	}
 	return nil
+}
+
+// storesSerial is isSerial for the stored object.
+func (k *Keyspace) storesSerial(key object.Key) bool {
+	o, _ := k.store.Peek(key) // if the store has failed, so will what follows
+	return k.isSerial(key, o)
 }
