@@ -39,6 +39,19 @@ func boundOf(c *config.Config) memoryBound {
 	return b
 }
 
+// Besides its data, an idle node has about idleOther bytes, and a usage table of one byte in usageShare.
+const idleOther, usageShare = 9 << 20, 30
+
+// yield returns how far below the limit to evict while the heap holds so many other bytes, such as request ids and
+// buffers. It moves in small steps from its previous result, so that a short peak costs few keys and delays no write.
+func (b memoryBound) yield(before, other int64) int64 {
+	if !b.eviction.Evicts {
+		return 0
+	}
+	excess, step := other-idleOther-b.bytes/usageShare, min(b.slack/4, minSlack)
+	return min(max(min(excess, before+step), before-step, 0), b.bytes/4)
+}
+
 // evictsNothing reports whether c sets an eviction policy for an on-disk store, where it has no effect.
 func evictsNothing(c *config.Config) bool {
 	return c.Dir != "" && c.MaxMemory > 0 && evictions[c.MaxMemoryPolicy].Evicts
@@ -56,8 +69,11 @@ func (n *Node) warnOfPolicy(c *config.Config) {
 // full reports whether to reject commands that may need memory: the store is over its limit and nothing can be evicted.
 // Writers that merely outpace eviction wait instead; see needsBackpressure.
 func (n *Node) full() bool {
-	available := n.store.FreeMemory()
-	return available < 0 && available < -n.bound.Load().slack && !n.cluster.Evicting()
+	if n.store.FreeMemory() >= 0 {
+		return false
+	}
+	b := n.bound.Load()
+	return b.bytes > 0 && n.store.UsedMemory() > b.bytes+b.slack && !n.cluster.Evicting()
 }
 
 // needsBackpressure reports whether commands that may need memory should wait for eviction.

@@ -121,11 +121,11 @@ func (h *heap) run() {
 	}
 }
 
-// limitFor raises limit to at least an eighth above the live heap; with less headroom the GC would run constantly. An
-// eighth is enough because most of the heap is records and pages, which have no pointers and are cheap to collect.
+// limitFor raises limit to at least a twelfth above the live heap, or an eighth above a small one; with less headroom
+// the GC would run constantly. That is enough because most of the heap is records and pages, which have no pointers.
 func limitFor(limit, live int64) int64 {
-	step := min(16<<20, max(1<<20, limit/16))
-	if lowest := live + live/8 + step; lowest > limit {
+	step := min(max(5<<20, limit/64), max(1<<20, limit/16), 16<<20)
+	if lowest := live + max(live/12, min(live/8, 16<<20)) + step; lowest > limit {
 		return (lowest + step - 1) / step * step
 	}
 	return limit

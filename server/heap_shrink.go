@@ -16,6 +16,7 @@ func (h *heap) followData(store *engine.Store) {
 	defer ticker.Stop()
 	var s shrinking
 	var rest remainder
+	var yielded int64
 	for {
 		select {
 		case <-h.stop:
@@ -24,9 +25,13 @@ func (h *heap) followData(store *engine.Store) {
 		}
 		live, data := readHeap().live, store.DataInMemory()
 		h.pace(live, data)
-		if c, other := h.config.Load(), rest.observe(live, data); c.MaxMemory > 0 {
+		c, other := h.config.Load(), rest.observe(live, data)
+		if c.MaxMemory > 0 {
 			store.SetCacheBytes(cacheBeside(c, other))
 		}
+		bound := boundOf(c)
+		yielded = bound.yield(yielded, other)
+		store.SetMemoryBound(bound.bytes - yielded)
 		if s.observe(data) {
 			debug.FreeOSMemory()
 		}

@@ -81,3 +81,45 @@ func TestTheDefaultBacklogFitsMaxmemory(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEvictingStoreYieldsToOtherMemory(t *testing.T) {
+	bound, yielded := boundOf(&config.Config{MaxMemory: 256 << 20, MaxMemoryPolicy: "allkeys-lru"}), int64(0)
+	for _, step := range []struct {
+		name        string
+		samples     int
+		other, want int64 // MiB
+	}{
+		{"idle", 100, 16, 0},
+		{"a short peak", 3, 500, 3},
+		{"request ids under load", 100, 37, 20},
+		{"huge buffers", 100, 500, 58},
+		{"idle again", 100, 16, 0},
+	} {
+		for range step.samples {
+			yielded = bound.yield(yielded, step.other<<20)
+		}
+		if yielded>>20 != step.want {
+			t.Errorf("%s: %d MiB, want %d", step.name, yielded>>20, step.want)
+		}
+	}
+	for _, c := range []config.Config{
+		{MaxMemory: 256 << 20, MaxMemoryPolicy: "noeviction"},
+		{MaxMemoryPolicy: "allkeys-lru"},
+		{MaxMemory: 256 << 20, MaxMemoryPolicy: "allkeys-lru", Dir: "data"},
+	} {
+		if got := boundOf(&c).yield(20<<20, 500<<20); got != 0 {
+			t.Errorf("maxmemory %d, %s, dir %q: yields %d bytes", c.MaxMemory, c.MaxMemoryPolicy, c.Dir, got)
+		}
+	}
+}
+
+func TestTheHeapOfAFullCacheFitsMaxmemory(t *testing.T) {
+	const executable = 30 << 20
+	for _, megabytes := range []int64{200, 256, 512, 1024, 4096, 65536} {
+		c := &config.Config{MaxMemory: megabytes << 20}
+		live := dataBytes(c) + idleOther + dataBytes(c)/usageShare
+		if got := limitFor(heapLimit(c), live) + executable; got > c.MaxMemory*11/10+40<<20 {
+			t.Errorf("%d MiB for maxmemory %d", got>>20, megabytes)
+		}
+	}
+}
