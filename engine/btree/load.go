@@ -23,7 +23,7 @@ func (f *File) load(n *node, mini *page, only *string) *page {
 	p, err := f.readCurrent(buf[:0], n, mini)
 	switch {
 	case err != nil:
-	case only != nil && p.leaf() && f.pool.short() && mini.hasRoom(p, *only):
+	case only != nil && p.leaf() && n.id != rootID && f.pool.short() && mini.hasRoom(p, *only):
 		p = mini.with(p, *only)
 	case len(p.data) <= len(buf):
 		p.data = mem.Append(nil, p.data)

@@ -1,9 +1,7 @@
 package btree
 
 import (
-	"slices"
 	"strings"
-	"sync"
 
 	"github.com/kindredkv/kindred/internal/mem"
 )
@@ -20,8 +18,15 @@ type Lookup struct {
 // Prefetch loads what lookups will read into the CPU cache. A descent is a chain of cache misses, and perhaps of reads
 // from disk; taking each link for all lookups in turn lets them overlap.
 func Prefetch(all []Lookup) {
+	var roots []*Lookup
 	for i := range all {
-		all[i].page = all[i].Tree.root.page.Load()
+		l := &all[i]
+		if l.page = l.Tree.root.page.Load(); l.page == nil {
+			l.child, roots = &child{node: l.Tree.root}, append(roots, l)
+		}
+	}
+	if len(roots) > 0 {
+		readAll(roots)
 	}
 	for more := true; more; {
 		more = false
@@ -58,23 +63,19 @@ func Prefetch(all []Lookup) {
 	}
 }
 
-// A goroutine reads readerPages pages, or more if there would otherwise be more than maxReaders.
-const readerPages, maxReaders = 4, 8
-
 // readAll reads the next pages of lookups concurrently, while the cache has room for them.
 func readAll(all []*Lookup) {
-	var readers sync.WaitGroup
-	for part := range slices.Chunk(all, max(readerPages, (len(all)+maxReaders-1)/maxReaders)) {
-		readers.Go(func() {
-			mem.GrowStack()
-			for _, l := range part {
-				if l.Tree.file.pool.Admit() {
-					l.page = l.Tree.loadFor(l.child.node, &l.Key)
-				}
-			}
-		})
+	pool := all[0].Tree.file.pool
+	if pool.Concurrently == nil {
+		return
 	}
-	readers.Wait()
+	pool.Concurrently(len(all), func(from, to int) {
+		for _, l := range all[from:to] {
+			if pool.Admit() {
+				l.page = l.Tree.loadFor(l.child.node, &l.Key)
+			}
+		}
+	})
 }
 
 // descend prefetches the child that has the key, or in a leaf its entry and the place for a new one.

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
@@ -53,6 +54,13 @@ func newColdFile(t *testing.T, entries int) *coldFile {
 		},
 		Fail: func(err error) { t.Error(err) }, Admit: func() bool { return f.admits },
 		Short: func() bool { return true },
+		Concurrently: func(n int, read func(from, to int)) {
+			var readers sync.WaitGroup
+			for i := range n {
+				readers.Go(func() { read(i, i+1) })
+			}
+			readers.Wait()
+		},
 	}).Open(1)
 	for i := range entries {
 		f.set(i, 0)

@@ -50,6 +50,7 @@ type Disk struct {
 	tableOptions sstable.WriterOptions
 	log          atomic.Pointer[Log] // nil before OpenLog
 	space        space
+	reads        reads
 	tempFiles    atomic.Uint64 // the number of the last temporary file
 	ingestions   atomic.Int64
 

@@ -49,7 +49,7 @@ func (d *Disk) openPebble() (err error) {
 
 func (d *Disk) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
-		FS:                    &pebbleFS{d.guarded}, // a pointer, because Pebble compares file systems
+		FS:                    &pebbleFS{d.guarded, &d.reads}, // a pointer, because Pebble compares file systems
 		Lock:                  d.lock,
 		Merger:                concatenate,
 		DisableWAL:            true,

@@ -8,7 +8,19 @@ import (
 )
 
 // pebbleFS is the file system that Pebble sees.
-type pebbleFS struct{ FS }
+type pebbleFS struct {
+	FS
+	reads *reads
+}
+
+// Open returns a tableFile for random reads.
+func (p pebbleFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	f, err := p.FS.Open(name, options...)
+	if err != nil || !slices.Contains(options, vfs.RandomReadsOption) {
+		return f, err
+	}
+	return tableFile{f, p.reads}, nil
+}
 
 // Create buffers writes to tables, for which Pebble would make one system call per 4 KB.
 //

@@ -74,7 +74,7 @@ func (db *DB) newDataset(g generation) *dataset {
 	d.pool.Admit = func() bool { return db.data.Load() == d && db.admit() } // nobody evicts from a cleared one
 	if db.disk != nil {
 		d.readPagesFrom(&d.pool, db.disk)
-		d.pool.Short = d.shortOfMemory
+		d.pool.Short, d.pool.Concurrently = d.shortOfMemory, db.disk.Concurrently
 	}
 	return d
 }

@@ -39,6 +39,9 @@ func (l *Latched) Get(key *Key, r *Record) (ok bool) {
 		return false
 	}
 	if id := TreeOf(r.Value); id != 0 {
+		if db.disk != nil && db.disk.MissesPageCache() {
+			return false // tasks read their pages together, and without the latch
+		}
 		r.Tree = l.d.tree(slot, id).Current()
 	}
 	return true

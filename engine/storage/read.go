@@ -119,12 +119,16 @@ func detach(value []byte, arena *mem.Arena[byte]) []byte {
 	return out
 }
 
-// GetIfTree is Get for a record that is in memory and has a tree. For any other key it returns nothing.
-func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte]) (r Record) {
+// GetIfTree is Get for a record that has a tree, and is in memory or was read ahead. Otherwise it returns nothing.
+func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte], ahead *ReadAhead) (r Record) {
 	slot := SlotOf(key.Group)
 	d := db.lock(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
-	if value := d.partition(slot).table.Get(key); TreeOf(value) != 0 {
+	value := d.partition(slot).table.Get(key)
+	if value == nil && !db.applying.Held() {
+		value, _ = ahead.get(d, key)
+	}
+	if TreeOf(value) != 0 {
 		r = Record{Value: detach(value, arena), Tree: d.tree(slot, TreeOf(value)).Pin()}
 	}
 	return r

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kindredkv/kindred/internal/mem"
 )
@@ -13,10 +14,13 @@ import (
 // opens each table once, and reading them concurrently uses idle processors and the disk's queue. A record that has
 // changed since is ignored: see dataset.saves. The zero value is empty. It is not safe for concurrent use.
 type ReadAhead struct {
-	data   *dataset
-	saves  uint64
-	rows   []aheadRow // in the order of the disk
-	values [maxReaders]mem.Arena[byte]
+	data  *dataset
+	saves uint64
+	rows  []aheadRow // in the order of the disk
+	bytes atomic.Int64
+
+	mu     sync.Mutex // guards values while rows are read
+	values mem.Arena[byte]
 }
 
 type aheadRow struct {
@@ -25,12 +29,8 @@ type aheadRow struct {
 	read  bool
 }
 
-const (
-	// A goroutine reads at least readerRows, and there are at most maxReaders.
-	readerRows, maxReaders = 12, 8
-	// Reading ahead ends at aheadRows, or at about aheadBytes.
-	aheadRows, aheadBytes = 4096, 4 << 20
-)
+// Reading ahead ends at aheadRows, or at about aheadBytes.
+const aheadRows, aheadBytes = 4096, 4 << 20
 
 // HasCold reports whether some records may be on disk only.
 func (db *DB) HasCold() bool { return db.data.Load().cache.coldBlocks.Load() > 0 }
@@ -53,14 +53,8 @@ func (a *ReadAhead) Fill(db *DB, keys []Key) {
 	}
 	slices.SortFunc(a.rows, func(x, y aheadRow) int { return compareRow(x, &y.key) })
 	a.rows = slices.CompactFunc(a.rows, func(x, y aheadRow) bool { return x.key == y.key })
-
-	var others sync.WaitGroup
-	defer others.Wait()
-	readers := max(1, min(len(a.rows)/readerRows, maxReaders))
-	for i := 1; i < readers; i++ {
-		others.Go(func() { a.read(i, readers) })
-	}
-	a.read(0, readers)
+	a.bytes.Store(0)
+	db.disk.Concurrently(len(a.rows), a.read)
 }
 
 func compareRow(r aheadRow, key *Key) int {
@@ -70,9 +64,12 @@ func compareRow(r aheadRow, key *Key) int {
 	return r.key.Compare(key)
 }
 
-// read reads one of several equal parts of the rows.
-func (a *ReadAhead) read(part, parts int) {
-	rows, left := a.rows[len(a.rows)*part/parts:len(a.rows)*(part+1)/parts], aheadBytes/parts
+// read reads a range of the rows.
+func (a *ReadAhead) read(from, to int) {
+	if a.bytes.Load() >= aheadBytes {
+		return
+	}
+	rows := a.rows[from:to]
 	var name []byte
 	nameOf := func(i int) []byte {
 		name = a.data.recordRow(name[:0], &rows[i].key)
@@ -82,9 +79,10 @@ func (a *ReadAhead) read(part, parts int) {
 		if len(value) > MaxPacked {
 			value = bytes.Clone(value)
 		}
-		rows[i].value, rows[i].read = detach(value, &a.values[part]), true
-		left -= len(value)
-		return left > 0
+		a.mu.Lock()
+		rows[i].value, rows[i].read = detach(value, &a.values), true
+		a.mu.Unlock()
+		return a.bytes.Add(int64(len(value))) < aheadBytes
 	})
 	_ = a.data.failRead(err) // the functions notice a failed store
 }
@@ -108,7 +106,5 @@ func (a *ReadAhead) Clear() {
 	}
 	clear(a.rows)
 	a.data, a.rows = nil, a.rows[:0]
-	for i := range a.values {
-		a.values[i].Clear()
-	}
+	a.values.Clear()
 }

@@ -70,7 +70,10 @@ type Mark struct{ keys, elements int }
 func (p *Prefetch) End() Mark { return Mark{len(p.keys), len(p.elements.all)} }
 
 // ReadCold reads the records that are on disk only.
-func (p *Prefetch) ReadCold(db *storage.DB) { p.cold.Fill(db, p.keys) }
+func (p *Prefetch) ReadCold(db *storage.DB) {
+	p.cold.Fill(db, p.keys)
+	p.elements.cold = &p.cold
+}
 
 // Warm loads the keys between two marks into the CPU cache, for the writers that run next.
 func (p *Prefetch) Warm(db *storage.DB, from, to Mark) {

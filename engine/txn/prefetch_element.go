@@ -20,6 +20,7 @@ type ElementKeyed interface {
 // elements are the members and fields of a Prefetch.
 type elements struct {
 	all     []element
+	cold    *storage.ReadAhead // nil until records have been read ahead
 	lookups []btree.Lookup
 	pinned  []*btree.Tree
 	bytes   mem.Arena[byte]
@@ -79,7 +80,7 @@ func (e *elements) findTrees(db *storage.DB, latch *storage.Latched, some []elem
 // treeOf returns a key's record if it has a tree, which stays valid until lookUp.
 func (e *elements) treeOf(db *storage.DB, latch *storage.Latched, key *storage.Key) (r storage.Record) {
 	if latch == nil {
-		if r = db.GetIfTree(key, &e.bytes); r.Tree != nil {
+		if r = db.GetIfTree(key, &e.bytes, e.cold); r.Tree != nil {
 			e.pinned = append(e.pinned, r.Tree)
 		}
 		return r
