@@ -82,7 +82,8 @@ func (p *page) with(leaf *page, key string) *page {
 	if p != nil {
 		cached = appendOthers(cached, p.cached(), key)
 	}
-	return newMiniPage(filterOf(new(filterBuffer), leaf), leaf.state(key).appendTo(cached), leaf.live, leaf.tail.value())
+	cached = leaf.state(key).appendTo(cached)
+	return newMiniPage(filterOf(new(filterBuffer), leaf), cached, leaf.live, leaf.tail.value())
 }
 
 // shrink evicts all of a leaf but its filter and its unsaved changes. It reports false if there is no more than that,
