@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os/exec"
@@ -83,6 +84,11 @@ func (l load) run(s *system, port int, cluster bool) (outcome, error) {
 			err = fmt.Errorf("%s against %s: %w", l.name(), s.name, err)
 		}
 		return o, err
+	}
+	// redis-benchmark's seed is the second XOR its process id, which recurs. Another modulus gives other keys, so that
+	// a run does not find those of an earlier one in a cache.
+	if l.random >= 1_000_000 {
+		l.random -= rand.IntN(1000)
 	}
 	args := []string{
 		"-p", strconv.Itoa(port), "-n", strconv.Itoa(l.requests), "-c", strconv.Itoa(l.clients),
