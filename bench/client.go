@@ -85,7 +85,7 @@ func (l load) run(s *system, port int, cluster bool) (outcome, error) {
 		}
 		return o, err
 	}
-	// redis-benchmark's seed is the second XOR its process id, which recurs. Another modulus gives other keys, so that
+	// redis-benchmark's seed is the time XOR its process id, which recurs. Another modulus gives other keys, so that
 	// a run does not find those of an earlier one in a cache.
 	if l.random >= 1_000_000 {
 		l.random -= rand.IntN(1000)

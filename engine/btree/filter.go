@@ -1,6 +1,6 @@
 package btree
 
-import "github.com/cespare/xxhash/v2"
+import "github.com/zeebo/xxh3"
 
 // filter is a Bloom filter of the keys of one leaf. It is plain bytes so that it can share an allocation, since there
 // may be one for every leaf of a store.
@@ -22,7 +22,7 @@ func filterOf(buf *filterBuffer, leaf *page) filter {
 }
 
 func (f filter) bits(key string) (bits [filterHashes]int) {
-	hash := xxhash.Sum64String(key)
+	hash := xxh3.HashString(key)
 	for i := range bits {
 		bits[i] = int(uint16(hash>>(16*i))) * 8 * len(f) >> 16
 	}

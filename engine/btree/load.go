@@ -25,7 +25,7 @@ func (f *File) load(n *node, mini *page, only *string) *page {
 	case err != nil:
 	case only != nil && p.leaf() && n.id != rootID && f.pool.short() && mini.hasRoom(p, *only):
 		p = mini.with(p, *only)
-	case len(p.data) <= len(buf):
+	case len(p.data) <= len(buf): // a longer row has its own memory
 		p.data = mem.Append(nil, p.data)
 	}
 

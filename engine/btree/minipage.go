@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// miniPage stands in for an evicted leaf, and is immutable. It has the leaf's tail and live. Its data is a
+// miniPage stands in for an evicted leaf, and is immutable. It has the leaf's tail and size. Its data is a
 // filter of the leaf's keys, followed by the entries that were asked for, encoded as changes.
 //
 // Members and fields are ordered by hash, so the popular ones of a large collection are spread over all its leaves.
