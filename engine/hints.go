@@ -79,10 +79,8 @@ func (s *Store) ScanHints(owner Owner, from HintCursor, visit func(*HintRow) boo
 }
 
 // ScanHintObjects is like Scan, but visits the objects in hints.
-func (s *Store) ScanHintObjects(
-	slots *SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool,
-) error {
-	return s.scan(storage.Hints, slots, from, visit)
+func (s *Store) ScanHintObjects(slots *SlotSet, from Cursor, visit Visitor) error {
+	return s.scan(s.db, storage.Hints, slots, from, visit)
 }
 
 // CountHints returns the number of live keys of a database among the hints in slots.

@@ -89,14 +89,27 @@ type Cursor = object.Cursor
 // Scan visits the objects in slots, including tombstones and expired ones, in order of slot and position, starting at
 // from, until visit returns false. It sees each object as of some time during the scan. An object is valid only during
 // its visit.
-func (s *Store) Scan(slots *SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool) error {
-	return s.scan(storage.Objects, slots, from, visit)
+func (s *Store) Scan(slots *SlotSet, from Cursor, visit Visitor) error {
+	return s.scan(s.db, storage.Objects, slots, from, visit)
 }
 
-func (s *Store) scan(
-	space storage.Space, slots *SlotSet, from Cursor, visit func(Cursor, object.Key, *object.Object) bool,
-) error {
-	return record.Scan(s.db, s.db, space, slots, from,
+// Visitor is called with the objects of a scan until it returns false.
+type Visitor = func(Cursor, object.Key, *object.Object) bool
+
+// ScanBuckets is Scan for a bit set of Merkle buckets in the slot of from.
+func (s *Store) ScanBuckets(buckets uint16, from Cursor, visit Visitor) error {
+	var slot SlotSet
+	slot.Add(from.Slot)
+	return s.scan(storage.Partial{DB: s.db, SkipBuckets: ^buckets}, storage.Objects, &slot, from, visit)
+}
+
+// ScanTombstones is Scan, but visits other objects than tombstones only if it has to read them.
+func (s *Store) ScanTombstones(slots *SlotSet, from Cursor, visit Visitor) error {
+	return s.scan(storage.Partial{DB: s.db, Tombstones: true}, storage.Objects, slots, from, visit)
+}
+
+func (s *Store) scan(in record.Scanner, space storage.Space, slots *SlotSet, from Cursor, visit Visitor) error {
+	return record.Scan(s.db, in, space, slots, from,
 		func(r *record.Stored) bool { return visit(r.Cursor(), r.Key.Key, r.Object) })
 }
 

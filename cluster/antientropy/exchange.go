@@ -260,7 +260,7 @@ func (x *Exchange) handleLeaves(response []byte) error {
 			theirs = x.differ(theirs[0].Key, Difference{Theirs: theirs[0].Digest}, theirs[1:])
 		}
 		x.explain[i] = x.explain[i] || len(x.found) > before
-		if full {
+		if full || next <= startOf(r.Slot+1) {
 			break
 		}
 	}

@@ -2,7 +2,6 @@ package antientropy
 
 import (
 	"cmp"
-	"math/bits"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -48,23 +47,6 @@ type Range struct {
 
 func (r Range) has(p Position) bool {
 	return p.slot() == r.Slot && r.Buckets&(1<<p.position().Bucket()) != 0
-}
-
-// bucketBits is how many bits of a position are below those that name its bucket.
-var bucketBits = object.PositionBits - bits.Len(object.Buckets-1)
-
-// each calls visit with the positions [start, end) of every bucket in the range.
-func (r Range) each(visit func(start, end Position) error) error {
-	for b := range object.Buckets {
-		if r.Buckets&(1<<b) == 0 {
-			continue
-		}
-		start := startOf(r.Slot) + Position(b)<<bucketBits
-		if err := visit(start, start+1<<bucketBits); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Difference is a key whose contexts differ between two replicas. A digest of 0 means that the replica does not have

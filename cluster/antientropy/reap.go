@@ -44,6 +44,8 @@ const (
 	waitingBytes = 32 << 20
 	// recordCost is the approximate cost of scanning a record, in bytes charged to the throttle.
 	recordCost = 64
+	// recordsAtOnce is the number of records that are scanned between two waits for the throttle.
+	recordsAtOnce = 1 << 17
 )
 
 // reapLoop reaps tombstones until ctx ends. It pauses between passes unless there are many.
@@ -142,8 +144,8 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
 	records, names := 0, 0
 	var kept mem.Strings
-	err = w.r.o.Store.Scan(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
-		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes) && p != w.from {
+	err = w.r.o.Store.ScanTombstones(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
+		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes || records >= recordsAtOnce) && p != w.from {
 			w.from, more = p, true
 			return false
 		}

@@ -10,21 +10,11 @@ type storeView struct{ *engine.Store }
 
 // Leaves visits the records of each bucket of the range.
 func (v storeView) Leaves(r Range, from Position, visit func(Leaf) bool) error {
-	set := &engine.SlotSet{}
-	set.Add(r.Slot)
-	stopped := false
-	return r.each(func(start, end Position) error {
-		if stopped || end <= from {
-			return nil
-		}
-		begin := engine.Cursor{Slot: r.Slot, At: max(start, from).position()}
-		return v.Scan(set, begin, func(p engine.Cursor, key object.Key, o *object.Object) bool {
-			at := startOf(p.Slot) | Position(p.At)
-			if at >= end {
-				return false
-			}
-			stopped = !visit(Leaf{Position: at, Key: key, Digest: o.Context.Digest()})
-			return !stopped
-		})
+	if from.slot() > r.Slot {
+		return nil
+	}
+	begin := engine.Cursor{Slot: r.Slot, At: max(from, startOf(r.Slot)).position()}
+	return v.ScanBuckets(r.Buckets, begin, func(p engine.Cursor, key object.Key, o *object.Object) bool {
+		return visit(Leaf{Position: startOf(p.Slot) | Position(p.At), Key: key, Digest: o.Context.Digest()})
 	})
 }

@@ -114,3 +114,6 @@ type forgetTxn struct{ item }
 func (i *item) isTombstone(o *object.Object) bool {
 	return o != nil && o.Tombstone() && o.Context.Digest() == i.digest
 }
+
+// Keys implements engine.Keyed for the functions on an item.
+func (i *item) Keys(yield func(object.Key) bool) { yield(i.key) }

@@ -15,6 +15,18 @@ type Reader interface {
 	// Scan visits a snapshot of the rows in [first, end) in order, until visit returns false. A nil bound is open.
 	// The arguments of visit are valid only during the call.
 	Scan(first, end []byte, visit func(key, value []byte) bool) error
+	// Iterate returns a snapshot of the rows before end. It must be closed.
+	Iterate(end []byte) (Iterator, error)
+}
+
+// Iterator is the part of pebble.Iterator that moves forward.
+type Iterator interface {
+	SeekGE(key []byte) bool
+	Next() bool
+	Key() []byte
+	ValueAndErr() ([]byte, error)
+	Error() error
+	Close() error
 }
 
 // Get implements Reader.
@@ -23,6 +35,11 @@ func (d *Disk) Get(buf, key []byte) ([]byte, error) { return get(d.db, buf, key)
 // Scan implements Reader.
 func (d *Disk) Scan(first, end []byte, visit func(key, value []byte) bool) error {
 	return scan(d.db, first, end, visit)
+}
+
+// Iterate implements Reader.
+func (d *Disk) Iterate(end []byte) (Iterator, error) {
+	return d.db.NewIter(&pebble.IterOptions{UpperBound: end})
 }
 
 // GetEach looks up n keys until visit returns false. It is faster than Get if they ascend. A value is nil if its key is
@@ -56,6 +73,11 @@ func (s *Snapshot) Get(buf, key []byte) ([]byte, error) { return get(s.rows, buf
 // Scan implements Reader.
 func (s *Snapshot) Scan(first, end []byte, visit func(key, value []byte) bool) error {
 	return scan(s.rows, first, end, visit)
+}
+
+// Iterate implements Reader.
+func (s *Snapshot) Iterate(end []byte) (Iterator, error) {
+	return s.rows.NewIter(&pebble.IterOptions{UpperBound: end})
 }
 
 // Close releases the snapshot.

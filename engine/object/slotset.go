@@ -47,3 +47,13 @@ func (s *SlotSet) From(first Slot) iter.Seq[Slot] {
 		}
 	}
 }
+
+// End returns the slot after the last one, or 0 if the set is empty.
+func (s *SlotSet) End() Slot {
+	for i := len(s) - 1; i >= 0; i-- {
+		if s[i] != 0 {
+			return Slot(64*i + bits.Len64(s[i]))
+		}
+	}
+	return 0
+}

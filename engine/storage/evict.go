@@ -12,6 +12,7 @@ type cacheState struct {
 	filterBytes int64        // of all filters
 	stale       []Group      // a group of each block whose filter is missing or full
 	warming     *warming     // nil unless a block is being scanned
+	chunk       chunk        // of warming
 
 	// The hand of the CLOCK sweep. It passes all groups, and then the trees of each partition.
 	group     Group
@@ -78,6 +79,15 @@ func (d *dataset) evict() bool {
 	return false
 }
 
+// tombstoneShare limits the tombstones that eviction spares to a share of the cache.
+const tombstoneShare = 8
+
+// keepsTombstones reports whether tombstones stay in memory. They are about to be reaped, and finding one on disk takes
+// a scan of its slot.
+func (d *dataset) keepsTombstones(p *partition) bool {
+	return p.table.tombstoneBytes*int64(len(d.partitions)) < d.db.cacheBytes.Load()/tombstoneShare
+}
+
 // evictRecords moves the hand over one segment.
 func (d *dataset) evictRecords() {
 	c := &d.cache
@@ -91,7 +101,7 @@ func (d *dataset) evictRecords() {
 		return
 	}
 	before := p.table.Bytes()
-	c.segment = p.table.Evict(c.group, c.segment, func(hash uint64) { d.addCold(c.group, hash) })
+	c.segment = p.table.Evict(c.group, c.segment, d.keepsTombstones(p), func(hash uint64) { d.addCold(c.group, hash) })
 	d.accountTable(p, before)
 	if c.segment == tableEnd {
 		c.group, c.segment = c.group+1, 0

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"bytes"
+
 	"github.com/dgraph-io/ristretto/v2/z"
 )
 
@@ -99,9 +101,9 @@ func (d *dataset) warm() bool {
 		}
 		state.warming, state.stale = &warming{next: Key{Group: state.stale[0] &^ (blockGroups - 1)}}, state.stale[1:]
 	}
-	w, c, saves := state.warming, chunks.Get().(*chunk), d.saves.Load()
-	defer c.recycle()
-	if err := d.readStored(d.db.disk, c, &w.next); err != nil {
+	w, c, saves := state.warming, &state.chunk, d.saves.Load()
+	defer c.reset()
+	if err := d.readBlock(c, &w.next); err != nil {
 		return false // the store has failed
 	}
 
@@ -115,30 +117,36 @@ func (d *dataset) warm() bool {
 	for i := range c.rows {
 		switch r := &c.rows[i]; {
 		case p.table.Get(&r.key) != nil:
-		case loads:
+		case loads, FlagsOf(r.value)&Tombstone != 0 && d.keepsTombstones(p):
 			d.cacheRecord(p, &r.key, r.value)
 		default:
 			w.addCold(d, r.key.Hash)
 		}
 	}
-	if more := w.advance(d, c.next); !more {
+	if hasRoom := w.cold == nil || w.cold.built; c.next != nil && hasRoom { // for records or for a filter
+		w.next = *c.next
+	} else {
 		d.setFilter(d.block(w.next.Group), w.cold)
 		state.warming = nil
 	}
 	return true
 }
 
-// advance moves to a key, or to the next group if that is nil. It reports whether the scan goes on, which is pointless
-// with room for neither records nor a filter.
-func (w *warming) advance(d *dataset, to *Key) (more bool) {
-	for id := w.next.Group + 1; to == nil && id%blockGroups != 0; id++ {
-		if d.usedGroup(id) != nil {
-			to = &Key{Group: id}
+// readBlock fills a chunk with the rows of a block, from a key on.
+func (d *dataset) readBlock(c *chunk, from *Key) error {
+	stored := storedRows{data: d, end: (from.Group/blockGroups + 1) * blockGroups}
+	c.limit = warmRows
+	for stored.seek(diskVersion{rows: d.db.disk}, from); stored.valid; stored.next() {
+		value := stored.row.value
+		if len(value) > MaxPacked {
+			value = bytes.Clone(value)
+		}
+		if !c.add(stored.row.key, value) {
+			break
 		}
 	}
-	if to == nil || (w.cold != nil && !w.cold.built) {
-		return false
-	}
-	w.next = *to
-	return true
+	return stored.close()
 }
+
+// warmRows is the number of rows that share a seek and a hold of the latch.
+const warmRows = 512

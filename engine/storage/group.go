@@ -44,10 +44,12 @@ func (d *dataset) usedGroup(id Group) *group {
 
 // group returns a group, creating it if necessary.
 func (d *dataset) group(id Group) *group {
-	if d.block(id) == nil {
-		d.blocks[id/blockGroups] = &groupBlock{}
+	b := d.block(id)
+	if b == nil {
+		b = &groupBlock{}
+		d.blocks[id/blockGroups] = b
 	}
-	g := &d.block(id).groups[id%blockGroups]
+	g := &b.groups[id%blockGroups]
 	if !g.used {
 		g.used = true
 		d.partition(SlotOf(id)).used[id/object.Slots].Add(SlotOf(id))

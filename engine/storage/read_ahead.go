@@ -2,7 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -57,12 +56,7 @@ func (a *ReadAhead) Fill(db *DB, keys []Key) {
 	db.disk.Concurrently(len(a.rows), a.read)
 }
 
-func compareRow(r aheadRow, key *Key) int {
-	if r.key.Group != key.Group {
-		return cmp.Compare(r.key.Group, key.Group)
-	}
-	return r.key.Compare(key)
-}
+func compareRow(r aheadRow, key *Key) int { return compareStored(&r.key, key) }
 
 // read reads a range of the rows.
 func (a *ReadAhead) read(from, to int) {

@@ -1,14 +1,12 @@
 package storage
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
+	"math/bits"
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Visitor is called with the records of a scan until it returns false. The record is valid during the call.
@@ -17,17 +15,60 @@ type Visitor func(key *Key, r Record) bool
 // Scan visits the records of some slots, or of all if slots is nil, in order of slot and position from a cursor on. It
 // sees each record as of some time during the scan, and holds no lock during a visit.
 func (db *DB) Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error {
-	d := db.data.Load()
-	s := scanner{db: db, read: d.readChunk, pin: func(r *row) (Record, error) { return db.Get(&r.key, nil) }}
+	return Partial{DB: db}.Scan(space, slots, from, visit)
+}
+
+// Partial scans a part of each slot, and reads little else.
+type Partial struct {
+	DB *DB
+	// SkipBuckets has a bit for each Merkle bucket to leave out.
+	SkipBuckets uint16
+	// Tombstones lets the scan leave out other records. It visits those that it has to read anyway.
+	Tombstones bool
+}
+
+// Scan is DB.Scan for the part.
+func (part Partial) Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error {
+	d := part.DB.data.Load()
+	var used object.SlotSet
 	for i, p := range d.partitions {
 		d.lockBetweenCommits(1 << i)
-		used := p.usedIn(space, slots)
-		p.Unlock()
-		if more, err := s.scan(space, used, from, visit); !more {
-			return err
+		for j, word := range p.usedIn(space, slots) {
+			used[j] |= word
 		}
+		p.Unlock()
 	}
-	return nil
+	return d.newScanner(liveRows{d, part.Tombstones}, visit).scan(space, &used, ^part.SkipBuckets, from)
+}
+
+// liveRows is the scanSource of the current data.
+type liveRows struct {
+	*dataset
+	tombstones bool // see Partial
+}
+
+// readChunk reads the table first and the disk second, so that it cannot miss a record that is evicted meanwhile.
+func (d liveRows) readChunk(c *chunk, from *Key, stored *storedRows) diskVersion {
+	p := d.partition(SlotOf(from.Group))
+	d.lockBetweenCommits(d.db.latchOf(SlotOf(from.Group)))
+	below, cold := diskVersion{saves: d.saves.Load()}, d.block(from.Group).cold != nil
+	if d.tombstones && (!cold || p.table.Tombstones(from.Group) >= d.group(from.Group).Tombstones) {
+		p.table.AscendTombstones(from, c.add)
+		cold = false
+	} else {
+		p.table.Ascend(from, c.add)
+	}
+	p.Unlock()
+	if cold {
+		below.rows = d.db.disk
+		stored.seek(below, from)
+	}
+	return below
+}
+
+func (d liveRows) pin(r *row, read diskVersion) (Record, error) {
+	ahead := ReadAhead{data: d.dataset, saves: read.saves, rows: []aheadRow{{r.key, r.value, true}}}
+	return d.db.GetAhead(&r.key, nil, &ahead)
 }
 
 // InPlace scans the records that are in memory without copying them.
@@ -68,147 +109,103 @@ func (s Space) startOf(slot object.Slot, from object.Cursor) Key {
 	return start
 }
 
-// scanner reads groups in chunks.
-type scanner struct {
-	db   *DB
-	read func(c *chunk, from *Key) error
-	pin  func(*row) (Record, error) // for a record with a tree
+// scanSource is the current data or a snapshot.
+type scanSource interface {
+	// readChunk copies records from memory. If others are on disk, it moves stored there.
+	readChunk(c *chunk, from *Key, stored *storedRows) diskVersion
+	// pin returns a record with its tree.
+	pin(*row, diskVersion) (Record, error)
 }
 
-func (s scanner) scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) (more bool, err error) {
-	c := chunks.Get().(*chunk)
-	defer c.recycle()
+// scanner merges chunks of the records in memory with those on disk.
+type scanner struct {
+	source  scanSource
+	visitor Visitor
+	chunk   chunk
+	below   diskVersion // of chunk
+	stored  storedRows
+	err     error
+}
+
+var scanners = sync.Pool{New: func() any { return &scanner{} }}
+
+// newScanner returns a scanner for one scan.
+func (d *dataset) newScanner(source scanSource, visit Visitor) *scanner {
+	s := scanners.Get().(*scanner)
+	s.source, s.visitor, s.stored.data, s.chunk.limit = source, visit, d, minChunkRows
+	return s
+}
+
+func (s *scanner) scan(space Space, slots *object.SlotSet, buckets uint16, from object.Cursor) (err error) {
+	defer func() {
+		err = cmp.Or(s.stored.close(), s.err)
+		s.source, s.visitor, s.below, s.stored.data = nil, nil, diskVersion{}, nil
+		if s.chunk.reset(); err == nil {
+			scanners.Put(s)
+		}
+	}()
+	s.stored.end = space.group(slots.End())
 	for slot := range slots.From(from.Slot) {
 		start := space.startOf(slot, from)
-		for next := &start; next != nil; next = c.next {
-			c.reset()
-			if err := s.read(c, next); err != nil {
-				return false, err
-			}
-			for i := range c.rows {
-				if more, err := s.visit(&c.rows[i], visit); !more || err != nil {
-					return false, err
-				}
+		for left := buckets; left != 0; {
+			first := bits.TrailingZeros16(left)
+			end := first + bits.TrailingZeros16(^(left >> first))
+			left = left >> end << end
+			start.Hash = max(start.Hash, uint64(first)*(1<<64/object.Buckets))
+			if more := s.scanRange(new(start), end); !more {
+				return nil
 			}
 		}
 	}
-	return true, nil
+	return nil
 }
 
-func (s scanner) visit(row *row, visit Visitor) (more bool, err error) {
-	r := Record{Value: row.value}
-	if TreeOf(r.Value) != 0 {
-		r, err = s.pin(row)
-		defer r.Release()
-	}
-	if err = cmp.Or(err, s.db.Flush()); err != nil {
-		return false, err
-	}
-	more = len(r.Value) == 0 || visit(&row.key, r)
-	if s.db.Failed() { // a page may have been unreadable
-		return false, disk.ErrFailed
-	}
-	return more, nil
-}
-
-// readChunk reads the table first and the disk second, so that it cannot miss a record that is evicted meanwhile.
-func (d *dataset) readChunk(c *chunk, from *Key) error {
-	p := d.partition(SlotOf(from.Group))
-	d.lockBetweenCommits(d.db.latchOf(SlotOf(from.Group)))
-	p.table.Ascend(from, func(key Key, value []byte) bool {
-		key.Name = c.names.Of([]byte(key.Name))
-		return c.add(key, detach(value, &c.values))
-	})
-	cold := d.block(from.Group).cold != nil
-	p.Unlock()
-	if !cold {
-		return nil
-	}
-	var stored chunk
-	err := d.readStored(d.db.disk, &stored, from)
-	c.merge(c, &stored)
-	return err
-}
-
-func (d *dataset) readStored(rows disk.Reader, c *chunk, from *Key) error {
-	var corrupt error
-	first, end := d.recordRow(nil, from), d.recordRow(nil, &Key{Group: from.Group + 1})
-	err := rows.Scan(first, end, func(name, value []byte) bool {
-		var key Key
-		key, corrupt = decodeKey(c.names.Of(name[prefixLen:]))
-		if len(value) > MaxPacked {
-			value = bytes.Clone(value)
+// scanRange visits a group from a key on, and before a bucket.
+func (s *scanner) scanRange(from *Key, endBucket int) (more bool) {
+	c, stored, group := &s.chunk, &s.stored, from.Group
+	within := func(key *Key) bool { return key.Group == group && key.Position().Bucket() < endBucket }
+	for ; from != nil && within(from); from = c.next {
+		c.reset()
+		s.below = s.source.readChunk(c, from, stored)
+		for rows := c.rows; stored.err == nil; {
+			r := &stored.row
+			inMemory := len(rows) > 0 && within(&rows[0].key)
+			onDisk := s.below.rows != nil && stored.valid && within(&r.key) && c.reaches(&r.key)
+			if !inMemory && !onDisk {
+				break
+			}
+			if inMemory && (!onDisk || rows[0].key.Compare(&r.key) <= 0) {
+				r, rows = &rows[0], rows[1:]
+			}
+			if !s.visit(r) {
+				return false
+			}
+			if onDisk && r.key == stored.row.key {
+				stored.next()
+			}
 		}
-		return corrupt == nil && c.add(key, detach(value, &c.values))
-	})
-	if err = cmp.Or(err, corrupt); err != nil {
-		err = fmt.Errorf("scan records: %w", err)
-		d.db.Fail(err)
+		if stored.err != nil {
+			return false
+		}
+		if c.next != nil && within(c.next) {
+			c.limit = min(2*c.limit, chunkRows)
+		}
 	}
-	return err
-}
-
-// chunk is consecutive records of one group.
-type chunk struct {
-	rows   []row
-	next   *Key // where the next chunk starts; nil at the end of the group
-	bytes  int
-	names  mem.Strings // they outlive the chunk
-	values mem.Arena[byte]
-}
-
-// row is a record. An empty value stands for a deleted one.
-type row struct {
-	key   Key
-	value []byte
-}
-
-const chunkRows, chunkBytes = 128, 256 << 10
-
-var chunks = sync.Pool{New: func() any { return &chunk{} }}
-
-// add appends a record, or ends the chunk before it and returns false.
-func (c *chunk) add(key Key, value []byte) bool {
-	if len(c.rows) == chunkRows || c.bytes >= chunkBytes {
-		c.next = new(key)
-		return false
-	}
-	c.rows, c.bytes = append(c.rows, row{key, value}), c.bytes+len(value)
 	return true
 }
 
-// merge makes c the union of two chunks with the same start, as far as both reach. Records of upper hide those of
-// lower.
-func (c *chunk) merge(upper, lower *chunk) {
-	a, b, next := upper.rows, lower.rows, upper.next
-	if next == nil || (lower.next != nil && lower.next.Compare(next) < 0) {
-		next = lower.next
+func (s *scanner) visit(row *row) (more bool) {
+	db, r := s.stored.data.db, Record{Value: row.value}
+	if TreeOf(r.Value) != 0 {
+		r, s.err = s.source.pin(row, s.below)
+		defer r.Release()
 	}
-	c.rows, c.next = make([]row, 0, len(a)+len(b)), next
-	for len(a)+len(b) > 0 {
-		var r row
-		switch {
-		case len(a) == 0 || (len(b) > 0 && b[0].key.Compare(&a[0].key) < 0):
-			r, b = b[0], b[1:]
-		case len(b) > 0 && b[0].key == a[0].key:
-			r, a, b = a[0], a[1:], b[1:]
-		default:
-			r, a = a[0], a[1:]
-		}
-		if next != nil && r.key.Compare(next) >= 0 {
-			return
-		}
-		c.rows = append(c.rows, r)
+	if s.err = cmp.Or(s.err, db.Flush()); s.err != nil {
+		return false
 	}
-}
-
-func (c *chunk) reset() {
-	clear(c.rows)
-	c.rows, c.next, c.bytes = c.rows[:0], nil, 0
-	c.values.Clear()
-}
-
-func (c *chunk) recycle() {
-	c.reset()
-	chunks.Put(c)
+	more = len(r.Value) == 0 || s.visitor(&row.key, r)
+	if db.Failed() { // a page may have been unreadable
+		s.err = disk.ErrFailed
+	}
+	return more && s.err == nil
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"math"
 	"slices"
 	"sync"
 
@@ -61,8 +62,7 @@ func (s *Snapshot) Scan(space Space, slots *object.SlotSet, from object.Cursor, 
 	if slots != nil {
 		used = used.Without(used.Without(slots))
 	}
-	_, err := scanner{db: s.data.db, read: s.readChunk, pin: s.pin}.scan(space, used, from, visit)
-	return err
+	return s.data.newScanner(s, visit).scan(space, used, math.MaxUint16, from)
 }
 
 // Close ends the snapshot.
@@ -120,20 +120,19 @@ func (s *Snapshot) seal() {
 	s.data.readPagesFrom(&s.pages, s.sealed)
 }
 
-func (s *Snapshot) readChunk(c *chunk, from *Key) (err error) {
+func (s *Snapshot) readChunk(c *chunk, from *Key, stored *storedRows) (below diskVersion) {
 	s.mu.Lock()
 	sealed := s.sealed
 	s.mu.Unlock()
 	if sealed != nil {
-		err = s.data.readStored(sealed, c, from)
+		below.rows = sealed
+		stored.seek(below, from)
 	} else {
-		err = s.data.readChunk(c, from)
-	}
-	if err != nil {
-		return err
+		below = liveRows{dataset: s.data}.readChunk(c, from, stored)
 	}
 
-	var old chunk
+	// Whatever has changed in the chunk or the rows has its old value by now.
+	old := chunk{limit: c.limit}
 	s.mu.Lock()
 	s.records.Ascend(mem.AsString(appendKey(nil, from)), func(name string, value []byte) bool {
 		key, _ := decodeKey(name)
@@ -143,13 +142,13 @@ func (s *Snapshot) readChunk(c *chunk, from *Key) (err error) {
 	s.mu.Unlock()
 	if outdated {
 		c.reset()
-		return s.readChunk(c, from)
+		return s.readChunk(c, from, stored)
 	}
-	c.merge(&old, c)
-	return nil
+	c.overlay(&old)
+	return below
 }
 
-func (s *Snapshot) pin(r *row) (Record, error) {
+func (s *Snapshot) pin(r *row, _ diskVersion) (Record, error) {
 	slot, id := SlotOf(r.key.Group), TreeOf(r.value)
 	p := s.data.partition(slot)
 	p.Lock()

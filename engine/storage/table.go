@@ -48,6 +48,8 @@ type hashTable struct {
 	bytes   int64
 	unsaved int
 	recent  positions
+
+	tombstoneBytes int64 // part of bytes
 }
 
 // newTable returns an empty table.
@@ -105,10 +107,14 @@ func (t *hashTable) Get(key *tableKey) []byte {
 func (t *hashTable) Put(key *tableKey, value []byte, save bool) {
 	x := t.indexes.create(key.Group)
 	s, i, old := t.search(x, key)
-	if len(old) == len(value) && old != nil && len(value) <= MaxPacked {
+	tombstone := FlagsOf(value) & Tombstone
+	if len(old) == len(value) && old != nil && len(value) <= MaxPacked && FlagsOf(old)&Tombstone == tombstone {
 		copy(old, value)
 		t.markUnsaved(&s.entries[i], save)
 		return
+	}
+	if FlagsOf(old)&Tombstone != 0 {
+		t.countTombstone(&s.entries[i], -1)
 	}
 	var buf [maxHeader]byte
 	header := appendCellHeader(buf[:0], key, value)
@@ -126,6 +132,9 @@ func (t *hashTable) Put(key *tableKey, value []byte, save bool) {
 	n += copy(cell[n:], key.Name)
 	mem.Copy(cell[n:], value)
 	t.markUnsaved(e, save)
+	if tombstone != 0 {
+		t.countTombstone(e, 1)
+	}
 	if len(s.entries) >= maxSegment {
 		x.split(e.tag())
 	}
@@ -138,6 +147,21 @@ func (t *hashTable) markUnsaved(e *indexEntry, save bool) {
 		}
 		*e |= dirtyBit
 	}
+}
+
+// countTombstone marks a record as a tombstone, or undoes that if n is -1.
+func (t *hashTable) countTombstone(e *indexEntry, n int64) {
+	*e ^= tombstoneBit
+	t.indexes.of(groupIn(t.cell(*e))).tombstones += n
+	t.tombstoneBytes += n * t.slabs[e.class()].footprint(e.cell())
+}
+
+// Tombstones returns the number of a group's records with that flag.
+func (t *hashTable) Tombstones(g Group) int64 {
+	if x := t.indexes.of(g); x != nil {
+		return x.tombstones
+	}
+	return 0
 }
 
 // Remove deletes a key's record, if there is one.
@@ -153,6 +177,9 @@ func (t *hashTable) remove(s *segment, i int) {
 	e := s.entries[i]
 	if e&(dirtyBit|savingBit) != 0 {
 		t.unsaved--
+	}
+	if e&tombstoneBit != 0 {
+		t.countTombstone(&e, -1)
 	}
 	s.remove(i)
 	t.free(e)
@@ -211,6 +238,25 @@ func (t *hashTable) Ascend(from *tableKey, visit func(key tableKey, value []byte
 			for j := i; i%ahead == 0 && j < min(i+ahead, len(entries)); j++ {
 				cell := t.cell(entries[j])
 				mem.PrefetchSlice(cell[:min(len(cell), usualHead)])
+			}
+			if key, value := t.record(e); key.Compare(from) >= 0 && !visit(key, value) {
+				return
+			}
+		}
+	}
+}
+
+// AscendTombstones is Ascend for tombstones. So that visit can pause a long search, it also gets the first record of
+// each further segment.
+func (t *hashTable) AscendTombstones(from *tableKey, visit func(key tableKey, value []byte) bool) {
+	if t.Tombstones(from.Group) == 0 {
+		return
+	}
+	x, tag := t.indexes.of(from.Group), tagOf(from.Hash)
+	for _, s := range x.segments[x.find(tag):] {
+		for i, e := range s.entries[s.seek(max(tag, s.low)):] {
+			if e&tombstoneBit == 0 && (i > 0 || s.low <= tag) {
+				continue
 			}
 			if key, value := t.record(e); key.Compare(from) >= 0 && !visit(key, value) {
 				return

@@ -5,19 +5,20 @@ import (
 	"slices"
 )
 
-// indexEntry refers to a record. From the highest bit: the tag, which is the start of the key's hash, three flags, the
+// indexEntry refers to a record. From the highest bit: the tag, which is the start of the key's hash, four flags, the
 // size class, and the index of the cell in its slab.
 type indexEntry uint64
 
 const (
 	cellBits  = 28
 	classBits = 7
-	tagShift  = cellBits + classBits + 3
+	tagShift  = cellBits + classBits + 4
 	tags      = 1 << (64 - tagShift)
 
-	dirtyBit  indexEntry = 1 << (tagShift - 1) // changed since a checkpoint last took it
-	savingBit indexEntry = 1 << (tagShift - 2) // taken by a checkpoint that is not yet on disk
-	usedBit   indexEntry = 1 << (tagShift - 3) // accessed since eviction last passed it
+	dirtyBit     indexEntry = 1 << (tagShift - 1) // changed since a checkpoint last took it
+	savingBit    indexEntry = 1 << (tagShift - 2) // taken by a checkpoint that is not yet on disk
+	usedBit      indexEntry = 1 << (tagShift - 3) // accessed since eviction last passed it
+	tombstoneBit indexEntry = 1 << (tagShift - 4)
 
 	locationMask indexEntry = 1<<(cellBits+classBits) - 1
 )
@@ -80,9 +81,9 @@ func (s *segment) remove(i int) {
 
 // index is the entries of one group. With one segment it fills one cache line.
 type index struct {
-	segments []segment // in order; they cover all tags
-	first    [1]segment
-	_        [8]byte
+	segments   []segment // in order; they cover all tags
+	first      [1]segment
+	tombstones int64
 }
 
 // indexes has the index of each group. They are allocated in blocks, so that the pointers stay in the CPU cache and

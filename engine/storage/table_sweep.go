@@ -57,17 +57,20 @@ func (t *hashTable) Saved(g Group, at tableCursor, purge bool) tableCursor {
 
 // Evict is a CLOCK sweep over a segment: it removes the saved records that were not used since the previous sweep, and
 // calls evicted with their hashes. A new record counts as unused, so keys that are read once do not displace others.
-func (t *hashTable) Evict(g Group, at tableCursor, evicted func(hash uint64)) tableCursor {
-	s := t.segmentAt(g, at)
+func (t *hashTable) Evict(g Group, at tableCursor, keepTombstones bool, evicted func(hash uint64)) tableCursor {
+	s, keep := t.segmentAt(g, at), dirtyBit|savingBit|usedBit
+	if keepTombstones {
+		keep |= tombstoneBit
+	}
 	for _, e := range s.entries {
-		if e&(dirtyBit|savingBit|usedBit) == 0 {
+		if e&keep == 0 {
 			t.prefetchCell(e)
 		}
 	}
 	for i := len(s.entries) - 1; i >= 0; i-- {
 		e := s.entries[i]
 		s.entries[i] &^= usedBit
-		if e&(dirtyBit|savingBit|usedBit) == 0 {
+		if e&keep == 0 {
 			key, _ := t.record(e)
 			evicted(key.Hash)
 			t.remove(s, i)

@@ -65,7 +65,7 @@ func TestOnlySavedAndUnusedRecordsAreEvicted(t *testing.T) {
 	sweep := func(want ...int) {
 		t.Helper()
 		clear(evicted)
-		table.Evict(0, 0, func(hash uint64) { evicted[hash] = true })
+		table.Evict(0, 0, false, func(hash uint64) { evicted[hash] = true })
 		if len(evicted) != len(want) || (len(want) > 0 && !evicted[keyOf(want[0]).Hash]) {
 			t.Fatalf("%d evicted, want %v", len(evicted), want)
 		}

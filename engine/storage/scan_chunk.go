@@ -1,0 +1,69 @@
+package storage
+
+import "github.com/kindredkv/kindred/internal/mem"
+
+// row is a record. An empty value stands for a deleted one.
+type row struct {
+	key   Key
+	value []byte
+}
+
+// chunk is copies of consecutive records.
+type chunk struct {
+	rows   []row
+	limit  int  // of rows
+	next   *Key // where the next chunk starts; nil at the end of the group or block
+	bytes  int
+	names  mem.Strings // they outlive the chunk
+	values mem.Arena[byte]
+}
+
+// Many scans end after a few records, so their chunks start at minChunkRows and then double.
+const minChunkRows, chunkRows, chunkBytes = 16, 128, 256 << 10
+
+// add appends a record, or ends the chunk before it and returns false. A value above MaxPacked must be immutable.
+func (c *chunk) add(key Key, value []byte) bool {
+	key.Name = c.names.Of([]byte(key.Name))
+	if len(c.rows) == c.limit || c.bytes >= chunkBytes {
+		c.next = new(key)
+		return false
+	}
+	c.rows, c.bytes = append(c.rows, row{key, detach(value, &c.values)}), c.bytes+len(value)
+	return true
+}
+
+// reaches reports whether a key of the group is before the end of the chunk.
+func (c *chunk) reaches(key *Key) bool { return c.next == nil || key.Compare(c.next) < 0 }
+
+// overlay merges a chunk with the same start into c, as far as both reach. Its records hide those of c.
+func (c *chunk) overlay(upper *chunk) {
+	a, b := upper.rows, c.rows
+	if len(a) == 0 {
+		return
+	}
+	if upper.next != nil && c.reaches(upper.next) {
+		c.next = upper.next
+	}
+	c.rows = make([]row, 0, len(a)+len(b))
+	for len(a)+len(b) > 0 {
+		var r row
+		switch {
+		case len(a) == 0 || (len(b) > 0 && b[0].key.Compare(&a[0].key) < 0):
+			r, b = b[0], b[1:]
+		case len(b) > 0 && b[0].key == a[0].key:
+			r, a, b = a[0], a[1:], b[1:]
+		default:
+			r, a = a[0], a[1:]
+		}
+		if !c.reaches(&r.key) {
+			return
+		}
+		c.rows = append(c.rows, r)
+	}
+}
+
+func (c *chunk) reset() {
+	clear(c.rows)
+	c.rows, c.next, c.bytes = c.rows[:0], nil, 0
+	c.values.Clear()
+}
