@@ -73,22 +73,27 @@ const otherSlotsGrace = time.Minute
 func (s *Store) ScanExpired(
 	slots *SlotSet, now int64, from ExpiryCursor, limit int, visit func(object.Key, *object.Object),
 ) (next ExpiryCursor, err error) {
-	var extended []expiryTask
+	var keys []object.Key
+	wanted := func(key object.Key) bool { return slots == nil || slots.Has(key.Slot()) }
 	next = s.eachDue(now, from, limit, func(due int64, key object.Key) (counts bool) {
-		wanted := slots == nil || slots.Has(key.Slot())
-		if err != nil || (!wanted && now-due < otherSlotsGrace.Milliseconds()) {
-			return err != nil
+		if counts = wanted(key) || now-due >= otherSlotsGrace.Milliseconds(); counts {
+			keys = append(keys, key)
 		}
-		err = s.readWithin(key, math.MaxInt64, func(o *object.Object) {
-			counts = wanted
-			if !isDue(o, now) {
-				counts, extended = true, append(extended, expiryTask{key: key, now: now})
-			} else if wanted {
-				visit(key, o)
-			}
-		})
 		return counts
 	})
+	var extended []expiryTask
+	for i := 0; i < len(keys) && err == nil; i++ {
+		if i%PreloadKeys == 0 {
+			s.Preload(keys[i:min(i+PreloadKeys, len(keys))])
+		}
+		err = s.readWithin(keys[i], math.MaxInt64, func(o *object.Object) {
+			if !isDue(o, now) {
+				extended = append(extended, expiryTask{key: keys[i], now: now})
+			} else if wanted(keys[i]) {
+				visit(keys[i], o)
+			}
+		})
+	}
 	return next, cmp.Or(err, s.runExpiryTasks(extended))
 }
 
@@ -153,6 +158,11 @@ type expiryTask struct {
 
 // Keys implements Keyed.
 func (t *expiryTask) Keys(yield func(object.Key) bool) { yield(t.key) }
+
+// DryRuns implements DryRunner.
+func (t *expiryTask) DryRuns(to *DryRuns) {
+	to.Add(t.key, true, func(access *Access) { access.Reindex(t.key) })
+}
 
 // Run forgets the key, or moves its entry to a later deadline.
 func (t *expiryTask) Run(access *Access) {

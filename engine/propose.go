@@ -58,6 +58,10 @@ func (s *Store) propose(fn Proposer, mayStop bool) (Proposed, error) {
 	defer ahead.Clear()
 	ahead.AddFunc(fn)
 	ahead.ReadCold(s.db)
+	if dry := r.DryRuns(); dry != nil {
+		dry.AddFunc(fn)
+		dry.Run()
+	}
 	ahead.Warm(s.db, txn.Mark{}, ahead.End())
 	if err := r.Run(fn, opts); err != nil {
 		return Proposed{}, err

@@ -158,13 +158,34 @@ func (s *Store) HasLongString(key object.Key) bool {
 	return o != nil && o.Outline == nil && (o.Cut > 0 || o.Size() > object.LongString)
 }
 
-// EachContext looks up keys together, and visits their contexts. It reports false if visit does, or a read fails.
+// EachContext looks up keys together, and visits their contexts. It reports false if visit does, if a read fails, or
+// if it would wait for the device.
 func (s *Store) EachContext(keys iter.Seq[object.Key], visit func(causal.Context) bool) bool {
 	v := s.OpenView()
 	defer v.Close()
 	for key := range keys {
 		v.Prefetch(key)
 	}
+	if v.NeedsDevice() {
+		return false
+	}
 	v.LookUp()
 	return v.EachContext(visit)
+}
+
+// PreloadKeys is the number of keys for one Preload that the smallest cache has room for.
+const PreloadKeys = 256
+
+// Preload reads records from disk concurrently, for a caller that is about to read them one by one.
+func (s *Store) Preload(keys []object.Key) {
+	if !s.db.HasCold() {
+		return
+	}
+	v := s.OpenView()
+	defer v.Close()
+	for _, key := range keys {
+		v.Prefetch(key)
+	}
+	v.LookUp()
+	v.EachContext(func(causal.Context) bool { return true }) // it caches them; errors recur
 }

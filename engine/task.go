@@ -15,6 +15,9 @@ type (
 	Access = txn.Access
 	Func   = txn.Func
 	Keyed  = txn.Keyed
+	// DryRunner is a Func that adds to the DryRuns of its batch, which read its pages from disk concurrently.
+	DryRunner = txn.DryRunner
+	DryRuns   = txn.DryRuns
 	// Change is one key that a task changed.
 	Change = txn.Change
 	// Task is a unit of work on the keys of one slot. Txn is a transaction: one Func on the keys of several tasks.

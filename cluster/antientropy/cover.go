@@ -147,3 +147,8 @@ func (d *dropTxn) Run(access *engine.Access) {
 		access.Forget(d.key)
 	}
 }
+
+// DryRuns implements engine.DryRunner.
+func (d *dropTxn) DryRuns(to *engine.DryRuns) {
+	to.Add(d.key, true, func(access *engine.Access) { access.Reap(d.key) })
+}

@@ -338,3 +338,29 @@ func TestRequestsForOtherSlotsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// countedScans is a View that counts the calls of Leaves.
+type countedScans struct {
+	View
+	scans int
+}
+
+func (c *countedScans) Leaves(of Range, from Position, visit func(Leaf) bool) error {
+	if from.slot() <= of.Slot {
+		c.scans++
+	}
+	return c.View.Leaves(of, from, visit)
+}
+
+func TestAPageOfLeavesScansOnlyItsOwnSlots(t *testing.T) {
+	const slots = 100
+	keys := map[object.Key]causal.Digest{}
+	for i := range 100 * slots {
+		keys[object.Key{Name: fmt.Sprintf("{%d}%0200d", i%slots, i)}] = 1
+	}
+	own := &countedScans{View: newReplica(nil)}
+	found, _ := talk(t, NewExchange(own, everySlot(), false), newReplica(keys), never)
+	if len(found) != len(keys) || own.scans > 2*slots {
+		t.Errorf("%d of %d keys found, with %d scans of %d slots", len(found), len(keys), own.scans, slots)
+	}
+}

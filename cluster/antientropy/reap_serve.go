@@ -2,9 +2,11 @@ package antientropy
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
@@ -19,7 +21,7 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 		return nil, ErrNotShared
 	}
 	o := &vote{oldest: min(r.o.Settings().Oldest, maxOldest)}
-	for _, i := range items {
+	for i := range r.preloaded(items) {
 		slot := i.key.Slot()
 		changed := r.o.Store.Changed(slot)
 		own, err := r.o.Store.Peek(i.key)
@@ -43,6 +45,25 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 		}
 	}
 	return o.append(nil), nil
+}
+
+// preloaded yields items whose records have just been read from disk together.
+func (r *Repairer) preloaded(items []item) iter.Seq[item] {
+	return func(yield func(item) bool) {
+		var keys []object.Key
+		for some := range slices.Chunk(items, engine.PreloadKeys) {
+			keys = keys[:0]
+			for _, i := range some {
+				keys = append(keys, i.key)
+			}
+			r.o.Store.Preload(keys)
+			for _, i := range some {
+				if !yield(i) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // serveForget erases tombstones on which all nodes have agreed.

@@ -107,3 +107,6 @@ func MergePage(store *engine.Store, items []*PageItem) error {
 	}
 	return nil
 }
+
+// DryRuns implements engine.DryRunner.
+func (i *PageItem) DryRuns(to *engine.DryRuns) { to.Add(i.Key, true, i.Run) }

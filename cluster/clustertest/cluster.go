@@ -35,6 +35,8 @@ type Config struct {
 	// InlineBytes limits the size of the cells stored in an object's record: 0 keeps the default and -1 inlines
 	// nothing. Any value but 0 also makes stores queue small commits.
 	InlineBytes int
+	// AssumeDevice makes stores read as if they missed the page cache.
+	AssumeDevice bool
 	// LongBytes limits the length of a string in a record; 0 keeps the default. Any other value also moves commands
 	// that scan a few cells off the shard, to the background.
 	LongBytes int
@@ -238,7 +240,7 @@ func (n *Node) start() error {
 	if c.config.MaxWhole != 0 {
 		o.MaxWhole = c.config.MaxWhole
 	}
-	o.Now = n.now
+	o.Now, o.AssumeDevice = n.now, c.config.AssumeDevice
 	o.Random = rand.New(rand.NewPCG(rand.Uint64(), 0))
 	failed := new(atomic.Bool)
 	n.failed = failed

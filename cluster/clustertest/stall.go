@@ -127,6 +127,14 @@ func (s StallingRunner) Run(access *engine.Access, c *cluster.Command) {
 	s.Node.Pass(Running)
 }
 
+// DryRun implements coordinator.DryRunner.
+func (s StallingRunner) DryRun(c *cluster.Command) func(*engine.Access) {
+	if runner, ok := s.Runner.(coordinator.DryRunner); ok {
+		return runner.DryRun(c)
+	}
+	return nil
+}
+
 // stalledListener and stalledConn block while their process is paused.
 type stalledListener struct {
 	net.Listener

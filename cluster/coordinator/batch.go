@@ -16,6 +16,7 @@ type batch struct {
 	settings   Settings
 	done       func()
 	resume     func() // b.ran, bound once
+	lookedUp   func() // b.lookedUpLater, bound once
 	refs       atomic.Int32
 	parts      atomic.Int32 // refs, without the hedger's
 	hedges     int          // the hedger's references, guarded by its lock

@@ -171,7 +171,7 @@ func New(o Options) *Coordinator {
 	c.gaps.at = map[peerKey]*gap{}
 	c.batches.New = func() any {
 		b := &batch{c: c}
-		b.resume = b.ran
+		b.resume, b.lookedUp = b.ran, b.lookedUpLater
 		return b
 	}
 	return c

@@ -51,8 +51,21 @@ func (q *readRequest) mustFollow(slots map[object.Slot]struct{}) bool {
 
 // readReplicas is the read phase. It consults R−1 other replicas for each command that depends on its keys' values.
 func (b *batch) readReplicas() {
-	b.mu.Lock()
 	b.openView()
+	if finished := b.view.LookUpOrWait(b.lookedUp); finished {
+		b.requestDigests()
+	}
+}
+
+func (b *batch) lookedUpLater() {
+	b.ref(1) // the responses may finish the batch before it has been given to the hedger
+	defer b.unref()
+	b.requestDigests()
+}
+
+// requestDigests continues the read phase once the local keys have been looked up.
+func (b *batch) requestDigests() {
+	b.mu.Lock()
 	requests := make([]*readRequest, 0, usualPeers)
 	for i := range b.ops {
 		o := &b.ops[i]
@@ -120,7 +133,7 @@ func (b *batch) knows(o *op) bool {
 	return true
 }
 
-// openView looks up the keys that are about to be compared. A read-only batch later runs on this view, which is the
+// openView lists the keys that are about to be compared. A read-only batch later runs on this view, which is the
 // state that R stores agreed on.
 func (b *batch) openView() {
 	b.view = b.c.Store.OpenView()
@@ -132,7 +145,6 @@ func (b *batch) openView() {
 			}
 		}
 	}
-	b.view.LookUp()
 }
 
 // digest returns the local digest of a command's i-th key.

@@ -57,7 +57,7 @@ func (rep *replica) init(o *Options, stats *Stats, running *background, holds fu
 	rep.pulls, rep.copying = map[peerKey][]func(error){}, map[peerKey]bool{}
 	rep.works.New = func() any {
 		w := &replicaWork{rep: rep}
-		w.finish = w.done
+		w.finish, w.lookedUp = w.done, w.answerDigests
 		return w
 	}
 }

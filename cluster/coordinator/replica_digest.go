@@ -73,17 +73,26 @@ func (w *replicaWork) digest(request *transport.Request) error {
 	return nil
 }
 
-// compare answers digests from a view.
+// compare answers digests from a view, and recycles the work.
 func (w *replicaWork) compare() {
 	if len(w.queries) == 0 {
+		w.recycle()
 		return
 	}
-	view := w.rep.Store.OpenView()
-	defer view.Close()
+	w.view = w.rep.Store.OpenView()
 	for i := range w.queries {
-		view.Prefetch(w.queries[i].key)
+		w.view.Prefetch(w.queries[i].key)
 	}
-	view.LookUp()
+	if finished := w.view.LookUpOrWait(w.lookedUp); finished {
+		w.answerDigests()
+	}
+}
+
+func (w *replicaWork) answerDigests() {
+	view := w.view
+	w.view = nil
+	defer w.recycle()
+	defer view.Close()
 	for _, r := range w.requests {
 		w.reply = w.reply[:0]
 		status := StatusOK

@@ -36,7 +36,9 @@ func (rep *replica) mergingOf(peer string) *atomic.Int64 {
 type replicaWork struct {
 	rep      *replica
 	merging  *atomic.Int64
-	finish   func() // w.done, bound once
+	finish   func()       // w.done, bound once
+	lookedUp func()       // w.answerDigests, bound once
+	view     *engine.View // see compare
 	changes  []incoming
 	queries  []digestQuery
 	requests []servedRequest
@@ -59,7 +61,6 @@ func (r *servedRequest) isReplicate() bool { return r.request.Kind == KindReplic
 func (w *replicaWork) submit() {
 	if len(w.changes) == 0 && w.merging.Load() == 0 {
 		w.compare()
-		w.recycle()
 		return
 	}
 	for i := range w.requests {

@@ -27,6 +27,13 @@ func NewMerge(c Change) *Merge {
 // Keys implements engine.Keyed.
 func (m *Merge) Keys(yield func(object.Key) bool) { yield(m.Key) }
 
+// DryRuns implements engine.DryRunner.
+func (m *Merge) DryRuns(to *engine.DryRuns) {
+	if m.Form == Delta || m.Form == Whole {
+		to.AddChange(m.Key, m.Encoding, m.Form == Delta)
+	}
+}
+
 // Run implements engine.Func.
 func (m *Merge) Run(access *engine.Access) {
 	if err := m.run(access); err != nil {

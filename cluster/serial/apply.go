@@ -111,6 +111,13 @@ func (c *slotChanges) Keys(yield func(object.Key) bool) {
 	}
 }
 
+// DryRuns implements engine.DryRunner.
+func (c *slotChanges) DryRuns(to *engine.DryRuns) {
+	for _, change := range c.changes {
+		to.AddChange(change.Key, change.Encoding, change.IsDelta)
+	}
+}
+
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
 	if c.a.s.Ordinary {

@@ -183,6 +183,13 @@ func (r *commandRun) Keys(yield func(object.Key) bool) {
 	(&request{commands: r.commands}).allKeys(yield)
 }
 
+// DryRuns implements engine.DryRunner.
+func (r *commandRun) DryRuns(to *engine.DryRuns) {
+	for _, c := range r.commands {
+		c.AddDryRuns(to, r.t.s.Runner)
+	}
+}
+
 // Run implements engine.Func.
 func (r *commandRun) Run(access *engine.Access) {
 	s := r.t.s

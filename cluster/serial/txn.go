@@ -220,6 +220,13 @@ func (a *attempt) NodeOf(key object.Key) causal.Node {
 	return 0
 }
 
+// DryRuns implements engine.DryRunner.
+func (a *attempt) DryRuns(to *engine.DryRuns) {
+	for key := range a.keys {
+		to.AddKey(key)
+	}
+}
+
 // Run implements engine.Func.
 func (a *attempt) Run(access *engine.Access) {
 	a.refused, a.events = nil, nil

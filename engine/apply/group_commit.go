@@ -114,6 +114,10 @@ func (g *commitGroup) prefetch(txns []*Txn) (n int) {
 		}
 	}
 	p.ReadCold(g.all.base.DB)
+	if dry := g.runner.DryRuns(); dry != nil {
+		p.EachKey(dry.AddKey)
+		dry.Run()
+	}
 	p.Warm(g.all.base.DB, txn.Mark{}, p.End())
 	return n
 }

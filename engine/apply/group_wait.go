@@ -65,7 +65,7 @@ func (g *commitGroup) start() bool {
 			return false
 		}
 	}
-	if g.all.base.Committing.Held() { // see txn_large.go
+	if g.all.base.Committing.Held() || g.all.base.DB.UsesDevice() { // it may wait, for txn_large.go or for reads
 		go g.acquireAndRun(nil)
 		return false
 	}

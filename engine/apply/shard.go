@@ -12,8 +12,8 @@ import (
 //
 // It has no goroutine of its own. A goroutine that submits to an idle shard becomes its drainer and runs the queue
 // until it is empty, including the tasks of others; a submitter to a busy shard only queues its tasks. A single writer
-// thus pays for no handover, and concurrent writers share a group commit. After drainRounds, or when a large task is
-// queued, a new goroutine takes over, so that no submitter works for others for long.
+// thus pays for no handover, and concurrent writers share a group commit. After drainRounds, when a large task is
+// queued, or while reads need the device, a new goroutine takes over, so that no submitter works for others for long.
 type shard struct {
 	all   *Shards
 	index int
@@ -107,7 +107,7 @@ func (sh *shard) drain(rounds int) {
 			returned = true
 			return
 		}
-		if rounds == 0 || (rounds > 0 && (sh.heavy || sh.all.base.Committing.Held())) {
+		if rounds == 0 || (rounds > 0 && (sh.heavy || sh.all.base.Committing.Held() || sh.all.base.DB.UsesDevice())) {
 			sh.mu.Unlock()
 			returned = true
 			go sh.drain(-1)
@@ -145,6 +145,14 @@ func (sh *shard) runBatch(tasks []*Task) {
 	now := sh.all.base.Now().UnixMilli()
 	marks := sh.listKeys(tasks)
 	for part := range slices.Chunk(tasks, prefetchTasks) {
+		if dry := sh.runner.DryRuns(); dry != nil {
+			for _, t := range part {
+				if !t.Large && t.slow == nil {
+					dry.AddFunc(t.Func)
+				}
+			}
+			dry.Run()
+		}
 		sh.runner.Prefetch().Warm(sh.all.base.DB, marks[0], marks[1])
 		marks = marks[1:]
 		for _, t := range part {

@@ -20,13 +20,15 @@ type Views struct {
 	waiting WaitQueue[read]
 
 	long    chan struct{} // semaphore for long reads
+	device  chan struct{} // semaphore of maxDeviceReads
 	stop    chan struct{}
-	running sync.WaitGroup // long reads
+	running sync.WaitGroup // long reads, and those that wait for the device
 }
 
 // NewViews returns the views of a store.
 func NewViews(shards *Shards) *Views {
 	all := &Views{base: shards.base, shards: shards, long: make(chan struct{}, maxLongReads), stop: make(chan struct{})}
+	all.device = make(chan struct{}, maxDeviceReads)
 	all.pool.New = func() any { return &View{all: all, runner: txn.NewRunner(all.base)} }
 	return all
 }
@@ -143,6 +145,12 @@ func (v *View) peek(i int, arena *record.Arena) (*object.Object, error) {
 // Read runs read-only tasks at the current time. It is Views.Read for callers that have a view.
 func (v *View) Read(tasks []*Task, done func()) bool {
 	v.opts.Now = v.all.base.Now().UnixMilli()
+	if dry := v.dryRuns(read{tasks, done}); dry != nil {
+		if offloaded := v.all.offload(func() { dry.Run(); v.finish(read{tasks, done}) }); offloaded {
+			return false
+		}
+		dry.Run()
+	}
 	return v.runAll(tasks, done)
 }
 
@@ -158,7 +166,7 @@ type read struct {
 func (all *Views) Read(tasks []*Task, done func()) bool {
 	r := read{tasks, done}
 	small := len(tasks) < minPrefetch || (len(tasks) <= prefetchTasks && all.base.DB.HasCold())
-	if small && all.shards.Held() {
+	if (small || all.base.DB.UsesDevice()) && all.shards.Held() {
 		if queued := all.waiting.Add(r, all.shards); queued {
 			return false
 		}
@@ -172,17 +180,28 @@ func (all *Views) Read(tasks []*Task, done func()) bool {
 // Release runs the queued reads.
 func (all *Views) Release() {
 	reads := all.waiting.Take()
+	if len(reads) == 0 || !all.base.DB.UsesDevice() || !all.offload(func() { all.runQueued(reads) }) {
+		all.runQueued(reads)
+	}
+}
+
+func (all *Views) runQueued(reads []read) {
 	if len(reads) > 0 {
 		v := all.Open()
 		v.prefetch(reads...)
 		for _, r := range reads {
-			if finished := v.runAll(r.tasks, r.done); finished {
-				r.done()
-			}
+			v.finish(r)
 		}
 		v.Close()
 	}
 	all.waiting.Recycle(reads)
+}
+
+// finish runs a read whose submitter has been told to wait.
+func (v *View) finish(r read) {
+	if finished := v.runAll(r.tasks, r.done); finished {
+		r.done()
+	}
 }
 
 func (v *View) prefetch(reads ...read) {
@@ -192,6 +211,9 @@ func (v *View) prefetch(reads ...read) {
 		}
 	}
 	v.LookUp()
+	if dry := v.dryRuns(reads...); dry != nil {
+		dry.Run()
+	}
 }
 
 // runAll runs tasks. It returns false if some exceeded the scan limit; those restart as long reads, and done is called

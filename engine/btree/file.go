@@ -15,6 +15,8 @@ type Pool struct {
 	Read Source
 	// Concurrently calls read with ranges that cover n lookups, and waits. If it is nil, no page is read ahead.
 	Concurrently func(n int, read func(from, to int))
+	// Slow, which may be nil, reports whether reads wait for a device, so that scans should read ahead.
+	Slow func() bool
 	// Fail is told of a page that cannot be read. The page then appears empty, so all results must be discarded.
 	Fail func(error)
 	// Admit reports whether a leaf that was just read may stay in memory.
@@ -29,6 +31,7 @@ type Pool struct {
 }
 
 func (p *Pool) short() bool { return p.Short != nil && p.Short() }
+func (p *Pool) slow() bool  { return p.Slow != nil && p.Slow() }
 
 // Changes are running totals of what checkpoints have to save.
 type Changes struct {
@@ -48,6 +51,9 @@ func (c *Changes) Set(from *Changes) {
 // File is a tree whose pages are accounted for, saved and evicted. The caller serializes calls of its methods, and
 // excludes them between Writable and Commit. Pinned versions are read without any lock.
 type File struct {
+	// UsesSinceRead is counted by the caller, and reset when a page is read from disk.
+	UsesSinceRead atomic.Int32
+
 	pool    *Pool
 	id      uint64
 	current *Tree

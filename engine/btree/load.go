@@ -18,6 +18,7 @@ var rowBuffers = sync.Pool{New: func() any { return new(rowBuffer) }}
 // load reads an evicted page. mini is its mini-page, or nil. If only one key is needed, the result may be a mini-page
 // that has it.
 func (f *File) load(n *node, mini *page, only *string) *page {
+	f.UsesSinceRead.Store(0)
 	buf := rowBuffers.Get().(*rowBuffer)
 	defer rowBuffers.Put(buf)
 	p, err := f.readCurrent(buf[:0], n, mini)

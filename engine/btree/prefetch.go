@@ -63,7 +63,7 @@ func Prefetch(all []Lookup) {
 	}
 }
 
-// readAll reads the next pages of lookups concurrently, while the cache has room for them.
+// readAll reads the next pages of lookups concurrently. Without room in the cache that still fills the kernel's.
 func readAll(all []*Lookup) {
 	pool := all[0].Tree.file.pool
 	if pool.Concurrently == nil {
@@ -71,7 +71,7 @@ func readAll(all []*Lookup) {
 	}
 	pool.Concurrently(len(all), func(from, to int) {
 		for _, l := range all[from:to] {
-			if pool.Admit() {
+			if pool.Admit() || pool.slow() {
 				l.page = l.Tree.loadFor(l.child.node, &l.Key)
 			}
 		}
@@ -95,4 +95,37 @@ func (l *Lookup) descend() {
 	if i := p.firstWithHead(p.headOf(strings.TrimPrefix(l.Key, p.sharedPrefix()))); i < len(p.slots) {
 		mem.Prefetch(&p.data[p.offset(i)])
 	}
+}
+
+// readAhead lets the reads of a long scan overlap. It never reads ahead more leaves than the scan has already needed.
+type readAhead struct {
+	leaves int // evicted ones so far
+	left   int // the next steps, whose leaves were read ahead
+}
+
+const maxReadAhead = 32
+
+// step is called before a scan enters child i, in the direction 1 or -1.
+func (a *readAhead) step(t *Tree, children []child, i, direction int) {
+	if a.left > 0 {
+		a.left--
+		return
+	}
+	if children[i].count > maxEntries || !children[i].page.Load().evicted() {
+		return
+	}
+	pool, n := t.file.pool, min(a.leaves, maxReadAhead, len(children)-i)
+	if direction < 0 {
+		n = min(a.leaves, maxReadAhead, i+1)
+	}
+	if n < 2 || !pool.slow() {
+		a.leaves++
+		return
+	}
+	a.leaves, a.left = a.leaves+n, n-1
+	pool.Concurrently(n, func(from, to int) {
+		for j := from; j < to; j++ {
+			t.load(children[i+j*direction].node)
+		}
+	})
 }

@@ -160,10 +160,10 @@ func (t *Tree) at(rank int64, way *position) (key string, value []byte, ok bool)
 
 // Ascend visits the entries from a key on in ascending order, until visit returns false.
 func (t *Tree) Ascend(from string, visit func(key string, value []byte) bool) {
-	t.ascend(t.root, from, visit)
+	t.ascend(t.root, from, &readAhead{}, visit)
 }
 
-func (t *Tree) ascend(n *node, from string, visit func(string, []byte) bool) bool {
+func (t *Tree) ascend(n *node, from string, ahead *readAhead, visit func(string, []byte) bool) bool {
 	p := t.load(n)
 	if p.leaf() {
 		for i, _ := p.search(from); i < len(p.slots); i++ {
@@ -173,11 +173,13 @@ func (t *Tree) ascend(n *node, from string, visit func(string, []byte) bool) boo
 		}
 		return true
 	}
-	for i, c := range p.children[p.childFor(from):] {
+	rest := p.children[p.childFor(from):]
+	for i, c := range rest {
+		ahead.step(t, rest, i, 1)
 		if next := c.page.Load(); i > 0 && next != nil { // the scan is long, and entries are not stored in order
 			mem.PrefetchSlice(next.data[:min(len(next.data), maxBytes)])
 		}
-		if !t.ascend(c.node, from, visit) {
+		if !t.ascend(c.node, from, ahead, visit) {
 			return false
 		}
 	}
@@ -186,10 +188,10 @@ func (t *Tree) ascend(n *node, from string, visit func(string, []byte) bool) boo
 
 // Descend visits the entries below a key in descending order, until visit returns false.
 func (t *Tree) Descend(before string, visit func(key string, value []byte) bool) {
-	t.descend(t.root, before, visit)
+	t.descend(t.root, before, &readAhead{}, visit)
 }
 
-func (t *Tree) descend(n *node, before string, visit func(string, []byte) bool) bool {
+func (t *Tree) descend(n *node, before string, ahead *readAhead, visit func(string, []byte) bool) bool {
 	p := t.load(n)
 	end, _ := p.search(before)
 	if p.leaf() {
@@ -201,7 +203,8 @@ func (t *Tree) descend(n *node, before string, visit func(string, []byte) bool) 
 		return true
 	}
 	for i := end; i >= 0; i-- {
-		if !t.descend(p.children[i].node, before, visit) {
+		ahead.step(t, p.children, i, -1)
+		if !t.descend(p.children[i].node, before, ahead, visit) {
 			return false
 		}
 	}

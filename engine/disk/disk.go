@@ -36,6 +36,8 @@ type Options struct {
 	Sync SyncPolicy
 	// BlockCacheBytes is the size of Pebble's block cache. 0 means 32 MiB.
 	BlockCacheBytes int64
+	// AssumeDevice makes UsesDevice always true, for tests.
+	AssumeDevice bool
 	// RecoverLegacy, if set, is called for a store of format 1 to 5 before Pebble opens it. It must move all rows into
 	// Pebble's tables, because Pebble's log files are deleted afterwards.
 	RecoverLegacy func(LegacyStore) error

@@ -9,34 +9,45 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// maxReaders is the number of goroutines, and so the queue depth, for reads that need the device.
+// maxReaders is about the queue depth for reads that need the device. All batches share it, since each reader takes a
+// thread, and buffers out of the garbage collector's headroom.
 const maxReaders = 32
 
 // Reads from the page cache need only processors. They get up to cachedReaders goroutines, for cachedRows or more each.
 const cachedReaders, cachedRows = 8, 8
 
-// A miss of the page cache counts for recentReads hits, and at most for recentTime.
-const recentReads, recentTime = 8, 20 * time.Millisecond
+// deviceTime is for how long a miss makes further ones likely.
+const deviceTime = 50 * time.Millisecond
+
+// If the file system cannot tell a miss, slowReads reads in a row that take slowRead count as one.
+const slowReads, slowRead = 3, 250 * time.Microsecond
 
 // reads is the state of the random reads from tables.
 type reads struct {
-	missed   atomic.Int32 // recentReads after a miss of the page cache, counted down by hits
-	missedAt atomic.Int64 // in Unix nanoseconds
-	batches  atomic.Int32 // running calls of Concurrently
+	missedAt atomic.Int64 // in Unix nanoseconds; 0 after deviceTime
+	slow     atomic.Int32 // see slowReads
+	readers  atomic.Int32 // goroutines that Overlap has started
+	batches  atomic.Int32 // running calls of Overlap
 }
 
-func (r *reads) noteMiss() {
-	r.missedAt.Store(time.Now().UnixNano())
-	r.missed.Store(recentReads)
-}
+func (r *reads) noteMiss() { r.missedAt.Store(time.Now().UnixNano()) }
 
-// MissesPageCache reports whether one of the latest reads has needed the device.
-func (d *Disk) MissesPageCache() bool {
-	r := &d.reads
-	if r.missed.Load() > 0 && time.Since(time.Unix(0, r.missedAt.Load())).Abs() > recentTime {
-		r.missed.Store(0)
+func (r *reads) noteDuration(began time.Time) {
+	if time.Since(began) < slowRead {
+		r.slow.Store(0)
+	} else if r.slow.Add(1) >= slowReads {
+		r.noteMiss()
 	}
-	return r.missed.Load() > 0
+}
+
+// UsesDevice reports whether a read has lately missed the page cache.
+func (d *Disk) UsesDevice() bool {
+	at := d.reads.missedAt.Load()
+	if at != 0 && time.Since(time.Unix(0, at)).Abs() > deviceTime {
+		d.reads.missedAt.CompareAndSwap(at, 0)
+		at = 0
+	}
+	return at != 0 || d.options.AssumeDevice
 }
 
 // Concurrently calls read with ranges that cover n lookups, and waits.
@@ -45,27 +56,34 @@ func (d *Disk) MissesPageCache() bool {
 // only while the page cache has the tables.
 func (d *Disk) Concurrently(n int, read func(from, to int)) {
 	parts := min(n, max(1, n/cachedRows), cachedReaders)
-	if d.MissesPageCache() {
+	if d.UsesDevice() {
 		parts = n
 	}
-	var taken atomic.Int32
-	work := func() {
-		for i := int(taken.Add(1)); i <= parts; i = int(taken.Add(1)) {
-			read(n*(i-1)/parts, n*i/parts)
-		}
-	}
+	d.Overlap(parts, func(i int) { read(n*i/parts, n*(i+1)/parts) })
+}
 
+// Overlap calls read n times, on the caller's goroutine and on as many others as are free, and waits.
+func (d *Disk) Overlap(n int, read func(i int)) {
+	var taken atomic.Int32
+	next := func() int { return int(taken.Add(1)) - 1 }
 	d.reads.batches.Add(1)
 	defer d.reads.batches.Add(-1)
 	var others sync.WaitGroup
 	defer others.Wait()
-	for range min(parts, maxReaders) - 1 {
-		others.Go(func() {
-			mem.GrowStack()
-			work()
-		})
+	for i := next(); i < n; i = next() {
+		for d.reads.readers.Load() < maxReaders-1 && int(taken.Load()) < n {
+			d.reads.readers.Add(1)
+			first := next()
+			others.Go(func() {
+				defer d.reads.readers.Add(-1)
+				mem.GrowStack()
+				for j := first; j < n; j = next() {
+					read(j)
+				}
+			})
+		}
+		read(i)
 	}
-	work()
 }
 
 // tableFile is a table that is open for random reads.
@@ -80,9 +98,6 @@ type tableFile struct {
 func (f tableFile) ReadAt(p []byte, offset int64) (int, error) {
 	switch done, missed := readCached(f.File, p, offset); {
 	case done:
-		if f.reads.missed.Load() > 0 {
-			f.reads.missed.Add(-1)
-		}
 		return len(p), nil
 	case missed:
 		f.reads.noteMiss()
@@ -90,6 +105,8 @@ func (f tableFile) ReadAt(p []byte, offset int64) (int, error) {
 			_ = f.Prefetch(offset, int64(len(p))) // only advice
 			runtime.Gosched()
 		}
+	default:
+		defer f.reads.noteDuration(time.Now())
 	}
 	return f.File.ReadAt(p, offset)
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 func TestConcurrentlyCoversEachLookupOnce(t *testing.T) {
@@ -45,9 +47,35 @@ func TestAMissOfThePageCacheIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d Disk
 		d.reads.noteMiss()
-		time.Sleep(2 * recentTime) // fake time
-		if d.MissesPageCache() {
+		time.Sleep(2 * deviceTime) // fake time
+		if d.UsesDevice() {
 			t.Error("an idle disk still misses the page cache")
+		}
+	})
+}
+
+// slowFile is a file without a descriptor.
+type slowFile struct {
+	File
+	latency time.Duration
+}
+
+func (slowFile) Fd() uintptr { return vfs.InvalidFd }
+
+func (f slowFile) ReadAt(p []byte, _ int64) (int, error) {
+	time.Sleep(f.latency) // fake time
+	return len(p), nil
+}
+
+func TestSlowReadsInARowCountAsAMiss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d Disk
+		latencies := []time.Duration{slowRead, slowRead, 0, slowRead, slowRead, slowRead}
+		for i, latency := range latencies {
+			_, err := tableFile{slowFile{latency: latency}, &d.reads}.ReadAt(nil, 0)
+			if got := d.UsesDevice(); err != nil || got != (i == len(latencies)-1) {
+				t.Errorf("after read %d: %t, %v", i, got, err)
+			}
 		}
 	})
 }

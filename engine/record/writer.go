@@ -66,6 +66,18 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 	return w.put(old, flat, &h)
 }
 
+// PutDry is the part of Put that changes the cells of an existing tree and the expiry index. It is for ReadPages only.
+func (w *Writer) PutDry(old *Stored, o *object.Object, keepAfter int64) {
+	if o.Outline != nil {
+		w.batch.EditTree(storage.SlotOf(old.Key.Group), CellsOf(o).id)
+		o = w.folder.fold(&w.batch, o)
+	}
+	w.index(old, Due(o), keepAfter)
+}
+
+// ReadPages is storage.Batch.ReadPages.
+func (w *Writer) ReadPages() { w.batch.ReadPages() }
+
 // PutHint replaces a key's hint, or deletes it if h is nil. A hint has no tree, and is not in the expiry index.
 func (w *Writer) PutHint(old *Stored, h *Hint) []byte {
 	if h == nil {

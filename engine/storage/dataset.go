@@ -24,6 +24,8 @@ type dataset struct {
 	// saves counts the parts of checkpoints that are on disk. A row that was read without the latch is current if its
 	// key is not in the table and saves has not changed.
 	saves atomic.Uint64
+	// indexUses is UsesSinceRead of IndexTree, for those who do not hold its latch.
+	indexUses atomic.Int32
 
 	// These change only under all latches.
 	cleared   bool
@@ -74,14 +76,14 @@ func (db *DB) newDataset(g generation) *dataset {
 	d.pool.Admit = func() bool { return db.data.Load() == d && db.admit() } // nobody evicts from a cleared one
 	if db.disk != nil {
 		d.readPagesFrom(&d.pool, db.disk)
-		d.pool.Short, d.pool.Concurrently = d.shortOfMemory, db.disk.Concurrently
+		d.pool.Short = d.shortOfMemory
 	}
 	return d
 }
 
 func (d *dataset) readPagesFrom(pool *btree.Pool, rows disk.Reader) {
 	db := d.db
-	pool.Read = d.pagesIn(rows)
+	pool.Read, pool.Concurrently, pool.Slow = d.pagesIn(rows), db.disk.Concurrently, db.UsesDevice
 	pool.Fail = func(err error) {
 		if errors.Is(err, btree.ErrCorrupt) {
 			err = fmt.Errorf("%w: %w", disk.ErrCorrupt, err)

@@ -39,12 +39,14 @@ func (l *Latched) Get(key *Key, r *Record) (ok bool) {
 		return false
 	}
 	if id := TreeOf(r.Value); id != 0 {
-		if db.disk != nil && db.disk.MissesPageCache() {
-			return false // tasks read their pages together, and without the latch
-		}
 		r.Tree = l.d.tree(slot, id).Current()
 	}
 	return true
+}
+
+// MayMiss is DB.MayMiss for a result of Get.
+func (l *Latched) MayMiss(key *Key, r *Record, writes bool) bool {
+	return l.d.mayMissPages(SlotOf(key.Group), r.Value, writes)
 }
 
 func (l *Latched) acquire(latches latchSet) {

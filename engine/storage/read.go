@@ -119,15 +119,12 @@ func detach(value []byte, arena *mem.Arena[byte]) []byte {
 	return out
 }
 
-// GetIfTree is Get for a record that has a tree, and is in memory or was read ahead. Otherwise it returns nothing.
-func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte], ahead *ReadAhead) (r Record) {
+// GetIfTree is Get for a record that has a tree, and is in memory. Otherwise it returns nothing.
+func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte]) (r Record) {
 	slot := SlotOf(key.Group)
 	d := db.lock(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
 	value := d.partition(slot).table.Get(key)
-	if value == nil && !db.applying.Held() {
-		value, _ = ahead.get(d, key)
-	}
 	if TreeOf(value) != 0 {
 		r = Record{Value: detach(value, arena), Tree: d.tree(slot, TreeOf(value)).Pin()}
 	}

@@ -37,7 +37,7 @@ func (db *DB) HasCold() bool { return db.data.Load().cache.coldBlocks.Load() > 0
 // Fill replaces the content with the records of those keys that are on disk only.
 func (a *ReadAhead) Fill(db *DB, keys []Key) {
 	a.Clear()
-	if len(keys) < 2 || !db.HasCold() {
+	if !db.HasCold() {
 		return
 	}
 	a.data = db.data.Load()
@@ -101,4 +101,13 @@ func (a *ReadAhead) Clear() {
 	clear(a.rows)
 	a.data, a.rows = nil, a.rows[:0]
 	a.values.Clear()
+}
+
+// AnyCold reports whether one of the keys may be on disk only.
+func (db *DB) AnyCold(keys []Key) (cold bool) {
+	db.byPartition(keys, false, func(d *dataset, p *partition, i int) {
+		_, known := d.resident(p, &keys[i])
+		cold = cold || !known
+	})
+	return cold
 }

@@ -58,8 +58,11 @@ func decodeKey(s string) (Key, error) {
 	return Key{Key: key, Hash: object.HashOf(key), Group: Group(s[0])<<8 | Group(s[1])}, nil
 }
 
-func (g generation) pagesIn(rows disk.Reader) btree.Source {
+func (d *dataset) pagesIn(rows disk.Reader) btree.Source {
 	return func(buf []byte, tree uint64, page btree.PageID) ([]byte, error) {
-		return rows.Get(buf, g.pageRow(make([]byte, 0, 32), TreeID(tree), page))
+		if TreeID(tree) == IndexTree && page != 0 { // an empty index has only its root
+			d.indexUses.Store(0)
+		}
+		return rows.Get(buf, d.pageRow(make([]byte, 0, 32), TreeID(tree), page))
 	}
 }

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,6 +57,7 @@ type Base struct {
 
 	standalone atomic.Bool // see Standalone
 	absences   absences
+	dryRunners sync.Pool // of *Runner
 
 	// Shared, if set, reports whether other regions write a key too.
 	Shared atomic.Pointer[func(object.Key) bool]

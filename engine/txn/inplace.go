@@ -21,6 +21,7 @@ type InPlace struct {
 	store    record.InPlace
 	entry    entry            // of the current key
 	open     bool             // entry is a collection in a tree, and is valid for the next function
+	device   bool             // storage.DB.UsesDevice at Begin
 	absences []*atomic.Uint32 // to be incremented by Unlatch
 }
 
@@ -56,6 +57,7 @@ func (p *InPlace) Begin(writes bool) {
 		db.Prefetch(keys, writes)
 	}
 	ahead.elements.warm(db, &p.store.Latched, ahead.elements.all)
+	p.device = db.UsesDevice()
 }
 
 // Run runs and commits the function of the i-th key. If it may write, the caller holds that key's shard. Run reports
@@ -66,6 +68,9 @@ func (p *InPlace) Run(i int, fn Func, writes bool, g *GroupCommit) bool {
 		if loaded := p.load(key); !loaded {
 			return false
 		}
+	}
+	if p.device && p.store.MayMiss(key, &e.Record, writes) {
+		return false // tasks read their pages together, and without the latch
 	}
 
 	access.opts.ReadOnly, access.opts.MayRestart, access.scanned, access.ahead.next = !writes, true, 0, i+1

@@ -63,6 +63,13 @@ func (p *Prefetch) AddElement(name, score []byte) {
 // Len returns the number of keys.
 func (p *Prefetch) Len() int { return len(p.keys) }
 
+// EachKey visits the keys.
+func (p *Prefetch) EachKey(visit func(object.Key)) {
+	for i := range p.keys {
+		visit(p.keys[i].Key)
+	}
+}
+
 // Mark is a position in a Prefetch.
 type Mark struct{ keys, elements int }
 
@@ -70,10 +77,7 @@ type Mark struct{ keys, elements int }
 func (p *Prefetch) End() Mark { return Mark{len(p.keys), len(p.elements.all)} }
 
 // ReadCold reads the records that are on disk only.
-func (p *Prefetch) ReadCold(db *storage.DB) {
-	p.cold.Fill(db, p.keys)
-	p.elements.cold = &p.cold
-}
+func (p *Prefetch) ReadCold(db *storage.DB) { p.cold.Fill(db, p.keys) }
 
 // Warm loads the keys between two marks into the CPU cache, for the writers that run next.
 func (p *Prefetch) Warm(db *storage.DB, from, to Mark) {
@@ -95,6 +99,9 @@ func (p *Prefetch) Read(db *storage.DB) {
 	p.elements.warm(db, nil, p.elements.all)
 	_ = db.Flush() // the functions notice a failed store
 }
+
+// HasCold reports whether Read would need the disk.
+func (p *Prefetch) HasCold(db *storage.DB) bool { return db.AnyCold(p.keys) }
 
 // Value returns the record of the i-th key after Read, from disk if necessary.
 func (p *Prefetch) Value(db *storage.DB, i int) ([]byte, error) {

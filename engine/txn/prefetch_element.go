@@ -20,7 +20,6 @@ type ElementKeyed interface {
 // elements are the members and fields of a Prefetch.
 type elements struct {
 	all     []element
-	cold    *storage.ReadAhead // nil until records have been read ahead
 	lookups []btree.Lookup
 	pinned  []*btree.Tree
 	bytes   mem.Arena[byte]
@@ -38,7 +37,7 @@ const minElements, maxElementName = 4, 128
 // warm loads the elements of large collections into the CPU cache. It pins their trees, unless it is given a latch to
 // keep: a pin would make another thread that writes in place copy pages.
 func (e *elements) warm(db *storage.DB, latch *storage.Latched, some []element) {
-	if len(some) >= minElements {
+	if len(some) >= minElements && !db.UsesDevice() { // see DryRuns
 		e.findTrees(db, latch, some)
 		e.lookUp()
 	}
@@ -80,7 +79,7 @@ func (e *elements) findTrees(db *storage.DB, latch *storage.Latched, some []elem
 // treeOf returns a key's record if it has a tree, which stays valid until lookUp.
 func (e *elements) treeOf(db *storage.DB, latch *storage.Latched, key *storage.Key) (r storage.Record) {
 	if latch == nil {
-		if r = db.GetIfTree(key, &e.bytes, e.cold); r.Tree != nil {
+		if r = db.GetIfTree(key, &e.bytes); r.Tree != nil {
 			e.pinned = append(e.pinned, r.Tree)
 		}
 		return r

@@ -25,6 +25,10 @@ func (r *Runner) prepare() {
 	if access.opts.Propose {
 		access.refuseLongPatches()
 	}
+	if access.failed == nil && access.opts.dry {
+		access.readForCommit()
+		return
+	}
 	if access.failed == nil {
 		r.logged = access.describeWrites()
 	}
@@ -35,6 +39,9 @@ func (r *Runner) prepare() {
 	for _, e := range access.writes {
 		access.pace()
 		access.encode(e)
+	}
+	if len(access.writes) > 1 && access.base.DB.UsesDevice() {
+		access.writer.ReadPages()
 	}
 }
 
@@ -72,7 +79,9 @@ func (access *Access) finish(e *entry) bool {
 }
 
 func (access *Access) resultOf(e *object.Edit) *object.Object {
-	access.base.limitSiblings(e)
+	if !access.opts.dry { // it counts what it drops
+		access.base.limitSiblings(e)
+	}
 	if e.InTree() {
 		return e.ResultInTree(access.objects.Objects.OutlineRoom())
 	}

@@ -64,6 +64,8 @@ type Options struct {
 	Optimistic bool
 	// Propose means that its changes are returned by Proposed instead of being committed.
 	Propose bool
+
+	dry bool // see DryRuns
 }
 
 // Runner runs txn functions, one at a time. A write has up to four phases:

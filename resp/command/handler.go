@@ -38,6 +38,7 @@ type Handler struct {
 	tooFewReplicas atomic.Bool // see ReplicaGuard
 
 	calls sync.Pool // of *Call
+	dry   *Handler  // see DryRun
 }
 
 var _ cluster.Runner = (*Handler)(nil)
@@ -45,7 +46,7 @@ var _ cluster.Runner = (*Handler)(nil)
 // New returns a handler. Since the cluster and the handler refer to each other, Cluster and Clients may be set later,
 // before the first command.
 func New(o Options) *Handler {
-	h := &Handler{Options: o, table: o.Table}
+	h := &Handler{Options: o, table: o.Table, dry: newDryHandler(o.Table)}
 	h.public = h.table.public(o.Renames)
 	h.Accounts.init(h.table)
 	h.Share(metadata.Standalone())

@@ -44,6 +44,8 @@ type Spec struct {
 	// Element is the position of the member or field that a single-key command looks up, as in SISMEMBER, or 0. A
 	// negative position counts from the end.
 	Element int
+	// NoDryRun is set if Run has effects beyond its Access, its reply and the statistics: see Handler.DryRun.
+	NoDryRun bool
 	// NumKeys is the position of a numkeys argument that precedes the keys, or 0. FirstKey is then 0, or the position
 	// of an extra key before numkeys, which a command with Run must not have. KeyStep applies if it is above 1.
 	NumKeys int

@@ -221,3 +221,6 @@ func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
 
 // unordered reports whether a seed runs with leaderless writes only, as those do that are to catch their mutants.
 func unordered(seed uint64) bool { return seed%3 == 0 || os.Getenv("KINDRED_MUTANT") != "" }
+
+// onDevice reports whether a seed's stores read as if they missed the page cache.
+func onDevice(seed uint64) bool { return seed%4 == 1 && os.Getenv("KINDRED_MUTANT") == "" }

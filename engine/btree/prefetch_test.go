@@ -1,0 +1,34 @@
+package btree
+
+import "testing"
+
+func TestLongScansReadAhead(t *testing.T) {
+	scans := map[string]func(*Tree, func(string, []byte) bool){
+		"ascending":  func(tree *Tree, visit func(string, []byte) bool) { tree.Ascend("", visit) },
+		"descending": func(tree *Tree, visit func(string, []byte) bool) { tree.Descend("\xff\xff\xff", visit) },
+	}
+	for name, scan := range scans {
+		// measure returns the pages that a scan reads, and how often it waits for some.
+		measure := func(entries int, slow bool) (reads, waits int) {
+			f := newColdFile(t, coldEntries)
+			concurrently := f.pool.Concurrently
+			f.admits, f.pool.Slow = true, func() bool { return slow }
+			f.pool.Concurrently = func(n int, read func(from, to int)) {
+				waits -= n - 1
+				concurrently(n, read)
+			}
+			f.reads.Store(0)
+			scan(f.Current(), func(string, []byte) bool { entries--; return entries > 0 })
+			if entries != 0 {
+				t.Errorf("%s: %d entries are missing", name, entries)
+			}
+			return int(f.reads.Load()), int(f.reads.Load()) + waits
+		}
+		for _, entries := range []int{1, 300, coldEntries} {
+			needed, _ := measure(entries, false)
+			if reads, waits := measure(entries, true); reads > 2*needed || waits > 8+needed/8 {
+				t.Errorf("%s, %d entries on %d pages: %d reads, %d waits", name, entries, needed, reads, waits)
+			}
+		}
+	}
+}
