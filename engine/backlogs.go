@@ -12,11 +12,6 @@ func (s *Store) SetBacklog(bytes int64) {
 	s.base.Backlog.Resize(bytes)
 }
 
-// BacklogSize returns the bytes that the backlog holds.
-func (s *Store) BacklogSize() (n int64) {
-	return s.base.Backlog.Size()
-}
-
 // DeltasSince returns the encoded deltas of a large collection that a replica with context seen misses, in the order
 // to apply them. It stops at about limit bytes, so the replica may miss more. ok is false if the backlog cannot tell,
 // and the replica needs the whole object.

@@ -49,27 +49,13 @@ func (s *Store) ExpiringFields(slots *SlotSet, db uint8) int64 {
 	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Counts(db).ExpiringFields })
 }
 
-// ExpiredKeys returns up to limit keys that have expired, or have an expired field, at the Unix millisecond now. It
-// reads the expiry index in order, starting at from; a key whose deadline was extended may be indexed under the earlier
-// one. next is where to resume, or nil at the end.
-func (s *Store) ExpiredKeys(now int64, from ExpiryCursor, limit int) (keys []object.Key, next ExpiryCursor, err error) {
-	return s.ExpiredKeysIn(nil, now, from, limit)
-}
-
-// ExpiredKeysIn is ExpiredKeys restricted to slots; nil means all.
-func (s *Store) ExpiredKeysIn(
-	slots *SlotSet, now int64, from ExpiryCursor, limit int,
-) (keys []object.Key, next ExpiryCursor, err error) {
-	next, err = s.ScanExpired(slots, now, from, limit,
-		func(key object.Key, _ *object.Object) { keys = append(keys, key) })
-	return keys, next, err
-}
-
 // otherSlotsGrace is how long a due entry outside the requested slots is ignored. The key's coordinator will soon
 // remove the key, and the entry with it.
 const otherSlotsGrace = time.Minute
 
-// ScanExpired is like ExpiredKeysIn, but visits each key with its object.
+// ScanExpired visits up to limit keys in slots (nil means all) that have expired, or have an expired field, at the Unix
+// millisecond now. It reads the expiry index in order, starting at from; a key whose deadline was extended may be
+// indexed under the earlier one. next is where to resume, or nil at the end.
 func (s *Store) ScanExpired(
 	slots *SlotSet, now int64, from ExpiryCursor, limit int, visit func(object.Key, *object.Object),
 ) (next ExpiryCursor, err error) {
@@ -97,7 +83,7 @@ func (s *Store) ScanExpired(
 	return next, cmp.Or(err, s.runExpiryTasks(extended))
 }
 
-// ForgetExpired is ExpiredKeys for a standalone store. It forgets the expired keys and returns them in gone; left has
+// ForgetExpired is ScanExpired for a standalone store. It forgets the expired keys and returns them in gone; left has
 // the keys that the caller still has to handle.
 func (s *Store) ForgetExpired(
 	now int64, from ExpiryCursor, limit int,

@@ -158,7 +158,7 @@ func TestDeadlinesInOtherSlots(t *testing.T) {
 		{first + 1, first}, {first + otherSlotsGrace.Milliseconds(), later},
 	} {
 		now.Store(tx.at)
-		if keys, _, err := s.ExpiredKeysIn(&object.SlotSet{}, now.Load(), nil, 10); err != nil || len(keys) > 0 {
+		if keys, _, err := s.expiredKeys(&object.SlotSet{}, now.Load(), nil, 10); err != nil || len(keys) > 0 {
 			t.Errorf("%v are due, %v", keys, err)
 		}
 		if got := expiryIndex(t, s)["k"]; !slices.Equal(got, []int64{tx.entry}) {

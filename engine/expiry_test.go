@@ -15,7 +15,7 @@ func expired(t *testing.T, s *Store, now int64) (names []string) {
 	t.Helper()
 	var place ExpiryCursor
 	for {
-		keys, next, err := s.ExpiredKeys(now, place, 3)
+		keys, next, err := s.expiredKeys(nil, now, place, 3)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -120,4 +120,12 @@ func TestExpiryIndexFollowsFieldDeadlines(t *testing.T) {
 		expect(far + 5000)
 		closeStore(t, s)
 	}
+}
+
+func (s *Store) expiredKeys(
+	slots *SlotSet, now int64, from ExpiryCursor, limit int,
+) (keys []object.Key, next ExpiryCursor, err error) {
+	next, err = s.ScanExpired(slots, now, from, limit,
+		func(key object.Key, _ *object.Object) { keys = append(keys, key) })
+	return keys, next, err
 }

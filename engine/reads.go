@@ -177,15 +177,4 @@ func (s *Store) EachContext(keys iter.Seq[object.Key], visit func(causal.Context
 const PreloadKeys = 256
 
 // Preload reads records from disk concurrently, for a caller that is about to read them one by one.
-func (s *Store) Preload(keys []object.Key) {
-	if !s.db.HasCold() {
-		return
-	}
-	v := s.OpenView()
-	defer v.Close()
-	for _, key := range keys {
-		v.Prefetch(key)
-	}
-	v.LookUp()
-	v.EachContext(func(causal.Context) bool { return true }) // it caches them; errors recur
-}
+func (s *Store) Preload(keys []object.Key) { s.db.Preload(keys) }

@@ -38,11 +38,6 @@ var (
 	ErrDiskFull = txn.ErrDiskFull
 )
 
-// NewChange returns a change whose result is the object o. delta may be nil.
-func NewChange(key object.Key, o *object.Object, delta []byte) Change {
-	return txn.NewChange(key, o, delta)
-}
-
 // Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
 // share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.

@@ -283,7 +283,8 @@ func FuzzConfirmation(f *testing.F) {
 			o.b, o.command, o.table, o.tally, o.pendingTally = batch, &Command{}, c.Ring(),
 				ring.NewTally(1, 0), ring.NewTally(0, 0)
 			o.tally.Asked()
-			change := engine.NewChange(key, obj, object.AppendDelta(nil, delta))
+			change := (&engine.Proposal{Key: key, Encoding: object.Append(nil, obj)}).Change()
+			change.Delta = object.AppendDelta(nil, delta)
 			d.items = append(d.items, deliveryItem{op: o, change: &change, current: true})
 		}
 		p := &envelope{box: &c.outbox, kind: KindReplicate, items: len(d.items), parts: []receiver{d}}

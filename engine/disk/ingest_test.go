@@ -32,10 +32,12 @@ func ingestOf(d *Disk, rows, valueBytes int) *Ingest {
 
 func keys(t *testing.T, r Reader) (all []string) {
 	t.Helper()
-	check(t, r.Scan(nil, nil, func(key, _ []byte) bool {
-		all = append(all, string(key))
-		return true
-	}))
+	iter, err := r.Iterate(nil)
+	check(t, err)
+	for ok := iter.First(); ok; ok = iter.Next() {
+		all = append(all, string(iter.Key()))
+	}
+	check(t, iter.Close())
 	return all
 }
 

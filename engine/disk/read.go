@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -12,30 +13,15 @@ import (
 type Reader interface {
 	// Get appends the value of key to buf. It returns nil if and only if the key is absent or there is an error.
 	Get(buf, key []byte) ([]byte, error)
-	// Scan visits a snapshot of the rows in [first, end) in order, until visit returns false. A nil bound is open.
-	// The arguments of visit are valid only during the call.
-	Scan(first, end []byte, visit func(key, value []byte) bool) error
 	// Iterate returns a snapshot of the rows before end. It must be closed.
 	Iterate(end []byte) (Iterator, error)
 }
 
-// Iterator is the part of pebble.Iterator that moves forward.
-type Iterator interface {
-	SeekGE(key []byte) bool
-	Next() bool
-	Key() []byte
-	ValueAndErr() ([]byte, error)
-	Error() error
-	Close() error
-}
+// Iterator is a position in a snapshot of the rows.
+type Iterator = *pebble.Iterator
 
 // Get implements Reader.
 func (d *Disk) Get(buf, key []byte) ([]byte, error) { return get(d.db, buf, key) }
-
-// Scan implements Reader.
-func (d *Disk) Scan(first, end []byte, visit func(key, value []byte) bool) error {
-	return scan(d.db, first, end, visit)
-}
 
 // Iterate implements Reader.
 func (d *Disk) Iterate(end []byte) (Iterator, error) {
@@ -70,11 +56,6 @@ func (d *Disk) Snapshot() *Snapshot { return &Snapshot{d.db.NewSnapshot()} }
 // Get implements Reader.
 func (s *Snapshot) Get(buf, key []byte) ([]byte, error) { return get(s.rows, buf, key) }
 
-// Scan implements Reader.
-func (s *Snapshot) Scan(first, end []byte, visit func(key, value []byte) bool) error {
-	return scan(s.rows, first, end, visit)
-}
-
 // Iterate implements Reader.
 func (s *Snapshot) Iterate(end []byte) (Iterator, error) {
 	return s.rows.NewIter(&pebble.IterOptions{UpperBound: end})
@@ -100,17 +81,15 @@ func get(from pebble.Reader, buf, key []byte) ([]byte, error) {
 	return buf, nil
 }
 
-func scan(from pebble.Reader, first, end []byte, visit func(key, value []byte) bool) (err error) {
-	iter, err := from.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
+// Scan visits a snapshot of the rows in [first, end) in order, until visit returns false. A nil bound is open. The
+// arguments of visit are valid only during the call.
+func (d *Disk) Scan(first, end []byte, visit func(key, value []byte) bool) (err error) {
+	iter, err := d.Iterate(end)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if closeErr := iter.Close(); err == nil {
-			err = closeErr
-		}
-	}()
-	for ok := iter.First(); ok; ok = iter.Next() {
+	defer func() { err = cmp.Or(err, iter.Close()) }()
+	for ok := iter.SeekGE(first); ok; ok = iter.Next() {
 		value, err := iter.ValueAndErr()
 		if err != nil || !visit(iter.Key(), value) {
 			return err

@@ -29,7 +29,7 @@ const (
 	rowDue     = 6 // deadline (8), row
 )
 
-// scanner is the part of disk.Reader that this package needs.
+// scanner is the part of disk.Disk that this package needs.
 type scanner interface {
 	Scan(first, end []byte, visit func(key, value []byte) bool) error
 }

@@ -117,10 +117,7 @@ func dotOf(b []byte) causal.Dot {
 	}
 }
 
-// DecodeVersions reads what AppendVersions has written, at least one version. The payloads share memory with b.
-func DecodeVersions(b []byte) ([]causal.Version, error) { return DecodeVersionsIn(nil, b) }
-
-// DecodeVersionsIn is DecodeVersions, but reuses the memory of room.
+// DecodeVersionsIn reads what AppendVersions has written, at least one version, into room. The payloads are part of b.
 func DecodeVersionsIn(room []causal.Version, b []byte) ([]causal.Version, error) {
 	const head = 1 + dotSize // of one version, as most cells have
 	if len(b) > head && b[0] == 1 && b[head] < 0x80 && int(b[head]) == len(b)-head-1 {

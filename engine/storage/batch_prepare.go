@@ -17,10 +17,28 @@ func (b *Batch) Prepare(base *btree.Tree) {
 		s.base, s.fork = base, base.Fork()
 		applyEntries(s.fork, entries)
 	case len(entries) >= prefetchBytes && !b.db.InMemory() && b.db.Resident() >= b.db.cacheBytes.Load()/2:
-		keys := lookups{tree: base}
-		applyEntries(&keys, entries)
-		btree.Prefetch(keys.all)
+		b.readPages(b.spans[len(b.spans)-1:])
 	}
+}
+
+// ReadPages reads the pages that the commit will change concurrently, and without a latch.
+func (b *Batch) ReadPages() { b.readPages(b.spans) }
+
+func (b *Batch) readPages(spans []span) {
+	var keys lookups
+	for _, s := range spans {
+		d := b.db.lock(b.db.latchOf(s.slot))
+		exists := s.tree == IndexTree || d.partition(s.slot).trees[s.tree] != nil // the caller's pin keeps it open
+		if keys.tree = nil; exists && s.fork == nil {
+			keys.tree = d.tree(s.slot, s.tree).Pin()
+		}
+		d.unlock(b.db.latchOf(s.slot))
+		if keys.tree != nil {
+			defer keys.tree.Unpin()
+			applyEntries(&keys, b.ops[s.start:s.end])
+		}
+	}
+	btree.Prefetch(keys.all)
 }
 
 // lookups collects the keys of changes. Unlike other Entries, it does not copy them.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
-	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
 )
@@ -55,7 +54,7 @@ func (d *dataset) get(p *partition, key *Key, ahead *ReadAhead) ([]byte, error) 
 		}
 		saves := d.saves.Load()
 		p.Unlock()
-		value, err := d.readRecord(d.db.disk, key)
+		value, err := d.readRecord(key)
 		p.Lock()
 		if err != nil {
 			return nil, err
@@ -90,8 +89,8 @@ func (d *dataset) cacheRecord(p *partition, key *Key, value []byte) {
 	d.accountTable(p, before)
 }
 
-func (d *dataset) readRecord(rows disk.Reader, key *Key) ([]byte, error) {
-	value, err := rows.Get(nil, d.recordRow(make([]byte, 0, 16+len(key.Name)), key))
+func (d *dataset) readRecord(key *Key) ([]byte, error) {
+	value, err := d.db.disk.Get(nil, d.recordRow(make([]byte, 0, 16+len(key.Name)), key))
 	return value, d.failRead(err)
 }
 

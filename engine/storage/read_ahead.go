@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
@@ -110,4 +111,18 @@ func (db *DB) AnyCold(keys []Key) (cold bool) {
 		cold = cold || !known
 	})
 	return cold
+}
+
+// Preload reads objects' records together, and caches them if there is room.
+func (db *DB) Preload(names []object.Key) {
+	var ahead ReadAhead
+	var keys []Key
+	for i := 0; i < len(names) && db.HasCold(); i++ {
+		keys = append(keys, Objects.Key(names[i]))
+	}
+	ahead.Fill(db, keys)
+	for i := range ahead.rows {
+		r, _ := db.GetAhead(&ahead.rows[i].key, &ahead.values, &ahead) // an error fails the store
+		r.Release()
+	}
 }

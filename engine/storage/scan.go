@@ -30,7 +30,12 @@ type Partial struct {
 // Scan is DB.Scan for the part.
 func (part Partial) Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error {
 	d := part.DB.data.Load()
-	var used object.SlotSet
+	s := d.newScanner(liveRows{d, part.Tombstones}, visit)
+	return s.scan(space, new(d.usedSlots(space, slots)), ^part.SkipBuckets, from)
+}
+
+// usedSlots is usedIn for all partitions.
+func (d *dataset) usedSlots(space Space, slots *object.SlotSet) (used object.SlotSet) {
 	for i, p := range d.partitions {
 		d.lockBetweenCommits(1 << i)
 		for j, word := range p.usedIn(space, slots) {
@@ -38,7 +43,7 @@ func (part Partial) Scan(space Space, slots *object.SlotSet, from object.Cursor,
 		}
 		p.Unlock()
 	}
-	return d.newScanner(liveRows{d, part.Tombstones}, visit).scan(space, &used, ^part.SkipBuckets, from)
+	return used
 }
 
 // liveRows is the scanSource of the current data.
@@ -78,23 +83,18 @@ type InPlace struct{ DB *DB }
 func (s InPlace) Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error {
 	d, more := s.DB.data.Load(), true
 	var current Key
-	for i := s.DB.partitionOf(from.Slot); i < len(d.partitions) && more; i++ {
-		p := d.partitions[i]
-		d.lockBetweenCommits(1 << i)
-		used := p.usedIn(space, slots)
+	used := d.usedSlots(space, slots)
+	for slot := range used.From(from.Slot) {
+		p, start := d.partition(slot), space.startOf(slot, from)
+		d.lockBetweenCommits(s.DB.latchOf(slot))
+		p.table.Ascend(&start, func(key Key, value []byte) bool {
+			current = key
+			more = len(value) == 0 || visit(&current, Record{Value: value})
+			return more
+		})
 		p.Unlock()
-		for slot := range used.From(from.Slot) {
-			start := space.startOf(slot, from)
-			d.lockBetweenCommits(1 << i)
-			p.table.Ascend(&start, func(key Key, value []byte) bool {
-				current = key
-				more = len(value) == 0 || visit(&current, Record{Value: value})
-				return more
-			})
-			p.Unlock()
-			if !more {
-				break
-			}
+		if !more {
+			break
 		}
 	}
 	return s.DB.Flush()

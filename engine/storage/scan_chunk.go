@@ -1,6 +1,10 @@
 package storage
 
-import "github.com/kindredkv/kindred/internal/mem"
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/internal/mem"
+)
 
 // row is a record. An empty value stands for a deleted one.
 type row struct {
@@ -37,29 +41,15 @@ func (c *chunk) reaches(key *Key) bool { return c.next == nil || key.Compare(c.n
 
 // overlay merges a chunk with the same start into c, as far as both reach. Its records hide those of c.
 func (c *chunk) overlay(upper *chunk) {
-	a, b := upper.rows, c.rows
-	if len(a) == 0 {
+	if len(upper.rows) == 0 {
 		return
 	}
 	if upper.next != nil && c.reaches(upper.next) {
 		c.next = upper.next
 	}
-	c.rows = make([]row, 0, len(a)+len(b))
-	for len(a)+len(b) > 0 {
-		var r row
-		switch {
-		case len(a) == 0 || (len(b) > 0 && b[0].key.Compare(&a[0].key) < 0):
-			r, b = b[0], b[1:]
-		case len(b) > 0 && b[0].key == a[0].key:
-			r, a, b = a[0], a[1:], b[1:]
-		default:
-			r, a = a[0], a[1:]
-		}
-		if !c.reaches(&r.key) {
-			return
-		}
-		c.rows = append(c.rows, r)
-	}
+	c.rows = slices.DeleteFunc(slices.Insert(c.rows, 0, upper.rows...), func(r row) bool { return !c.reaches(&r.key) })
+	slices.SortStableFunc(c.rows, func(a, b row) int { return a.key.Compare(&b.key) })
+	c.rows = slices.CompactFunc(c.rows, func(a, b row) bool { return a.key == b.key })
 }
 
 func (c *chunk) reset() {

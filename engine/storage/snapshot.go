@@ -96,7 +96,7 @@ func (s *Snapshot) keepRecord(p *partition, key *Key) {
 	}
 	value, known := s.data.resident(p, key)
 	if !known {
-		value, _ = s.data.readRecord(s.data.db.disk, key) // an error fails the store
+		value, _ = s.data.readRecord(key) // an error fails the store
 	}
 	s.records.Set(name, value)
 }

@@ -61,13 +61,6 @@ func (l *Backlog) Resize(bound int64) {
 	l.trim()
 }
 
-// Size returns how many bytes are kept.
-func (l *Backlog) Size() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.size
-}
-
 // BacklogEntry is a change's dot and encoded delta. A nil delta discards the key's earlier changes.
 type BacklogEntry struct {
 	Key   object.Key

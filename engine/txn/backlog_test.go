@@ -43,8 +43,8 @@ func TestSince(t *testing.T) {
 				all[k], contexts[k] = append(all[k], added{dot, delta}), append(contexts[k], before.With(dot))
 			}
 			log.Add(batch)
-			if log.Size() > bound {
-				t.Fatalf("%d bytes are kept, of at most %d", log.Size(), bound)
+			if log.size > bound {
+				t.Fatalf("%d bytes are kept, of at most %d", log.size, bound)
 			}
 		}
 		for k := range keys {
@@ -78,8 +78,8 @@ func TestSince(t *testing.T) {
 			}
 		}
 		log.Resize(0)
-		if log.Size() != 0 {
-			t.Fatalf("%d bytes are kept, of none", log.Size())
+		if log.size != 0 {
+			t.Fatalf("%d bytes are kept, of none", log.size)
 		}
 	})
 }

@@ -28,11 +28,6 @@ type Change struct {
 	db     *storage.DB
 }
 
-// NewChange returns a change whose result is the object o. delta may be nil.
-func NewChange(key object.Key, o *object.Object, delta []byte) Change {
-	return Change{Key: key, Delta: delta, whole: object.Append(nil, o), birth: o.Birth}
-}
-
 // Encoding returns the encoding of the whole object after the change. It reports false if the object has a
 // tree, and the change is a merge or has a delta, and for the delta of a proposal. Use Store.Whole then.
 func (c *Change) Encoding() (encoding []byte, ok bool) {
