@@ -109,22 +109,30 @@ func (d *dataset) applyPut(r *wire.Reader, sequence uint64) bool {
 		return false
 	}
 	key.Hash = object.HashOf(key.Key)
+	if q := d.db.replay; q != nil {
+		q.keys, q.puts = append(q.keys, key), append(q.puts, queuedPut{d, value, before, leaf})
+	} else {
+		d.put(&key, value, before, leaf, sequence)
+	}
+	return true
+}
+
+func (d *dataset) put(key *Key, value []byte, before Flags, leaf, sequence uint64) {
 	p := d.partition(SlotOf(key.Group))
 	for _, s := range d.snapshots {
-		s.keepRecord(p, &key)
+		s.keepRecord(p, key)
 	}
 
 	g := d.touch(p, key.Group)
-	g.Replace(&key, before, FlagsOf(value), leaf)
+	g.Replace(key, before, FlagsOf(value), leaf)
 	g.Changed = sequence
 	bytes := p.table.Bytes()
 	if onDisk := d.db.disk != nil; onDisk || len(value) > 0 {
-		p.table.Put(&key, value, onDisk) // an empty record hides the row until a checkpoint deletes it
+		p.table.Put(key, value, onDisk) // an empty record hides the row until a checkpoint deletes it
 	} else {
-		p.table.Remove(&key)
+		p.table.Remove(key)
 	}
 	d.accountTable(p, bytes)
-	return true
 }
 
 // treeToChange reads the slot and id of an operation, and returns that tree, or nil if they are malformed.
@@ -147,6 +155,10 @@ func (d *dataset) changeTree(slot object.Slot, id TreeID) *tree {
 }
 
 func (d *dataset) applyEntries(t *tree, entries []byte, prepared *span) bool {
+	if q := d.db.replay; q != nil {
+		q.selected = t
+		return applyEntries(q, entries)
+	}
 	if prepared != nil && prepared.fork != nil && t.IsCurrent(prepared.base) {
 		t.Commit(prepared.fork)
 		return true

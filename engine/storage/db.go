@@ -47,6 +47,7 @@ type DB struct {
 	meta        metadata
 	identity    identity
 	checkpoints checkpointer
+	replay      *replayQueue // nil except during recovery
 
 	cacheBytes atomic.Int64
 	maintain   chan struct{} // eviction or warming may have work

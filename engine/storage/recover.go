@@ -65,10 +65,16 @@ func (db *DB) recover() error {
 	if err != nil {
 		return err
 	}
-	db.log, err = db.disk.OpenLog(m.position, func(ops []byte) error { return db.apply(ops, nil, 1) })
+	db.replay = &replayQueue{}
+	db.log, err = db.disk.OpenLog(m.position, func(ops []byte) error {
+		defer db.replay.flushPuts(db)
+		return db.apply(ops, nil, 1)
+	})
 	if err != nil {
 		return err
 	}
+	db.replay.flushChanges()
+	db.replay = nil
 	if err := db.identify(); err != nil {
 		return err
 	}
