@@ -96,6 +96,11 @@ func (s *Store) Scan(slots *SlotSet, from Cursor, visit Visitor) error {
 // Visitor is called with the objects of a scan until it returns false.
 type Visitor = func(Cursor, object.Key, *object.Object) bool
 
+// ScanWhole is Scan for a visitor that reads all cells.
+func (s *Store) ScanWhole(slots *SlotSet, from Cursor, visit Visitor) error {
+	return s.scan(storage.WithTrees{DB: s.db, Of: s.db}, storage.Objects, slots, from, visit)
+}
+
 // ScanBuckets is Scan for a bit set of Merkle buckets in the slot of from.
 func (s *Store) ScanBuckets(buckets uint16, from Cursor, visit Visitor) error {
 	var slot SlotSet
@@ -108,7 +113,7 @@ func (s *Store) ScanTombstones(slots *SlotSet, from Cursor, visit Visitor) error
 	return s.scan(storage.Partial{DB: s.db, Tombstones: true}, storage.Objects, slots, from, visit)
 }
 
-func (s *Store) scan(in record.Scanner, space storage.Space, slots *SlotSet, from Cursor, visit Visitor) error {
+func (s *Store) scan(in storage.Scanner, space storage.Space, slots *SlotSet, from Cursor, visit Visitor) error {
 	return record.Scan(s.db, in, space, slots, from,
 		func(r *record.Stored) bool { return visit(r.Cursor(), r.Key.Key, r.Object) })
 }
@@ -127,7 +132,7 @@ func (s *Store) SampleInPlace(slots *SlotSet, cursors []Cursor, few int, visit f
 }
 
 func (s *Store) sample(
-	in record.Scanner, slots *SlotSet, cursors []Cursor, advance bool, few int, visit func(object.Key, *object.Object),
+	in storage.Scanner, slots *SlotSet, cursors []Cursor, advance bool, few int, visit func(object.Key, *object.Object),
 ) error {
 	var left int
 	var last Cursor

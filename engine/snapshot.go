@@ -97,18 +97,18 @@ type SlotVisitor = func(object.Position, object.Key, *object.Object) (bool, erro
 
 // Scan visits the objects of one slot in order, from a position on.
 func (f *FullSnapshot) Scan(from Cursor, visit SlotVisitor) error {
-	return f.scan(storage.Objects, from, visit)
+	return f.scan(storage.WithTrees{DB: f.db, Of: f.data}, storage.Objects, from, visit)
 }
 
 // ScanHints is Scan for the objects in hints.
 func (f *FullSnapshot) ScanHints(from Cursor, visit SlotVisitor) error {
-	return f.scan(storage.Hints, from, visit)
+	return f.scan(f.data, storage.Hints, from, visit)
 }
 
-func (f *FullSnapshot) scan(space storage.Space, from Cursor, visit SlotVisitor) (failed error) {
+func (f *FullSnapshot) scan(in storage.Scanner, space storage.Space, from Cursor, visit SlotVisitor) (failed error) {
 	var slot SlotSet
 	slot.Add(from.Slot)
-	err := record.Scan(f.db, f.data, space, &slot, from, func(r *record.Stored) (more bool) {
+	err := record.Scan(f.db, in, space, &slot, from, func(r *record.Stored) (more bool) {
 		more, failed = visit(r.Key.Position(), r.Key.Key, r.Object)
 		return more && failed == nil
 	})
@@ -117,12 +117,12 @@ func (f *FullSnapshot) scan(space storage.Space, from Cursor, visit SlotVisitor)
 
 // View calls show with a key's object, or with that of its hint; nil if there is none.
 func (f *FullSnapshot) View(key object.Key, hint bool, show func(*object.Object) error) error {
-	scan, found := f.Scan, false
+	space, found := storage.Objects, false
 	if hint {
-		scan = f.ScanHints
+		space = storage.Hints
 	}
 	start := Cursor{Slot: key.Slot(), At: object.PositionOf(key)}
-	err := scan(start, func(at object.Position, k object.Key, o *object.Object) (bool, error) {
+	err := f.scan(f.data, space, start, func(at object.Position, k object.Key, o *object.Object) (bool, error) {
 		if k != key {
 			return at == start.At, nil
 		}
@@ -140,7 +140,8 @@ func (f *FullSnapshot) View(key object.Key, hint bool, show func(*object.Object)
 // closed.
 func (s *Store) ScanSnapshot(visit func(object.Key, *object.Object) error) (failed error) {
 	snapshot := s.db.Snapshot(nil)
-	err := record.Scan(s.db, snapshot, storage.Objects, nil, Cursor{}, func(r *record.Stored) bool {
+	whole := storage.WithTrees{DB: s.db, Of: snapshot}
+	err := record.Scan(s.db, whole, storage.Objects, nil, Cursor{}, func(r *record.Stored) bool {
 		failed = visit(r.Key.Key, r.Object)
 		return failed == nil
 	})

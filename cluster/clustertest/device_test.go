@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 )
 
@@ -54,32 +55,74 @@ func checkColdReads(t *testing.T, config Config) {
 		onKeys(i, cases[i].fill)
 	}
 
-	var together, alone atomic.Int64
-	for i, n := range c.Nodes {
+	var reads pageReads
+	for i := range c.Nodes {
 		c.Stop(i)
-		n.disk.FS = disktest.Refusing(n.disk.FS, func(op disktest.Op) error {
-			if !strings.HasSuffix(op.Path, ".sst") {
-				return nil
-			}
-			if stack := debug.Stack(); bytes.Contains(stack, []byte(".Overlap")) {
-				together.Add(1)
-			} else if bytes.Contains(stack, []byte("/btree.")) {
-				alone.Add(1)
-			}
-			return nil
-		})
-		c.Start(i)
+		reads.start(c, i)
 	}
 	c.AwaitConnected()
 	time.Sleep(5 * time.Second) // fake time
 	for i, test := range cases {
-		together.Store(0)
-		alone.Store(0)
-		if got := strings.Count(onKeys(i, test.command), test.want); got != keys {
-			t.Errorf("%d nodes, %.20s: %d right replies", config.Nodes, test.command, got)
+		reads.mustOverlap(t, fmt.Sprintf("%d nodes, %.20s", config.Nodes, test.command), func() {
+			if got := strings.Count(onKeys(i, test.command), test.want); got != keys {
+				t.Errorf("%d nodes, %.20s: %d right replies", config.Nodes, test.command, got)
+			}
+		})
+	}
+}
+
+func TestRecoveryAndBootstrapReadColdPagesConcurrently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.AssumeDevice, config.Sync = 1, true, engine.SyncAlways
+		c := newClients(t, config)
+		defer c.Close()
+		push := func(lists int, want string) {
+			for i := range lists {
+				c.wantWords(t, 0, fmt.Sprint("rpush ", i, strings.Repeat(" "+strings.Repeat("v", 1000), 8)), want)
+			}
 		}
-		if together, alone := together.Load(), alone.Load(); together <= 5*alone {
-			t.Errorf("%d nodes, %.20s: %d reads together, %d alone", config.Nodes, test.command, together, alone)
+		push(100, "(integer) 8")
+		c.Stop(0)
+		c.Start(0)
+		push(20, "(integer) 16")
+		c.Crash(0)
+
+		var reads pageReads
+		reads.mustOverlap(t, "recovery", func() { reads.start(c, 0) })
+		reads.mustOverlap(t, "bootstrap", func() {
+			c.Add()
+			time.Sleep(30 * time.Second) // fake time
+		})
+		push(20, "(integer) 24")
+	})
+}
+
+// pageReads counts reads from tables by their callers. A disk that took time could stop the fake clock under a latch.
+type pageReads struct{ together, alone atomic.Int64 }
+
+func (r *pageReads) start(c *clients, node int) {
+	disk := c.Nodes[node].disk
+	disk.FS = disktest.Refusing(disk.FS, func(op disktest.Op) error {
+		if !strings.HasSuffix(op.Path, ".sst") {
+			return nil
 		}
+		if stack := debug.Stack(); bytes.Contains(stack, []byte(".Overlap")) {
+			r.together.Add(1)
+		} else if bytes.Contains(stack, []byte("/btree.")) {
+			r.alone.Add(1)
+		}
+		return nil
+	})
+	c.Start(node)
+}
+
+func (r *pageReads) mustOverlap(t *testing.T, name string, work func()) {
+	t.Helper()
+	r.together.Store(0)
+	r.alone.Store(0)
+	work()
+	if together, alone := r.together.Load(), r.alone.Load(); together <= 5*alone {
+		t.Errorf("%s: %d reads together, %d alone", name, together, alone)
 	}
 }

@@ -120,9 +120,9 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 	if b.peers.NeedsBootstrap() || !b.mayServe(change) {
 		return nil, peers.ErrNotYet
 	}
-	cursor := binary.BigEndian.Uint64(rest)
+	from := peers.PositionOf(binary.BigEndian.Uint64(rest))
 	page, worker := antientropy.NewPage(peers.EndOfKeys), b.pageWorker(change)
-	err = b.store.Scan(set, peers.PositionOf(cursor), func(p engine.Cursor, key object.Key, o *object.Object) bool {
+	err = b.store.ScanWhole(set, from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		worker.Yield(b.peers.Context())
 		if b.store.InPages(o) {
 			o = antientropy.TooLarge

@@ -38,14 +38,9 @@ func Load(db *storage.DB, space storage.Space, key object.Key) (s *Stored, err e
 	return s, cmp.Or(s.Decode(db, nil, nil), db.Flush())
 }
 
-// Scanner is a storage.DB or one of its snapshots.
-type Scanner interface {
-	Scan(space storage.Space, slots *object.SlotSet, from object.Cursor, visit storage.Visitor) error
-}
-
 // Scan decodes the records of a scan. Each is valid during its visit, except for its key.
 func Scan(
-	db *storage.DB, in Scanner, space storage.Space, slots *object.SlotSet, from object.Cursor,
+	db *storage.DB, in storage.Scanner, space storage.Space, slots *object.SlotSet, from object.Cursor,
 	visit func(*Stored) bool,
 ) error {
 	var corrupt error

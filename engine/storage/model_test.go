@@ -55,14 +55,10 @@ func hashOf(key, entry, value string) uint64 {
 	return xxh3.HashString(key + "/" + entry + "/" + value)
 }
 
-type source interface {
-	Scan(Space, *object.SlotSet, object.Cursor, Visitor) error
-}
-
 // content maps each key to its record, under "", and the entries of its tree.
 type content map[string]map[string]string
 
-func read(t *testing.T, from source) (c content, f fingerprint) {
+func read(t *testing.T, from Scanner) (c content, f fingerprint) {
 	t.Helper()
 	c = content{}
 	var last Key

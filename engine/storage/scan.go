@@ -136,9 +136,10 @@ func (d *dataset) newScanner(source scanSource, visit Visitor) *scanner {
 	return s
 }
 
+// scan visits a bit set of buckets in each slot, and recycles the scanner.
 func (s *scanner) scan(space Space, slots *object.SlotSet, buckets uint16, from object.Cursor) (err error) {
-	defer func() {
-		err = cmp.Or(s.stored.close(), s.err)
+	defer func() { // also if the visitor panics
+		err = cmp.Or(s.stored.close(), err)
 		s.source, s.visitor, s.below, s.stored.data = nil, nil, diskVersion{}, nil
 		if s.chunk.reset(); err == nil {
 			scanners.Put(s)
@@ -153,7 +154,7 @@ func (s *scanner) scan(space Space, slots *object.SlotSet, buckets uint16, from 
 			left = left >> end << end
 			start.Hash = max(start.Hash, uint64(first)*(1<<64/object.Buckets))
 			if more := s.scanRange(new(start), end); !more {
-				return nil
+				return s.err
 			}
 		}
 	}

@@ -94,8 +94,8 @@ func TestPartialScansMatchAModel(t *testing.T) {
 					s.put(rng.IntN(scannedKeys), Flags(rng.IntN(3)))
 				}
 				part := Partial{SkipBuckets: uint16(rng.Uint32() * rng.Uint32N(2)), Tombstones: round%3 == 0}
-				from := object.Cursor{Slot: object.SlotOf(fmt.Sprint(round % 5)), At: object.Position(rng.Uint64() >> 16)}
-				s.check(part, from, func() {
+				slot, at := object.SlotOf(fmt.Sprint(round%5)), object.Position(rng.Uint64()>>16)
+				s.check(part, object.Cursor{Slot: slot, At: at}, func() {
 					s.SetCacheBytes(1 << rng.IntN(18))
 					s.evict()
 					s.SetCacheBytes(s.options.CacheBytes)
