@@ -98,7 +98,7 @@ type Visitor = func(Cursor, object.Key, *object.Object) bool
 
 // ScanWhole is Scan for a visitor that reads all cells.
 func (s *Store) ScanWhole(slots *SlotSet, from Cursor, visit Visitor) error {
-	return s.scan(storage.WithTrees{DB: s.db, Of: s.db}, storage.Objects, slots, from, visit)
+	return s.scan(record.WithTrees{DB: s.db, Of: s.db}, storage.Objects, slots, from, visit)
 }
 
 // ScanBuckets is Scan for a bit set of Merkle buckets in the slot of from.

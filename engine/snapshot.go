@@ -97,7 +97,7 @@ type SlotVisitor = func(object.Position, object.Key, *object.Object) (bool, erro
 
 // Scan visits the objects of one slot in order, from a position on.
 func (f *FullSnapshot) Scan(from Cursor, visit SlotVisitor) error {
-	return f.scan(storage.WithTrees{DB: f.db, Of: f.data}, storage.Objects, from, visit)
+	return f.scan(record.WithTrees{DB: f.db, Of: f.data}, storage.Objects, from, visit)
 }
 
 // ScanHints is Scan for the objects in hints.
@@ -140,7 +140,7 @@ func (f *FullSnapshot) View(key object.Key, hint bool, show func(*object.Object)
 // closed.
 func (s *Store) ScanSnapshot(visit func(object.Key, *object.Object) error) (failed error) {
 	snapshot := s.db.Snapshot(nil)
-	whole := storage.WithTrees{DB: s.db, Of: snapshot}
+	whole := record.WithTrees{DB: s.db, Of: snapshot}
 	err := record.Scan(s.db, whole, storage.Objects, nil, Cursor{}, func(r *record.Stored) bool {
 		failed = visit(r.Key.Key, r.Object)
 		return failed == nil

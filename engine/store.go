@@ -73,6 +73,7 @@ func (s *Store) flushed() {
 
 // Close waits for submitted tasks and writes a checkpoint. Nothing may be submitted afterwards.
 func (s *Store) Close() error {
+	s.views.EndOffloading()
 	s.shards.Close()
 	s.views.Close()
 	return s.db.Close()

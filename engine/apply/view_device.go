@@ -24,6 +24,13 @@ func (all *Views) offload(read func()) bool {
 	return true
 }
 
+// EndOffloading waits for the offloaded reads, whose callbacks may submit tasks. Later reads stay with their callers.
+func (all *Views) EndOffloading() {
+	for range maxDeviceReads {
+		all.device <- struct{}{}
+	}
+}
+
 // NeedsDevice reports whether LookUp is likely to wait for the device.
 func (v *View) NeedsDevice() bool {
 	return v.all.base.DB.UsesDevice() && v.runner.Prefetch().HasCold(v.all.base.DB)

@@ -125,7 +125,9 @@ func (a *readAhead) step(t *Tree, children []child, i, direction int) {
 	a.leaves, a.left = a.leaves+n, n-1
 	pool.Concurrently(n, func(from, to int) {
 		for j := from; j < to; j++ {
-			t.load(children[i+j*direction].node)
+			if c := children[i+j*direction]; c.count > 1 { // a single entry can have any size
+				t.load(c.node)
+			}
 		}
 	})
 }

@@ -12,6 +12,11 @@ import (
 // Visitor is called with the records of a scan until it returns false. The record is valid during the call.
 type Visitor func(key *Key, r Record) bool
 
+// Scanner is a DB, a part of it, or one of its snapshots.
+type Scanner interface {
+	Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error
+}
+
 // Scan visits the records of some slots, or of all if slots is nil, in order of slot and position from a cursor on. It
 // sees each record as of some time during the scan, and holds no lock during a visit.
 func (db *DB) Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error {
