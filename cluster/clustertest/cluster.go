@@ -451,6 +451,8 @@ func (c *Cluster) AwaitConnected() {
 		}
 		return true
 	})
+	// A connection shows just before the node's services are told of it. Fake time passes only when they have been.
+	time.Sleep(time.Microsecond)
 }
 
 // started counts the nodes that are or were part of the cluster.
