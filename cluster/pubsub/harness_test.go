@@ -349,6 +349,13 @@ func TestStoppedNode(t *testing.T) {
 		if took := time.Since(begun); took < renewal || took > lease {
 			t.Errorf("subscribing took %s", took)
 		}
+		w.mu.Lock()
+		w.stopped = ""
+		w.mu.Unlock()
+		time.Sleep(2 * lease)
+		if n := w.publish(0, Channel, "c", "x"); n != 2 {
+			t.Errorf("%d receivers after the pause", n)
+		}
 	})
 }
 

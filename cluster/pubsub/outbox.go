@@ -15,15 +15,15 @@ import (
 // arrive meanwhile are batched into the next.
 //
 // Publishers wait only briefly for a node's receiver count. Once a request has failed or timed out, they do not wait
-// for later ones until the node responds again.
+// for later ones until the node responds again, or a lease has passed without another failure.
 type outbox struct {
-	mu           sync.Mutex // guards the fields below; not held across calls
-	queue        []queuedMessage
-	bytes        int  // of queue
-	sending      bool // a goroutine is draining queue; only one does, to keep the order
-	inFlight     int  // requests in flight
-	long         bool // a long request is in flight
-	unresponsive bool // the latest request failed or timed out
+	mu       sync.Mutex // guards the fields below; not held across calls
+	queue    []queuedMessage
+	bytes    int       // of queue
+	sending  bool      // a goroutine is draining queue; only one does, to keep the order
+	inFlight int       // requests in flight
+	long     bool      // a long request is in flight
+	failed   time.Time // when the latest request failed or timed out; zero if it succeeded
 }
 
 // queuedMessage is a message in an outbox.
@@ -45,7 +45,7 @@ func (p *peer) post(m *publication) {
 	l := queuedMessage{m.record, m}
 	b.mu.Lock()
 	lost := b.bytes > 0 && b.bytes+len(l.record) > maxQueued
-	waits := !b.unresponsive && !lost
+	waits := !lost && (b.failed.IsZero() || p.s.o.Now().Sub(b.failed) >= lease)
 	if !waits {
 		l.pub = nil
 	}
@@ -129,8 +129,9 @@ func (p *peer) handleReply(batch []queuedMessage, r transport.Reply) {
 	b.inFlight--
 	b.long = false
 	var waiting []queuedMessage
-	b.unresponsive = err != nil
-	if b.unresponsive {
+	b.failed = time.Time{}
+	if err != nil {
+		b.failed = p.s.o.Now()
 		for i := range b.queue {
 			waiting = append(waiting, b.queue[i])
 			b.queue[i].pub = nil
