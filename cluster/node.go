@@ -221,6 +221,7 @@ func (n *Node) build(o *Options) (err error) {
 	if n.ordered, err = n.newSerial(o, true); err != nil {
 		return err
 	}
+	n.coordinator.Votes = n.ordered
 	n.channels = n.newChannels(o.Deliveries)
 	if n.regions, err = n.newRegions(o); err != nil {
 		return err

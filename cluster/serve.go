@@ -86,7 +86,7 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 	start := 0
 	for i, r := range batch {
 		if (r.Kind < peers.KindManyKeys && !blocking.Handles(r.Kind)) || r.Kind == coordinator.KindReserve ||
-			r.Kind == coordinator.KindFollowerDigest {
+			r.Kind == coordinator.KindFollowerDigest || r.Kind == coordinator.KindReadDigest {
 			continue
 		}
 		if start < i {

@@ -24,6 +24,8 @@ var scenarios = map[string]string{
 	"publishes-again":             "TestMessagesAmongFaults$",
 	"reorders-long":               "TestMessagesAmongFaults$",
 	"subscribes-early":            "TestMessagesAmongFaults$",
+	"reads-before-own-votes":      "TestReadsFollowOrderedWrites$",
+	"answers-before-votes":        "TestReadsFollowOrderedWrites$",
 	"keeps-caches":                "TestCachesAmongFaults$",
 	"runs-with-lost-locks":        "TestLocksWhileANodeDiesAndComesBack$/leaderless",
 	"coordinates-at-once":         "TestLocksWhileANodeDiesAndComesBack$/leaderless",

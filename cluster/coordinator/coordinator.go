@@ -58,6 +58,8 @@ type Peers interface {
 	// SpeaksV20 reports whether the node is connected and speaks protocol version 20 or later: it understands request
 	// ids, reservations, the batch log and string patches.
 	SpeaksV20(id string) bool
+	// Speaks is the same for any version.
+	Speaks(id string, version uint8) bool
 	// Sending reports whether a long request to the node is being sent and is making progress.
 	Sending(id string) bool
 }
@@ -100,6 +102,8 @@ type Options struct {
 	Journal, ReplicaJournal *journal.Journal
 	// Events, if set, publishes keyspace events in order.
 	Events *pubsub.EventOrder
+	// Votes may be set after New, before the first command or request.
+	Votes  Votes
 	Logger *slog.Logger
 }
 
@@ -158,6 +162,9 @@ func New(o Options) *Coordinator {
 	}
 	if c.Coordinates == nil {
 		c.Coordinates = func(object.Slot) bool { return true }
+	}
+	if c.Votes == nil {
+		c.Votes = noVotes{}
 	}
 	if c.Agree == nil {
 		c.Agree = func(_ ring.NodeID, done func(bool)) { done(false) }

@@ -42,7 +42,7 @@ func (q *readRequest) countConfirmations(err error) (last bool) {
 // to wait for. mu must be held.
 func (o *op) requestConfirmation(requests []*readRequest) ([]*readRequest, bool) {
 	b := o.b
-	if o.FallbackFor != nil || b.view == nil || !b.knows(o) || !b.peer(o.primaries[0]).up {
+	if o.FallbackFor != nil || b.view == nil || !b.knows(o) || o.read.unapplied || !b.peer(o.primaries[0]).up {
 		o.read.answered, b.unconfirmed = true, true
 		return requests, false
 	}

@@ -81,6 +81,8 @@ type readProgress struct {
 	consults  bool     // other replicas are asked; a ring change does not alter this
 	degraded  bool     // fewer than R primaries are reachable, so hints must make up for them
 	answered  bool     // the coordinator of a follower read has answered, or was given up on
+	unapplied bool     // the local store has yet to apply a change that it has voted for
+	votes     uint32   // see Votes.Version
 	next      int      // the first candidate that has not been asked
 	asked     int      // how many fallbacks have been asked
 	viewIndex int      // the index of the command's first key in the batch's view

@@ -26,11 +26,12 @@ type readRequest struct {
 }
 
 type readItem struct {
-	op     *op
-	key    object.Key
-	theirs *object.Object // the replica's object; nil if it equals ours
-	seen   causal.Context // the replica's context, if its object differs and is large
-	none   bool           // the fallback has no hint
+	op      *op
+	key     object.Key
+	theirs  *object.Object // the replica's object; nil if it equals ours
+	seen    causal.Context // the replica's context, if its object differs and is large
+	none    bool           // the fallback has no hint
+	overdue bool           // see digestOverdue
 }
 
 func (q *readRequest) clear() {
@@ -108,10 +109,15 @@ func (b *batch) requestDigests() {
 // consult resets a command's read tally and adds requests to as many replicas as it needs.
 func (o *op) consult(requests []*readRequest) []*readRequest {
 	need := int(o.choice.R)
+	o.tally, o.read.next, o.read.asked = ring.NewTally(need, 0), 0, 0
 	if o.counts(o.primaries) && o.b.knows(o) {
 		need--
+		if o.read.unapplied {
+			requests = o.askSelf(requests)
+		} else {
+			o.tally = ring.NewTally(need, 0)
+		}
 	}
-	o.tally, o.read.next, o.read.asked = ring.NewTally(need, 0), 0, 0
 	for range need {
 		requests = o.b.readNext(o, requests)
 	}
@@ -139,6 +145,7 @@ func (b *batch) openView() {
 	b.view = b.c.Store.OpenView()
 	for i := range b.ops {
 		if o := &b.ops[i]; o.needsRead() {
+			o.noteVotes()
 			o.read.viewIndex = b.view.Prefetched()
 			for key := range o.command.Keys {
 				b.view.Prefetch(key)
@@ -171,14 +178,8 @@ func (b *batch) readNext(o *op, requests []*readRequest) []*readRequest {
 			o.read.asked++
 		}
 		o.tally.Asked()
-		version := o.table.Version()
 		whole := o.FallbackFor != nil && !fallback
-		q := find(requests, peer, version, fallback, whole)
-		if q == nil {
-			q = b.requests.next()
-			q.b, q.peer, q.ring, q.fallback, q.whole = b, peer, version, fallback, whole
-			requests = append(requests, q)
-		}
+		requests, q := b.requestTo(requests, peer, o.table.Version(), fallback, whole)
 		i := 0
 		for key := range o.command.Keys {
 			if whole {
@@ -194,26 +195,36 @@ func (b *batch) readNext(o *op, requests []*readRequest) []*readRequest {
 	return requests
 }
 
-func find(requests []*readRequest, peer ring.NodeID, version uint64, fallback, whole bool) *readRequest {
+// requestTo returns the request for a replica, which it adds to the list if it is new.
+func (b *batch) requestTo(
+	requests []*readRequest, peer ring.NodeID, version uint64, fallback, whole bool,
+) ([]*readRequest, *readRequest) {
 	for _, q := range requests {
 		if q.peer == peer && q.ring == version && q.fallback == fallback && q.whole == whole &&
 			!q.pulls && !q.followerRead {
-			return q
+			return requests, q
 		}
 	}
-	return nil
+	q := b.requests.next()
+	q.b, q.peer, q.ring, q.fallback, q.whole = b, peer, version, fallback, whole
+	return append(requests, q), q
 }
 
 func (b *batch) send(requests []*readRequest) {
 	b.ref(int32(len(requests)))
 	for _, q := range requests {
-		if q.pulls {
+		switch {
+		case q.pulls:
 			q.pull()
-			continue
+		case q.isLocal():
+			b.c.Votes.AwaitApplied(q.keys, q.applied)
+		default:
+			b.c.outbox.post(q.peer, q.kind(), q.ring, &message{b: q.payload}, len(q.items), q)
 		}
-		b.c.outbox.post(q.peer, q.kind(), q.ring, &message{b: q.payload}, len(q.items), q)
 	}
 }
+
+func (q *readRequest) isLocal() bool { return q.peer == q.b.c.Self }
 
 func (q *readRequest) kind() uint8 {
 	switch {
@@ -223,7 +234,9 @@ func (q *readRequest) kind() uint8 {
 		return KindHintDigest
 	case q.whole:
 		return KindFetch
-	default:
+	case !q.b.refreshes && q.b.c.Peers.Speaks(string(q.peer), transport.VersionReadDigest):
+		return KindReadDigest
+	default: // a leader waits for the votes itself
 		return KindDigest
 	}
 }
@@ -232,7 +245,9 @@ func (q *readRequest) kind() uint8 {
 func (b *batch) hedgeDelay(requests []*readRequest) time.Duration {
 	var delay time.Duration
 	for _, q := range requests {
-		delay = max(delay, b.hedgeAfter(q.peer))
+		if !q.isLocal() {
+			delay = max(delay, b.hedgeAfter(q.peer))
+		}
 	}
 	return delay
 }
@@ -289,7 +304,7 @@ func (b *batch) hedge() (again time.Duration) {
 // suspect reports the nodes that have not responded to the failure detector. mu must be held.
 func (b *batch) suspect() {
 	for _, q := range b.requests.all[:b.requests.used] {
-		if !q.answered {
+		if !q.answered && !q.isLocal() {
 			b.c.Peers.Suspect(string(q.peer), b.hedgeAfter(q.peer))
 		}
 	}

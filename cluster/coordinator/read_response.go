@@ -68,7 +68,7 @@ func (q *readRequest) count(err error) (requests []*readRequest, last bool) {
 	for i := range q.items {
 		item := &q.items[i]
 		o := item.op
-		none = none || item.none
+		none = none || item.none || (item.overdue && o.needsVotes())
 		isNew := false
 		if err == nil && !o.finished() {
 			isNew = q.compareItem(item)
@@ -216,7 +216,8 @@ func (q *readRequest) pullsFor(o *op) bool {
 func (q *readRequest) decode(r *wire.Reader) (err error) {
 	for i := range q.items {
 		item := &q.items[i]
-		how := r.Byte()
+		var how byte
+		how, item.overdue = readDigestHeader(r)
 		if how == digestSame {
 			continue
 		}

@@ -65,7 +65,7 @@ func (rep *replica) init(o *Options, stats *Stats, running *background, holds fu
 // serve handles one request of a peer. Changes and digests are added to work, which the caller submits; next is the
 // work to continue with. After an error the request has not been answered.
 func (rep *replica) serve(from string, request *transport.Request, work *replicaWork) (next *replicaWork, err error) {
-	if (request.Kind == KindDigest || request.Kind == KindFetch) && rep.Incomplete() {
+	if k := request.Kind; (k == KindDigest || k == KindReadDigest || k == KindFetch) && rep.Incomplete() {
 		request.Respond(StatusRefused)
 		return work, nil
 	}
@@ -80,10 +80,9 @@ func (rep *replica) serve(from string, request *transport.Request, work *replica
 		large.submit()
 		return rep.newWork(from), err
 	case KindDigest:
-		err = work.digest(request)
-		if err == nil && (rep.inDoubt.overdue() || rep.refusals.some.Load()) {
-			work.refuseInDoubt()
-		}
+		err = work.serveDigest(request)
+	case KindReadDigest:
+		err = work.serveReadDigest(request)
 	case KindFollowerDigest:
 		err = work.followerDigest(request)
 	case KindFetch:

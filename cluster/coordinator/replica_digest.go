@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -15,10 +14,11 @@ import (
 // digestQuery is one key that a coordinator compares.
 type digestQuery struct {
 	engine.Task
-	key    object.Key
-	theirs causal.Digest
-	own    []byte // the encoded local object, if it differs
-	seen   bool   // own is a context: the object is large
+	key     object.Key
+	theirs  causal.Digest
+	own     []byte // the encoded local object, if it differs
+	seen    bool   // own is a context: the object is large
+	overdue bool   // see digestOverdue
 }
 
 // Keys implements engine.Func.
@@ -46,6 +46,9 @@ func (d *digestQuery) note(o *object.Object) {
 }
 
 func (d *digestQuery) appendReply(b []byte) []byte {
+	if d.overdue {
+		b = append(b, digestOverdue)
+	}
 	switch {
 	case d.own == nil:
 		return append(b, digestSame)
@@ -54,6 +57,14 @@ func (d *digestQuery) appendReply(b []byte) []byte {
 	default:
 		return wire.AppendBytes(append(b, digestDiffer), d.own)
 	}
+}
+
+func (w *replicaWork) serveDigest(request *transport.Request) error {
+	err := w.digest(request)
+	if err == nil {
+		w.refuseInDoubt()
+	}
+	return err
 }
 
 // digest decodes a digest request and adds its keys to the work.
@@ -201,17 +212,32 @@ func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context)
 // refuseInDoubt refuses the latest digest request if one of its keys is in doubt, or misses a write that the store
 // refused.
 func (w *replicaWork) refuseInDoubt() {
-	w.refuseIf(func(key object.Key) bool { return w.rep.inDoubt.blocked(key) || w.rep.missesRefused(key) })
+	if rep := w.rep; rep.inDoubt.overdue() || rep.refusals.some.Load() {
+		w.refuseIf(func(key object.Key) bool { return rep.inDoubt.blocked(key) || rep.missesRefused(key) })
+	}
 }
 
 // refuseIf refuses the latest digest request if unfit is true for one of its keys.
 func (w *replicaWork) refuseIf(unfit func(object.Key) bool) {
+	request := w.requests[len(w.requests)-1].request
+	if keys := w.withdrawIf(unfit); keys != nil {
+		request.Respond(StatusRefused)
+	}
+}
+
+// withdrawIf removes the latest digest request from the work if unfit is true for some of its keys, and returns those.
+func (w *replicaWork) withdrawIf(unfit func(object.Key) bool) (keys []object.Key) {
 	last := len(w.requests) - 1
 	r := w.requests[last]
-	if slices.ContainsFunc(w.queries[r.from:r.to], func(q digestQuery) bool { return unfit(q.key) }) {
-		w.queries, w.requests = w.queries[:r.from], w.requests[:last]
-		r.request.Respond(StatusRefused)
+	for i := r.from; i < r.to; i++ {
+		if key := w.queries[i].key; unfit(key) {
+			keys = append(keys, key)
+		}
 	}
+	if keys != nil {
+		w.queries, w.requests = w.queries[:r.from], w.requests[:last]
+	}
+	return keys
 }
 
 // UsageRecorder is a Runner that counts the uses of keys.
@@ -230,7 +256,9 @@ func (w *replicaWork) followerDigest(request *transport.Request) error {
 	if err := w.digest(request); err != nil {
 		return err
 	}
-	w.refuseIf(func(key object.Key) bool { return !rep.Coordinates(key.Slot()) || rep.missesRefused(key) })
+	w.refuseIf(func(key object.Key) bool {
+		return !rep.Coordinates(key.Slot()) || rep.missesRefused(key) || rep.hasUnapplied(key)
+	})
 	return nil
 }
 

@@ -18,6 +18,7 @@ func (b *batch) run() {
 		b.runTxn()
 		return
 	}
+	b.viewStale = b.viewStale || (b.view != nil && b.votedMeanwhile())
 	if b.unconfirmed || b.viewStale || len(b.merges) > 0 {
 		b.failFollowerReads() // they would not see exactly what was confirmed
 	}

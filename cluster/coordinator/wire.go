@@ -52,6 +52,8 @@ const (
 	// KindFollowerDigest is KindDigest from a replica to the coordinator, to confirm follower reads. Since protocol
 	// version 20.
 	KindFollowerDigest uint8 = 69
+	// KindReadDigest is KindDigest, but waits for the changes that the replica has voted for. Since protocol version 26.
+	KindReadDigest uint8 = 70
 )
 
 // The status of a reply.
@@ -83,11 +85,20 @@ const (
 	digestSeen   = 2
 	digestDeltas = 3
 	digestLarge  = 4
+	// digestOverdue precedes an item of a KindReadDigest if the replica has stopped waiting for a change of the key.
+	digestOverdue = 5
 )
+
+func readDigestHeader(r *wire.Reader) (how byte, overdue bool) {
+	if how = r.Byte(); how == digestOverdue {
+		return r.Byte(), true
+	}
+	return how, false
+}
 
 // skipDigestAnswer skips one item of a digest reply.
 func skipDigestAnswer(r *wire.Reader) {
-	if how := r.Byte(); how != digestSame {
+	if how, _ := readDigestHeader(r); how != digestSame {
 		r.Bytes()
 	}
 }

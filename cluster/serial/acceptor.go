@@ -72,6 +72,9 @@ func (s *Service) decideAndApply(p *pendingVote) {
 	s.Coordinator.Merging(leader, 1)
 	a.start(p.slot, func(missing []object.Slot, err error) {
 		s.Coordinator.Merging(leader, -1)
+		if err == nil && p.phase == phaseAccept && (chosen || len(p.entry.changes) == 0) {
+			s.noteApplied(p.slot, p.entry, missing)
+		}
 		// A bootstrap may have copied the store under a later view, before it had the changes.
 		p.vote.missing, p.vote.granted = missing, err == nil && s.hasView(p.viewID)
 		if s.Ordinary || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||

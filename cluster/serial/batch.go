@@ -194,6 +194,9 @@ func (b *batch) committed(r *round, missing []object.Slot) {
 	for slot := range r.equalSlots {
 		t.current.Add(slot)
 	}
+	if len(b.changes) > 0 {
+		t.s.noteApplied(t.Slots[0], r.own.entry, slices.Concat(missing, r.ownMissing()))
+	}
 	b.journal(journal.Written)
 	for _, run := range b.runs {
 		t.s.Store.LogProposed(run.Proposed)

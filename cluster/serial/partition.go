@@ -18,6 +18,10 @@ type row struct {
 	heard   time.Time // when the holder of the promise last had a vote granted
 	name    string    // in the store; empty until the row is stored with these slots
 	header  []byte    // the encoding of slots, if name is set
+
+	applied bool // the local store has the entry's changes, except for its intents and missing
+	missing []object.Slot
+	mark    uint32 // of the slots that the entry changes
 }
 
 // partition is rows without common slots.
@@ -35,7 +39,10 @@ func (p *partition) all(yield func(*row) bool) {
 	}
 }
 
-func (p *partition) set(r *row, to register) { r.register, p.changed = to, append(p.changed, r) }
+func (p *partition) set(r *row, to register) {
+	r.applied = r.applied && r.accepted == to.accepted
+	r.register, p.changed = to, append(p.changed, r)
+}
 
 // add adds a row, in place of whatever has had its slots.
 func (p *partition) add(slots []object.Slot, to register) *row {

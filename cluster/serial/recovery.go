@@ -32,11 +32,16 @@ func (s *Service) Run(ctx context.Context) {
 		}
 		for s.registers.countBusy() > 0 && s.Peers.Sleep(leaderDelay) {
 			for _, g := range s.resting() {
-				if before := g.settling.Swap(true); !before {
-					s.deliver(request{op: opSettle, slots: g.Slots[:1]}, func(*delivery) { g.settling.Store(false) })
-				}
+				s.requestEntry(g)
 			}
 		}
+	}
+}
+
+// requestEntry asks a group's leader to commit an entry, unless that has been asked already.
+func (s *Service) requestEntry(g *group) {
+	if before := g.settling.Swap(true); !before {
+		s.deliver(request{op: opSettle, slots: g.Slots[:1]}, func(*delivery) { g.settling.Store(false) })
 	}
 }
 

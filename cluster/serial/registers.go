@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
@@ -23,6 +24,12 @@ type registers struct {
 	partition
 	busy map[*row]bool // the rows whose entry is not idle
 	buf  []byte
+
+	// What leaderless reads need: see unapplied.go.
+	marks    [object.Slots]atomic.Uint32 // may be read without mu
+	lastMark uint32
+	awaited  []*awaitedChange
+	watched  bool // by a readWatcher
 }
 
 func (all *registers) load(store Store, prefix string) error {
@@ -62,6 +69,7 @@ func (all *registers) persist(now time.Time) (err error) {
 			all.buf = b[:0]
 		}
 		err, r.written = cmp.Or(err, all.store.WriteMeta(r.name, b)), now
+		all.mark(r)
 		if r.accepted.idle() {
 			delete(all.busy, r)
 		} else if !all.busy[r] {

@@ -204,6 +204,16 @@ func (r *round) missing() (slots []object.Slot) {
 	return slots
 }
 
+// ownMissing returns the slots whose previous changes the leader's store has not applied.
+func (r *round) ownMissing() []object.Slot {
+	for i := range r.votes {
+		if r.votes[i].node == r.t.s.Self {
+			return r.votes[i].missing
+		}
+	}
+	return nil
+}
+
 // equalSlots yields the compared slots in which a quorum of stores holds just what the leader's does.
 func (r *round) equalSlots(yield func(object.Slot) bool) {
 	for i, slot := range r.own.compare {

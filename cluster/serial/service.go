@@ -57,7 +57,11 @@ func (s *Service) Update(table *ring.Table, records []membership.Record) {
 }
 
 // Close waits until nothing uses the store any more. The peers must have been stopped.
-func (s *Service) Close() { s.workers.stop() }
+func (s *Service) Close() {
+	s.registers.mu.Lock()
+	s.resumeReadsAndUnlock(nil)
+	s.workers.stop()
+}
 
 // Serve serves a peer's request. It does not block.
 func (s *Service) Serve(r *transport.Request) {

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionEviction
+	maxVersion       = VersionReadDigest
 )
 
 const (
@@ -47,6 +47,8 @@ const (
 	VersionOrdered uint8 = 24
 	// VersionEviction lets a full node ask coordinators to evict.
 	VersionEviction uint8 = 25
+	// VersionReadDigest lets reads wait for the ordered changes that a replica has voted for.
+	VersionReadDigest uint8 = 26
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

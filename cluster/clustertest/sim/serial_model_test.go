@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -29,6 +30,10 @@ type groupState [groupSlots]struct {
 type serialCommand struct {
 	words []string
 	apply func(*groupState) any
+}
+
+func (c serialCommand) isRead() bool {
+	return slices.Contains([]string{"get", "mget", "hget", "zscore", "xlen", "scard", "lrange"}, c.words[0])
 }
 
 func orNil(s string) any {
@@ -108,9 +113,9 @@ func (g keyGroup) draw(rng *rand.Rand, unique string) serialCommand {
 func (g keyGroup) readAll() (all []serialCommand) {
 	for i := range groupSlots {
 		all = append(all, []serialCommand{
-			{[]string{"incrby", g.key("n", i), "0"}, func(s *groupState) any { return s[i].counter }},
-			{[]string{"hincrby", g.key("h", i), "f", "0"}, func(s *groupState) any { return s[i].field }},
-			{[]string{"zincrby", g.key("z", i), "0", "m"}, func(s *groupState) any { return s[i].score }},
+			{[]string{"get", g.key("n", i)}, func(s *groupState) any { return orNil(strconv.Itoa(s[i].counter)) }},
+			{[]string{"hget", g.key("h", i), "f"}, func(s *groupState) any { return orNil(strconv.Itoa(s[i].field)) }},
+			{[]string{"zscore", g.key("z", i), "m"}, func(s *groupState) any { return orNil(strconv.Itoa(s[i].score)) }},
 			{[]string{"xlen", g.key("x", i)}, func(s *groupState) any { return s[i].entries }},
 			{[]string{"scard", g.key("set", i)}, func(s *groupState) any { return oneIf(s[i].member) }},
 			{[]string{"get", g.key("lock", i)}, func(s *groupState) any { return orNil(s[i].lock) }},

@@ -20,7 +20,7 @@ import (
 )
 
 // TestSerial checks that serial commands, transactions and scripts of whole nodes are linearizable under faults, and
-// so are ordered writes.
+// so are ordered writes together with plain reads.
 func TestSerial(t *testing.T) {
 	n := *seeds
 	switch {
@@ -136,12 +136,14 @@ func (h *serialHistory) do(node int, g keyGroup, commands []serialCommand) outco
 	o := porcupine.Operation{Input: commands, Call: int64(h.w.nextOp()), Return: math.MaxInt64}
 	began := h.w.now()
 	reply, survived := r.send(all)
-	got, text := acknowledged, showReply(reply)
+	got, text, reads := acknowledged, showReply(reply), len(commands) == 1 && commands[0].isRead()
 	o.Metadata = fmt.Sprintf("%s–%s at node %d: %q → %s", began, h.w.now(), node, all, text)
 	switch {
 	case !survived || strings.HasPrefix(text, "NOQUORUM"):
 		got = indeterminate
 	case strings.HasPrefix(text, "CLUSTERDOWN"):
+		got = refused
+	case reads && g[0] == 'o' && strings.HasPrefix(text, "ERR clock drift"): // its coordinator cannot merge
 		got = refused
 	case len(commands) == 1:
 		o.Output, o.Return = "["+text+"]", int64(h.w.nextOp())
@@ -150,8 +152,10 @@ func (h *serialHistory) do(node int, g keyGroup, commands []serialCommand) outco
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.counts[got]++
-	if got != refused {
+	if !reads { // which do not use a group up
+		h.counts[got]++
+	}
+	if got == acknowledged || (got == indeterminate && !reads) {
 		h.groups[g] = append(h.groups[g], o)
 	}
 	return got
@@ -164,9 +168,11 @@ func (h *serialHistory) work(rng *rand.Rand) {
 		for i := range commands {
 			commands[i] = g.draw(rng, "v"+strconv.Itoa(w.nextOp()))
 		}
-		isOrdered := func(c serialCommand) bool { return !slices.Contains([]string{"get", "set", "mget"}, c.words[0]) }
-		if g[0] != 'o' || slices.ContainsFunc(commands, isOrdered) {
+		if g[0] != 'o' || len(commands) > 1 || commands[0].words[0] != "set" { // a plain SET is leaderless
 			h.do(rng.IntN(len(w.members)), g, commands)
+		}
+		for range pick(rng, 0, 0, 3) {
+			h.do(rng.IntN(len(w.members)), g, []serialCommand{pick(rng, g.readAll()...)})
 		}
 	}
 }
@@ -198,6 +204,7 @@ func (w *harness) simulateSerial() []violation {
 			for _, o := range h.groups[g] {
 				fmt.Printf("    %s\n", o.Metadata)
 			}
+			printSuspects(h.groups[g])
 		}
 	}
 	fmt.Printf("  %d acknowledged, %d indeterminate, %d refused\n",
@@ -206,6 +213,15 @@ func (w *harness) simulateSerial() []violation {
 		fmt.Printf("  BROKEN %s\n", v)
 	}
 	return w.broken
+}
+
+// printSuspects prints each operation without which a history would be linearizable.
+func printSuspects(history []porcupine.Operation) {
+	for i, o := range history {
+		if porcupine.CheckOperations(serialModel, slices.Concat(history[:i], history[i+1:])) {
+			fmt.Printf("  SUSPECT %s\n", o.Metadata)
+		}
+	}
 }
 
 // eventually waits until problem returns "", and records a violation if it never does.

@@ -1,0 +1,135 @@
+package clustertest
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+)
+
+// whileLinksVary calls each function in a loop for some fake time, while the links keep changing their delays. Many
+// reads are then hedged.
+func (c *clients) whileLinksVary(lasts time.Duration, loops ...func()) {
+	rng, end := rand.New(rand.NewPCG(1, 0)), time.Now().Add(lasts)
+	vary := func() {
+		from := rng.IntN(3)
+		delay := []time.Duration{1, 1, 1, 5, 60}[rng.IntN(5)] * time.Millisecond
+		c.Net.SetDelay(c.Nodes[from].Host, c.Nodes[(from+1+rng.IntN(2))%3].Host, delay)
+		time.Sleep(20 * time.Millisecond) // of fake time
+	}
+	var running sync.WaitGroup
+	for _, loop := range append(loops, vary) {
+		running.Go(func() {
+			for time.Now().Before(end) {
+				loop()
+			}
+		})
+	}
+	running.Wait()
+}
+
+// Keys that are incremented together are equal, so no read may return less than an earlier read of any of them.
+func TestReadsFollowOrderedWrites(t *testing.T) {
+	for _, keys := range [][]string{{"a"}, {"{a}1", "{a}2"}, {"a", "b", "c"}} {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			var seen atomic.Int64
+			loops := []func(){func() { c.pipeline(0, commandsOf("MULTI;INCR "+strings.Join(keys, ";INCR ")+";EXEC")) }}
+			for i := range 9 {
+				loops = append(loops, func() {
+					before, key := seen.Load(), keys[i/3%len(keys)]
+					reply := c.do(i%3, []string{"GET", key})[0]
+					if n, _ := strconv.ParseInt(reply, 10, 64); n >= before {
+						seen.CompareAndSwap(before, n)
+					} else if !t.Failed() {
+						t.Errorf("keys %q: GET %s at node %d returns %s after %d was read", keys, key, i%3, reply, before)
+					}
+				})
+			}
+			c.whileLinksVary(15*time.Second, loops...)
+			if seen.Load() < 20 {
+				t.Errorf("keys %q: the reads have seen only %d transactions", keys, seen.Load())
+			}
+		})
+	}
+}
+
+// RQ stores a job and queues its id in one transaction, and its workers drop an id whose job they cannot read.
+func TestPoppedJobCanBeRead(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		var jobs, popped atomic.Int64
+		var loops []func()
+		for node := range 3 {
+			loops = append(loops, func() {
+				id := strconv.FormatInt(jobs.Add(1), 10)
+				c.pipeline(node, commandsOf("MULTI;HSET job"+id+" f v;RPUSH queue job"+id+";EXEC"))
+			}, func() {
+				if id := c.do(node, []string{"LPOP", "queue"})[0]; id != "(nil)" {
+					popped.Add(1)
+					c.wantWords(t, node, "HGET "+id+" f", "v")
+				}
+			})
+		}
+		c.whileLinksVary(40*time.Second, loops...)
+		if popped.Load() < 50 {
+			t.Errorf("only %d jobs were popped", popped.Load())
+		}
+	})
+}
+
+// A read that meets the intent of a transaction has a dead leader replaced, instead of waiting for the next write.
+func TestReadsResolveTheTransactionOfADeadNode(t *testing.T) {
+	for dies := time.Millisecond; dies < 18*time.Millisecond; dies += 2 * time.Millisecond {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			nodes, txn := c.preferred("a"), commandsOf("MULTI;INCR a;INCR b;EXEC")
+			c.pipeline(nodes[0], txn)
+			go c.pipeline(nodes[0], txn)
+			time.Sleep(dies) // of fake time
+			c.Crash(nodes[0])
+			began := time.Now()
+			first, second := c.do(nodes[1], []string{"GET", "b"})[0], c.do(nodes[2], []string{"GET", "a"})[0]
+			if took := time.Since(began); second < first || len(first) > 1 || took > 100*time.Millisecond {
+				t.Errorf("dead after %s: b is %s and then a is %s, which took %s", dies, first, second, took)
+			}
+		})
+	}
+}
+
+// While the home slot of a transaction has no majority, nobody knows the value of its other keys. A sloppy read returns
+// the one before, and a strict read fails.
+func TestReadsOfAnUndecidedTransaction(t *testing.T) {
+	undecided := false
+	for cut := 3 * time.Millisecond; cut < 20*time.Millisecond && !undecided; cut += 2 * time.Millisecond {
+		onOrderedCluster(t, 5, func(t *testing.T, c *clients) {
+			const home = "{06S}" // slot 0
+			nodes, other := c.preferred(home), "k"
+			for p := c.preferred(other); slices.Contains(p[:3], nodes[0]) || slices.Contains(p[:3], nodes[1]); {
+				other += "k"
+				p = c.preferred(other)
+			}
+			txn := commandsOf("MULTI;INCR " + home + ";INCR " + other + ";EXEC")
+			c.pipeline(nodes[0], txn)
+			go c.pipeline(nodes[0], txn)
+			time.Sleep(cut) // of fake time
+			for _, i := range nodes[2:] {
+				c.Net.Partition(memnet.Reset, []string{c.Nodes[nodes[0]].Host, c.Nodes[nodes[1]].Host},
+					[]string{c.Nodes[i].Host})
+			}
+			time.Sleep(5 * time.Second) // of fake time
+			strict := "QUORUM STRICT -- GET " + other
+			undecided = strings.Contains(c.pipeline(nodes[2], commandsOf(strict))[0], "NOQUORUM")
+			c.wantWords(t, nodes[2], "GET "+other, "1")
+			c.Net.HealAll()
+			time.Sleep(5 * time.Second) // of fake time
+			c.wantWords(t, nodes[2], strict, c.do(nodes[2], []string{"GET", home})...)
+		})
+	}
+	if !undecided {
+		t.Error("no strict read has failed")
+	}
+}
