@@ -47,7 +47,7 @@ func TestReadsFollowOrderedWrites(t *testing.T) {
 					if n, _ := strconv.ParseInt(reply, 10, 64); n >= before {
 						seen.CompareAndSwap(before, n)
 					} else if !t.Failed() {
-						t.Errorf("keys %q: GET %s at node %d returns %s after %d was read", keys, key, i%3, reply, before)
+						t.Errorf("keys %q: GET %s at node %d returns %s after %d", keys, key, i%3, reply, before)
 					}
 				})
 			}

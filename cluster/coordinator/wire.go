@@ -52,7 +52,7 @@ const (
 	// KindFollowerDigest is KindDigest from a replica to the coordinator, to confirm follower reads. Since protocol
 	// version 20.
 	KindFollowerDigest uint8 = 69
-	// KindReadDigest is KindDigest, but waits for the changes that the replica has voted for. Since protocol version 26.
+	// KindReadDigest is KindDigest, but waits for changes that the replica has voted for. Since protocol version 26.
 	KindReadDigest uint8 = 70
 )
 

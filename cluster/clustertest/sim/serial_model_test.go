@@ -115,7 +115,9 @@ func (g keyGroup) readAll() (all []serialCommand) {
 		all = append(all, []serialCommand{
 			{[]string{"get", g.key("n", i)}, func(s *groupState) any { return orNil(strconv.Itoa(s[i].counter)) }},
 			{[]string{"hget", g.key("h", i), "f"}, func(s *groupState) any { return orNil(strconv.Itoa(s[i].field)) }},
-			{[]string{"zscore", g.key("z", i), "m"}, func(s *groupState) any { return orNil(strconv.Itoa(s[i].score)) }},
+			{[]string{"zscore", g.key("z", i), "m"}, func(s *groupState) any {
+				return orNil(strconv.Itoa(s[i].score))
+			}},
 			{[]string{"xlen", g.key("x", i)}, func(s *groupState) any { return s[i].entries }},
 			{[]string{"scard", g.key("set", i)}, func(s *groupState) any { return oneIf(s[i].member) }},
 			{[]string{"get", g.key("lock", i)}, func(s *groupState) any { return orNil(s[i].lock) }},
