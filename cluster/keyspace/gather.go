@@ -54,7 +54,7 @@ func (k *Keyspace) gather(ctx context.Context, requested targets, kind uint8, bo
 		select {
 		case a := <-responses:
 			if a.err != nil {
-				return nil, fmt.Errorf("node %.8s: %w", a.of.id, a.err)
+				return nil, nodeError{a.of.id, a.err}
 			}
 			out[a.of] = a.out
 		case <-ctx.Done():
@@ -62,6 +62,36 @@ func (k *Keyspace) gather(ctx context.Context, requested targets, kind uint8, bo
 		}
 	}
 	return out, nil
+}
+
+// nodeError is the failure of one node's part of an operation.
+type nodeError struct {
+	node ring.NodeID
+	err  error
+}
+
+func (e nodeError) Error() string { return fmt.Sprintf("node %.8s: %v", e.node, e.err) }
+func (e nodeError) Unwrap() error { return e.err }
+
+// maxFailovers bounds the repeats of a read while links flap.
+const maxFailovers = 3
+
+// withFailover repeats a read if a node has failed it and the assignment has changed. A flush must not use it: the lost
+// node may still be deleting keys after the reply.
+func (k *Keyspace) withFailover(read func() error) error {
+	for failovers := 0; ; failovers++ {
+		generation := k.peers.Generation()
+		err := read()
+		if _, ofNode := errors.AsType[nodeError](err); !ofNode || failovers == maxFailovers {
+			return err
+		}
+		if k.peers.Generation() == generation { // a request can fail just before its node counts as lost
+			k.peers.Sleep(k.peers.Settings().HedgeDelay)
+		}
+		if k.peers.Generation() == generation {
+			return err
+		}
+	}
 }
 
 // timeoutFor returns the timeout of a request. A flush needs longer, since it writes every key.
@@ -114,21 +144,21 @@ type KeyCount struct {
 func (k *Keyspace) Count(
 	ctx context.Context, db uint8, scope Scope, slot object.Slot, choice ring.Quorum,
 ) (sum KeyCount, err error) {
-	requested, err := k.scope(scope, slot, choice.Or(k.peers.Settings().Quorum))
-	if err != nil {
-		return sum, err
-	}
-	responses, err := k.gather(ctx, requested, peers.KindCount, []byte{db})
-	if err != nil {
-		return sum, err
-	}
+	var responses map[target][]byte
+	err = k.withFailover(func() error {
+		requested, err := k.scope(scope, slot, choice.Or(k.peers.Settings().Quorum))
+		if err == nil {
+			responses, err = k.gather(ctx, requested, peers.KindCount, []byte{db})
+		}
+		return err
+	})
 	for _, a := range responses {
 		r := wire.NewReader(a) // counts that an older node does not send are read as 0
 		sum.Keys += int64(r.Uvarint())
 		sum.Expiring += int64(r.Uvarint())
 		sum.ExpiringFields += int64(r.Uvarint())
 	}
-	return sum, nil
+	return sum, err
 }
 
 func (k *Keyspace) serveCount(hints bool, payload []byte) ([]byte, error) {
@@ -152,7 +182,15 @@ func keysCounted(reply []byte) uint64 {
 }
 
 // RandomKey returns a random key of a database, or false if there is none.
-func (k *Keyspace) RandomKey(ctx context.Context, db uint8, choice ring.Quorum) (string, bool, error) {
+func (k *Keyspace) RandomKey(ctx context.Context, db uint8, choice ring.Quorum) (key string, found bool, err error) {
+	err = k.withFailover(func() (err error) {
+		key, found, err = k.drawKey(ctx, db, choice)
+		return err
+	})
+	return key, found, err
+}
+
+func (k *Keyspace) drawKey(ctx context.Context, db uint8, choice ring.Quorum) (string, bool, error) {
 	requested, err := k.scope(Whole, 0, choice.Or(k.peers.Settings().Quorum))
 	if err != nil {
 		return "", false, err

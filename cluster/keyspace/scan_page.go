@@ -27,7 +27,12 @@ type foundKey struct {
 func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err error) {
 	begin := fromClientCursor(r.Cursor)
 	for from := begin; from < peers.EndOfKeys; {
-		keys, end, err := k.scanFrom(ctx, r, from)
+		var keys []string
+		var end uint64
+		err := k.withFailover(func() (err error) {
+			keys, end, err = k.scanFrom(ctx, r, from)
+			return err
+		})
 		if err != nil {
 			return ScanResult{}, err
 		}

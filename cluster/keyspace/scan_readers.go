@@ -21,6 +21,7 @@ type readerScope struct {
 // readers returns the targets of a scan: R primaries of each slot, or as many as are reachable, starting with the
 // coordinator.
 func (k *Keyspace) readers(scope Scope, slot object.Slot, choice ring.Quorum) (targets, error) {
+	a := k.Assignment() // first, so that it never caches the coordinators of an earlier one
 	coordinators, err := k.scope(scope, slot, choice)
 	r := k.readStores(choice)
 	if err != nil || r <= 1 {
@@ -29,7 +30,6 @@ func (k *Keyspace) readers(scope Scope, slot object.Slot, choice ring.Quorum) (t
 	if scope == OneSlot {
 		return k.chooseReaders(coordinators, r), nil
 	}
-	a := k.Assignment()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	key := readerScope{scope, r}
