@@ -162,7 +162,7 @@ func (q *readRequest) pullOf(pull *readRequest, item *readItem) *readRequest {
 		pull = q.b.requests.next()
 		pull.b, pull.peer, pull.ring, pull.pulls = q.b, q.peer, q.ring, true
 	}
-	pull.items = append(pull.items, readItem{op: item.op, key: item.key, seen: item.seen})
+	pull.items = append(pull.items, readItem{op: item.op, key: item.key, seen: item.seen, overdue: item.overdue})
 	return pull
 }
 

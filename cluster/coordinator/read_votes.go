@@ -18,17 +18,20 @@ type Votes interface {
 	Unapplied(slot object.Slot, key object.Key) bool
 	// AwaitApplied calls done, possibly before it returns, when the changes that are unapplied now have been applied or
 	// dropped. overdue has the keys for which that takes too long.
-	AwaitApplied(keys iter.Seq[object.Key], done func(overdue []object.Key))
+	AwaitApplied(keys iter.Seq[object.Key], done func(overdue KeySet))
 	// Version changes with each vote for a change of a slot, and is 0 before the first.
 	Version(slot object.Slot) uint32
 }
 
+// KeySet is a set of keys.
+type KeySet map[object.Key]bool
+
 // noVotes is the Votes of a node without ordered writes.
 type noVotes struct{}
 
-func (noVotes) Unapplied(object.Slot, object.Key) bool                       { return false }
-func (noVotes) AwaitApplied(_ iter.Seq[object.Key], done func([]object.Key)) { done(nil) }
-func (noVotes) Version(object.Slot) uint32                                   { return 0 }
+func (noVotes) Unapplied(object.Slot, object.Key) bool                 { return false }
+func (noVotes) AwaitApplied(_ iter.Seq[object.Key], done func(KeySet)) { done(nil) }
+func (noVotes) Version(object.Slot) uint32                             { return 0 }
 
 // noteVotes must precede the lookup of the command's keys.
 func (o *op) noteVotes() {
@@ -75,9 +78,9 @@ func (q *readRequest) keys(yield func(object.Key) bool) {
 }
 
 // applied is the local store's response.
-func (q *readRequest) applied(overdue []object.Key) {
+func (q *readRequest) applied(overdue KeySet) {
 	for i := range q.items {
-		q.items[i].overdue = slices.Contains(overdue, q.items[i].key)
+		q.items[i].overdue = overdue[q.items[i].key]
 	}
 	q.complete(nil)
 }
@@ -101,11 +104,11 @@ func (w *replicaWork) serveReadDigest(request *transport.Request) error {
 		w.refuseInDoubt()
 		return nil
 	}
-	rep.Votes.AwaitApplied(slices.Values(unapplied), func(overdue []object.Key) {
+	rep.Votes.AwaitApplied(slices.Values(unapplied), func(overdue KeySet) {
 		later := rep.newWork(request.From)
 		_ = later.serveDigest(request) // it has been decoded before
 		for i := range later.queries {
-			later.queries[i].overdue = slices.Contains(overdue, later.queries[i].key)
+			later.queries[i].overdue = overdue[later.queries[i].key]
 		}
 		later.submit()
 	})

@@ -21,7 +21,8 @@ type row struct {
 
 	applied bool // the local store has the entry's changes, except for its intents and missing
 	missing []object.Slot
-	mark    uint32 // of the slots that the entry changes
+	byKey   map[object.Key][][]byte // see unapplied
+	mark    uint32                  // of the slots that the entry changes
 }
 
 // partition is rows without common slots.
@@ -40,7 +41,7 @@ func (p *partition) all(yield func(*row) bool) {
 }
 
 func (p *partition) set(r *row, to register) {
-	r.applied = r.applied && r.accepted == to.accepted
+	r.applied, r.byKey = r.applied && r.accepted == to.accepted, nil
 	r.register, p.changed = to, append(p.changed, r)
 }
 

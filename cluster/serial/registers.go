@@ -28,7 +28,7 @@ type registers struct {
 	// What leaderless reads need: see unapplied.go.
 	marks    [object.Slots]atomic.Uint32 // may be read without mu
 	lastMark uint32
-	awaited  []*awaitedChange
+	awaited  map[object.Key][]*awaitedChange
 	watched  bool // by a readWatcher
 }
 

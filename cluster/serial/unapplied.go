@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -14,34 +15,30 @@ import (
 // voted for it, so every read quorum has a node that knows of it. This file implements coordinator.Votes, with which
 // that node makes the read wait.
 
-// unappliedIn yields the changes of a slot that the register has and the local store may not have.
-func (r *row) unappliedIn(slot object.Slot, yield func(*engine.Proposal) bool) {
-	each := func(changes []engine.Proposal) bool {
-		for i := range changes {
-			if changes[i].Slot == slot && !yield(&changes[i]) {
-				return false
-			}
-		}
-		return true
-	}
+// unapplied returns the encodings of the changes that the register has and the local store may not have. The map is
+// built when a read first needs it.
+func (r *row) unapplied() map[object.Key][][]byte {
 	e := r.accepted
-	more := (r.applied && !slices.Contains(r.missing, slot)) || (each(e.previous) && each(e.changes))
-	for i := 0; more && i < len(e.intents); i++ {
-		more = each(e.intents[i].changes)
+	if r.byKey != nil || (r.applied && len(r.missing)+len(e.intents) == 0) {
+		return r.byKey
 	}
-}
-
-// holds reports whether a change is still unapplied.
-func (r *row) holds(change *engine.Proposal) (found bool) {
-	r.unappliedIn(change.Slot, func(p *engine.Proposal) bool {
-		found = isSameChange(p, change)
-		return !found
-	})
-	return found
-}
-
-func isSameChange(a, b *engine.Proposal) bool {
-	return a.Key == b.Key && bytes.Equal(a.Encoding, b.Encoding)
+	r.byKey = map[object.Key][][]byte{}
+	add := func(changes []engine.Proposal) {
+		for _, change := range changes {
+			r.byKey[change.Key] = append(r.byKey[change.Key], change.Encoding)
+		}
+	}
+	for _, changes := range [][]engine.Proposal{e.previous, e.changes} {
+		if !r.applied {
+			add(changes)
+		} else if len(r.missing) > 0 {
+			add(changesIn(changes, setOf(r.missing).Has))
+		}
+	}
+	for _, i := range e.intents {
+		add(i.changes)
+	}
+	return r.byKey
 }
 
 // markUnapplied is the lowest bit of a slot's mark. It is cleared by the first read that finds nothing unapplied. The
@@ -70,55 +67,49 @@ func (s *Service) Version(slot object.Slot) uint32 {
 }
 
 // Unapplied implements coordinator.Votes.
-func (s *Service) Unapplied(slot object.Slot, key object.Key) (found bool) {
+func (s *Service) Unapplied(slot object.Slot, key object.Key) bool {
 	all, mark := &s.registers, &s.registers.marks[slot]
 	if mark.Load()&markUnapplied == 0 {
 		return false
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	inSlot := false
-	if r := all.of[slot]; r.mark == mark.Load() {
-		r.unappliedIn(slot, func(p *engine.Proposal) bool {
-			inSlot, found = true, p.Key == key
-			return !found
-		})
+	if r := all.of[slot]; r.mark == mark.Load() && len(r.unapplied()) > 0 {
+		return r.unapplied()[key] != nil
 	}
-	if !inSlot {
-		mark.And(^uint32(markUnapplied))
-	}
-	return found
+	mark.And(^uint32(markUnapplied))
+	return false
 }
 
 // awaitedChange is an unapplied change that reads have met.
 type awaitedChange struct {
-	engine.Proposal
-	reads []*waitingRead
+	slot     object.Slot
+	encoding []byte
+	reads    []*waitingRead
 	// waited is counted in ticks, so that a pause of the process does not use it up.
 	waited time.Duration
 }
 
+func (c *awaitedChange) is(encoding []byte) bool { return bytes.Equal(c.encoding, encoding) }
+
 type waitingRead struct {
 	left    int // changes
-	overdue []object.Key
-	done    func(overdue []object.Key)
+	overdue coordinator.KeySet
+	done    func(overdue coordinator.KeySet)
 }
 
 // isOverdue reports whether reads have stopped waiting for a change, such as an intent whose home slot has no majority.
 func (s *Service) isOverdue(c *awaitedChange) bool { return c.waited >= s.timeout()/2 || s.stopping() }
 
 // AwaitApplied implements coordinator.Votes.
-func (s *Service) AwaitApplied(keys iter.Seq[object.Key], done func(overdue []object.Key)) {
-	all, read := &s.registers, &waitingRead{done: done}
+func (s *Service) AwaitApplied(keys iter.Seq[object.Key], done func(overdue coordinator.KeySet)) {
+	all, read := &s.registers, &waitingRead{done: done, overdue: coordinator.KeySet{}}
 	all.mu.Lock()
 	for key := range keys {
 		if slot := key.Slot(); all.marks[slot].Load()&markUnapplied != 0 {
-			all.of[slot].unappliedIn(slot, func(p *engine.Proposal) bool {
-				if p.Key == key {
-					s.addWaitingRead(p, read)
-				}
-				return true
-			})
+			for _, encoding := range all.of[slot].unapplied()[key] {
+				s.addWaitingRead(key, encoding, read)
+			}
 		}
 	}
 	waits := read.left > 0
@@ -129,14 +120,19 @@ func (s *Service) AwaitApplied(keys iter.Seq[object.Key], done func(overdue []ob
 }
 
 // addWaitingRead needs registers.mu.
-func (s *Service) addWaitingRead(change *engine.Proposal, read *waitingRead) {
+func (s *Service) addWaitingRead(key object.Key, encoding []byte, read *waitingRead) {
 	all := &s.registers
-	i := slices.IndexFunc(all.awaited, func(c *awaitedChange) bool { return isSameChange(&c.Proposal, change) })
+	list := all.awaited[key]
+	i := slices.IndexFunc(list, func(c *awaitedChange) bool { return c.is(encoding) })
 	if i < 0 {
-		i, all.awaited = len(all.awaited), append(all.awaited, &awaitedChange{Proposal: *change})
+		i, list = len(list), append(list, &awaitedChange{slot: key.Slot(), encoding: encoding})
+		if all.awaited == nil {
+			all.awaited = map[object.Key][]*awaitedChange{}
+		}
+		all.awaited[key] = list
 	}
-	if c := all.awaited[i]; s.isOverdue(c) {
-		read.overdue = append(read.overdue, c.Key)
+	if c := list[i]; s.isOverdue(c) {
+		read.overdue[key] = true
 	} else {
 		c.reads = append(c.reads, read)
 		read.left++
@@ -152,7 +148,7 @@ func (s *Service) noteApplied(anySlot object.Slot, e *entry, missing []object.Sl
 	s.registers.mu.Lock()
 	r := s.registers.of[anySlot]
 	if r != nil && r.accepted == e {
-		r.applied, r.missing = true, missing
+		r.applied, r.missing, r.byKey = true, missing, nil
 	}
 	s.resumeReadsAndUnlock(r)
 }
@@ -161,31 +157,44 @@ func (s *Service) noteApplied(anySlot object.Slot, e *entry, missing []object.Sl
 func (s *Service) resumeReadsAndUnlock(only *row) {
 	all := &s.registers
 	var resumed []*waitingRead
-	all.awaited = slices.DeleteFunc(all.awaited, func(c *awaitedChange) bool {
-		r := all.of[c.Slot]
+	for key, list := range all.awaited {
+		r := all.of[list[0].slot]
 		if only != nil && r != only {
-			return false
+			continue
 		}
-		held := r.holds(&c.Proposal)
-		if held && !s.isOverdue(c) {
-			return false
-		}
-		for _, read := range c.reads {
-			if held {
-				read.overdue = append(read.overdue, c.Key)
+		all.awaited[key] = slices.DeleteFunc(list, func(c *awaitedChange) bool {
+			held := slices.ContainsFunc(r.unapplied()[key], c.is)
+			if !held || s.isOverdue(c) {
+				resumed = c.release(resumed, key, held)
 			}
-			read.left--
-			if read.left == 0 {
-				resumed = append(resumed, read)
-			}
+			return !held || (s.stopping() && len(c.reads) == 0)
+		})
+		if len(all.awaited[key]) == 0 {
+			delete(all.awaited, key)
 		}
-		c.reads = nil
-		return !held || s.stopping()
-	})
+	}
+	if len(all.awaited) == 0 {
+		all.awaited = nil // a map that was large stays slow to iterate
+	}
 	all.mu.Unlock()
 	for _, read := range resumed {
 		read.done(read.overdue)
 	}
+}
+
+// release ends the waits for a change, and appends the reads that wait for no other.
+func (c *awaitedChange) release(resumed []*waitingRead, key object.Key, overdue bool) []*waitingRead {
+	for _, read := range c.reads {
+		if overdue {
+			read.overdue[key] = true
+		}
+		read.left--
+		if read.left == 0 {
+			resumed = append(resumed, read)
+		}
+	}
+	c.reads = nil
+	return resumed
 }
 
 // readWatcher asks for a new entry when reads wait for a group that makes no progress. That replaces a failed leader.
@@ -195,11 +204,13 @@ func (w readWatcher) check() bool {
 	s, all := w.s, &w.s.registers
 	var stalled []object.Slot
 	all.mu.Lock()
-	for _, c := range all.awaited {
-		if c.waited > 0 && len(c.reads) > 0 && time.Since(all.of[c.Slot].written) >= s.tick() {
-			stalled = append(stalled, c.Slot)
+	for _, list := range all.awaited {
+		for _, c := range list {
+			if c.waited > 0 && len(c.reads) > 0 && time.Since(all.of[c.slot].written) >= s.tick() {
+				stalled = append(stalled, c.slot)
+			}
+			c.waited += s.tick()
 		}
-		c.waited += s.tick()
 	}
 	watched := len(all.awaited) > 0
 	all.watched = watched
