@@ -33,8 +33,8 @@ func Serve(args []string, control io.Reader, folder string, stderr io.Writer, ve
 				f.set(true)
 			}
 		}
-		if folder != "" {
-			_ = os.RemoveAll(folder) // the other nodes do the same
+		// The nodes still run, so one may create a file in a directory that has just been emptied.
+		for tries := 0; os.RemoveAll(folder) != nil && tries < 10; tries++ {
 		}
 		os.Exit(0)
 	}()

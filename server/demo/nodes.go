@@ -143,12 +143,12 @@ func (n *node) do(what string) error {
 	case what == "kill" && state != killed:
 		next, err = killed, process.Process.Kill()
 	case what == "pause" && state == serving:
-		next, err = paused, process.Process.Signal(stopSignal)
+		next, err = paused, process.Process.Signal(syscall.SIGSTOP)
 	case what == "cut" && state == serving:
 		_, err = io.WriteString(control, controlCut+"\n")
 		next = cutOff
 	case what == "back" && state == paused:
-		next, err = serving, process.Process.Signal(continueSignal)
+		next, err = serving, process.Process.Signal(syscall.SIGCONT)
 	case what == "back" && state == cutOff:
 		_, err = io.WriteString(control, controlHeal+"\n")
 		next = serving
@@ -174,7 +174,7 @@ func (n *node) end(kept bool) {
 		return
 	}
 	if kept {
-		_ = process.Process.Signal(continueSignal) // it may have exited
+		_ = process.Process.Signal(syscall.SIGCONT) // it may have exited
 		_ = process.Process.Signal(syscall.SIGTERM)
 		select {
 		case <-ended:

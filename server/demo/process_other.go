@@ -1,13 +1,9 @@
-//go:build !unix
+//go:build !linux
 
 package demo
 
 import "syscall"
 
-// Other systems cannot pause a process: sending these signals returns an error.
-const (
-	stopSignal = syscall.Signal(0)
-	goOnSignal = syscall.Signal(0)
-)
-
-func apart() *syscall.SysProcAttr { return nil }
+// ownProcessGroup puts a process into its own group. If the demo exits while the process is stopped, the kernel resumes
+// the orphaned group.
+func ownProcessGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -147,6 +148,9 @@ func (d *demonstration) leavesNothing() {
 				return false
 			}
 		}
+		return true
+	})
+	await(d.t, "no file is left", func() bool {
 		left, err := filepath.Glob(filepath.Join(d.temp, "*"))
 		return err == nil && len(left) == 0
 	})
@@ -157,7 +161,30 @@ func TestKilledDemo(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t)
 	d.page.want(200, "demo", "session", `{"password":"`+onceLink.FindStringSubmatch(d.log.String())[1]+`"}`)
-	d.page.want(200, "{}", "demo/do", `{"node":"`+d.state().Nodes[2].ID+`","what":"pause"}`)
+	paused := d.state().Nodes[2]
+	if runtime.GOOS == "linux" {
+		preventOrphaning(&node{t: t, port: paused.Port})
+	}
+	d.page.want(200, "{}", "demo/do", `{"node":"`+paused.ID+`","what":"pause"}`)
 	d.signal(syscall.SIGKILL)
 	d.leavesNothing()
+}
+
+// preventOrphaning adds a child of the test to the node's process group. The kernel's rule for orphaned groups then
+// does not resume the node, just as if a thread of it had not stopped yet.
+func preventOrphaning(n *node) {
+	n.t.Helper()
+	group, err := strconv.Atoi(n.client().field("process_id"))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	child := exec.Command("sleep", "600")
+	child.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: group}
+	if err := child.Start(); err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() {
+		_ = syscall.Kill(-group, syscall.SIGKILL) // the node too, if the test has failed
+		_ = child.Wait()
+	})
 }
