@@ -173,7 +173,8 @@ func (l *loop) post(t task) bool {
 	l.tasks = append(l.tasks, t)
 	help := l.asleep && l.server.pushing.Load() == 0 // otherwise EndPushes runs the task
 	if help {
-		l.asleep, l.helped = false, true
+		l.asleep = false
+		l.helped = l.helped || t.do != actAdopt // a burst of connections says nothing about their commands
 	}
 	l.mu.Unlock()
 	if help {

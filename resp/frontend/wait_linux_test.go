@@ -29,3 +29,23 @@ func TestALoopParksWhileItIsOftenHelped(t *testing.T) {
 		}
 	}
 }
+
+func TestNewConnectionsDoNotMakeALoopPark(t *testing.T) {
+	h, addr := start(t, 1, nil, nil)
+	for range 50 {
+		c := connect(t, addr)
+		c.send("PING\r\n")
+		c.expect("+PONG\r\n")
+	}
+	l := h.server.activeLoops.Load().all[0]
+	score := make(chan int, 1)
+	for fd := eventFD(t, 1); len(score) == 0; {
+		h.server.Watch(fd, func() bool { // it runs on the loop
+			score <- l.waiter.score
+			return false
+		})
+	}
+	if got := <-score; got != 0 {
+		t.Errorf("the score is %d", got)
+	}
+}
