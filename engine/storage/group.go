@@ -46,8 +46,8 @@ func (d *dataset) usedGroup(id Group) *group {
 func (d *dataset) group(id Group) *group {
 	b := d.block(id)
 	if b == nil {
-		b = &groupBlock{}
-		d.blocks[id/blockGroups] = b
+		d.blocks[id/blockGroups] = &groupBlock{}
+		return d.group(id) // joining the branches would add a nil check, which loads another cache line
 	}
 	g := &b.groups[id%blockGroups]
 	if !g.used {

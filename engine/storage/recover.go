@@ -65,9 +65,9 @@ func (db *DB) recover() error {
 	if err != nil {
 		return err
 	}
-	db.replay = &replayQueue{}
+	db.replay = &replayQueue{db: db}
 	db.log, err = db.disk.OpenLog(m.position, func(ops []byte) error {
-		defer db.replay.flushPuts(db)
+		defer db.replay.flushPuts()
 		return db.apply(ops, nil, 1)
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 // replayQueue delays the changes of records and of trees during recovery, so that their misses of the CPU cache and
 // their reads from disk overlap. No other operation of the log depends on them.
 type replayQueue struct {
+	db   *DB
 	keys []Key // of puts; both refer to the log's buffer
 	puts []queuedPut
 
@@ -26,10 +27,10 @@ type queuedPut struct {
 	leaf   uint64
 }
 
-func (q *replayQueue) flushPuts(db *DB) {
+func (q *replayQueue) flushPuts() {
 	for i, put := range q.puts {
 		if i%MaxPrefetch == 0 {
-			db.Prefetch(q.keys[i:min(i+MaxPrefetch, len(q.keys))], true)
+			q.db.Prefetch(q.keys[i:min(i+MaxPrefetch, len(q.keys))], true)
 		}
 		put.data.put(&q.keys[i], put.value, put.before, put.leaf, 1)
 	}
@@ -43,6 +44,7 @@ type queuedChange struct {
 	deletes bool
 }
 
+// The pages of maxQueued changes keep a device busy, but only those of MaxPrefetch fit into the CPU cache.
 const maxQueued, maxQueuedBytes = 256, 1 << 20
 
 func (q *replayQueue) Set(key string, value []byte) { q.add(key, value, false) }
@@ -52,7 +54,7 @@ func (q *replayQueue) add(key string, value []byte, deletes bool) {
 	q.bytes = append(append(q.bytes, key...), value...)
 	own := q.bytes[len(q.bytes)-len(key)-len(value):]
 	q.changes = append(q.changes, queuedChange{q.selected, mem.AsString(own[:len(key)]), own[len(key):], deletes})
-	if len(q.changes) >= maxQueued || len(q.bytes) >= maxQueuedBytes {
+	if n := len(q.changes); n >= maxQueued || (n == MaxPrefetch && !q.db.UsesDevice()) || len(q.bytes) >= maxQueuedBytes {
 		q.flushChanges()
 	}
 }
