@@ -31,7 +31,7 @@ func must(t *testing.T, err error) {
 }
 
 // open opens a store that checkpoints and evicts all the time, or one in memory if fs is nil.
-func open(t *testing.T, fs disk.FS, partitions int) *DB {
+func open(t *testing.T, fs disk.FS, partitions int, changes ...func(*Options)) *DB {
 	t.Helper()
 	o := Options{Partitions: partitions, CacheBytes: 64 << 10, CheckpointBytes: 128 << 10, Options: disk.Options{
 		FS: fs, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler),
@@ -39,6 +39,9 @@ func open(t *testing.T, fs disk.FS, partitions int) *DB {
 	}}
 	if fs != nil {
 		o.Dir = "/store"
+	}
+	for _, change := range changes {
+		change(&o)
 	}
 	db, err := Open(o, func(*DB) error { return nil })
 	must(t, err)

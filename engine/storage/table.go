@@ -48,6 +48,7 @@ type hashTable struct {
 	bytes   int64
 	unsaved int
 	recent  positions
+	lookups uint64 // calls of Get
 
 	tombstoneBytes int64 // part of bytes
 }
@@ -92,6 +93,7 @@ func (t *hashTable) search(x *index, key *tableKey) (s *segment, i int, value []
 
 // Get returns a key's value, which may be empty, or nil if there is no record.
 func (t *hashTable) Get(key *tableKey) []byte {
+	t.lookups++
 	x := t.indexes.of(key.Group)
 	if x == nil {
 		return nil

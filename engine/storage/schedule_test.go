@@ -1,0 +1,39 @@
+package storage
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+func TestCheckpointAfterTheLastWrite(t *testing.T) {
+	for _, c := range []struct{ bytes, readsPerSecond, seconds int }{
+		{idleBytes, 0, 1}, {idleBytes, 10, 1}, {idleBytes, 5000, idleSeconds}, {100, 0, idleSeconds},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			db := open(t, disktest.New(), 2, func(o *Options) { o.CacheBytes, o.CheckpointBytes = 64<<20, 64<<20 })
+			defer func() { must(t, db.Close()) }()
+			time.Sleep(time.Minute) // fake time
+			key, b := Objects.Key(object.Key{Name: "k"}), db.NewBatch()
+			b.Put(&key, make([]byte, c.bytes), 0, 0)
+			must(t, b.Commit())
+			db.Throttle()
+
+			time.Sleep(time.Second / 2)
+			seconds := 0
+			for ; db.log.End() != db.checkpoints.position() && seconds < 60; seconds++ {
+				for range c.readsPerSecond {
+					_, err := db.Get(&key, nil)
+					must(t, err)
+				}
+				time.Sleep(time.Second)
+			}
+			if seconds != c.seconds {
+				t.Errorf("%+v: saved after %d s", c, seconds)
+			}
+		})
+	}
+}
