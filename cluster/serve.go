@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/blocking"
@@ -20,9 +21,11 @@ func (n *Node) serve(request *transport.Request) {
 	var out []byte
 	var err error
 	switch request.Kind {
-	case peers.KindScan, peers.KindCount, peers.KindRandom, peers.KindFlush, peers.KindScanHints, peers.KindCountHints,
+	case peers.KindScan, peers.KindCount, peers.KindRandom, peers.KindScanHints, peers.KindCountHints,
 		peers.KindRandomHints:
 		out, err = n.keyspace.Local(request.Kind, request.Payload)
+	case peers.KindFlush:
+		out, err = n.keyspace.ServeFlush(request.Payload, time.Now().Add(-request.Age()))
 	case peers.KindBootstrap:
 		out, err = n.rebalancer.ServeFill(request.Payload)
 	case peers.KindRingVersion:
@@ -72,7 +75,7 @@ func (n *Node) serve(request *transport.Request) {
 // mayWait reports whether a kind of request may wait for a lock, a sync or a change.
 func mayWait(kind uint8) bool {
 	return serial.Handles(kind) || feed.KeysHandles(kind) || feed.MonitorHandles(kind) ||
-		kind == peers.KindChangeLog || kind == peers.KindRegion || kind == peers.KindEvict
+		kind == peers.KindChangeLog || kind == peers.KindRegion || kind == peers.KindEvict || kind == peers.KindFlush
 }
 
 // isTransient reports whether an error is temporary and expected, and so not worth logging.

@@ -47,7 +47,9 @@ func (n *Node) SupportsTxns(slot object.Slot) bool {
 func (n *Node) newTxnRunner() *transaction.Runner {
 	return &transaction.Runner{Options: transaction.Options{
 		Self: n.peers.Self, Coordinator: n.coordinator, Standalone: n.peers.IsStandalone, Now: n.now,
-		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
+		Timeout:           func() time.Duration { return n.peers.Settings().Timeout },
+		HedgeDelay:        func() time.Duration { return n.peers.Settings().HedgeDelay },
+		CheckUnresponsive: n.peers.CheckUnresponsive,
 		CoordinatorOf: func(slot object.Slot) (ring.NodeID, bool) {
 			table := n.peers.Ring()
 			id, _ := n.router.CoordinatorOf(table, &Command{Slot: slot, Mode: Write}, nil,

@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 )
@@ -253,34 +251,4 @@ func TestRandomKeyIsUniform(t *testing.T) {
 			t.Errorf("%d keys came, of %d", len(drawn), keys)
 		}
 	})
-}
-
-func TestKeyspaceReadsOutliveANode(t *testing.T) {
-	for name, fail := range map[string]func(*clients){
-		"crash": func(c *clients) { c.Crash(2) },
-		"stop":  func(c *clients) { c.Stop(2) },
-		"pause": func(c *clients) { c.Stall(2, 5*time.Second) },
-	} {
-		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
-			c.wantWords(t, 0, "SET k v", "OK")
-			end := time.Now().Add(100 * time.Millisecond)
-			var running sync.WaitGroup
-			for line, want := range map[string]string{
-				"KEYS *": "k", "SCAN 0": "k", "RANDOMKEY": "k", "DBSIZE": "(integer) 1",
-			} {
-				running.Go(func() {
-					for time.Now().Before(end) {
-						if got := c.do(0, strings.Fields(line)); !strings.HasSuffix(got[len(got)-1], want) {
-							t.Errorf("%s of a node: %s returns %q", name, line, got)
-							return
-						}
-					}
-				})
-			}
-			time.Sleep(10500 * time.Microsecond) // of fake time
-			fail(c)
-			running.Wait()
-			time.Sleep(5 * time.Second) // the pause ends
-		})
-	}
 }

@@ -106,6 +106,9 @@ type Forwarded struct {
 	Commands, Replies []byte // in RESP
 }
 
+// Late reports whether the command's start deadline has passed.
+func (c *Command) Late() bool { return !c.Before.IsZero() && !time.Now().Before(c.Before) }
+
 // Key is the key that argument i names.
 func (c *Command) Key(i int) object.Key {
 	if i != c.FirstKey {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"math"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/engine"
@@ -217,13 +216,10 @@ func runPaged(runner Runner, access *engine.Access, command *Command, overlay []
 // mayBegin reports whether the command may run here: no later attempt was promised and, for a first attempt, the start
 // deadline has not passed. Retries have prepared, so they need no deadline; on slow links they would all miss it.
 func (o *op) mayBegin() bool {
-	if !o.reqID.IsSet() {
-		return true
-	}
-	if o.reqID.Attempt == 0 && !o.command.Before.IsZero() && !time.Now().Before(o.command.Before) {
+	if o.reqID.Attempt == 0 && o.command.Late() {
 		return false
 	}
-	return o.b.c.replica.requestIDs.Admits(o.reqID)
+	return !o.reqID.IsSet() || o.b.c.replica.requestIDs.Admits(o.reqID)
 }
 
 // recordEffect records that this store holds the command's effect, unless the run was aborted.

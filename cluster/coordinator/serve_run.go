@@ -52,7 +52,9 @@ func (s *servedRun) decode(payload []byte, before time.Time) error {
 		if r.Failed() {
 			return ErrMalformed
 		}
-		command.Before = before
+		if command.RequestID.IsSet() {
+			command.Before = before
+		}
 		s.retried = s.retried || command.isRetry()
 		if !c.Incomplete() && (command.Mode&Fallback != 0 || slices.Contains(table.Primaries(command.Slot), c.Self)) {
 			s.mine = append(s.mine, command)

@@ -1,25 +1,22 @@
 package keyspace
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
-const (
-	// flushTimeout bounds a flush of a large cluster.
-	flushTimeout = 10 * time.Minute
-	// flushBatch is how many keys a flush deletes in one quorum round trip.
-	flushBatch = 512
-)
+// flushTimeout bounds a flush that makes no progress.
+const flushTimeout = 10 * time.Minute
 
 // Flush removes all keys of a database, or of all databases if db is negative. A standalone node clears its store,
 // unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
@@ -37,141 +34,87 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 	id := rand.Uint64()
 	k.store.LogMessage(FlushMarker{ID: id, DB: db}.Encode())
 	defer k.store.LogMessage(FlushMarker{ID: id, DB: db, End: true}.Encode())
+	return k.withFailover(func() error { return k.flushPrimaries(ctx, db) })
+}
+
+func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {
 	// Use a strict quorum: a fallback could delete only its hints, yet OK would mean that every key is gone.
 	requested, err := k.scope(Whole, 0, ring.Quorum{Strict: ring.Strict})
 	if err != nil {
 		return err
 	}
-	body := []byte{1, 0} // the all-databases flag, then the database
-	if db >= 0 {
-		body = []byte{0, byte(db)}
-	}
-	if _, err = k.gather(ctx, requested, peers.KindFlush, body); err != nil {
+	if err := k.flushNodes(ctx, requested, db); err != nil {
 		return err
 	}
+
 	// A node that was down may coordinate its slots before it has the writes it missed, so the other primaries then
 	// delete what remains.
 	others := k.chooseReaders(requested, math.MaxInt)
 	for to, set := range requested {
 		others[to] = others[to].Without(set)
 	}
-	_, err = k.gather(ctx, others, peers.KindFlush, body)
-	return err
+	return k.flushNodes(ctx, others, db)
 }
 
-// serveFlush deletes this node's keys in the requested slots.
-func (k *Keyspace) serveFlush(payload []byte) error {
-	set, remainder, err := peers.DecodeSlots(payload)
-	if err != nil || len(remainder) != 2 {
-		return coordinator.ErrMalformed
+// flushNodes runs flushNode in parallel. It returns a nodeError only if there was no other error.
+func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int) error {
+	results := make(chan error, len(requested))
+	for to, set := range requested {
+		k.peers.Go(func() { results <- k.flushNode(to.id, flushRequest{slots: set, db: db}) })
 	}
-	var keys []object.Key
-	from, more := engine.Cursor{}, true
-	for more {
-		keys, more = keys[:0], false
-		err := k.store.Scan(set, from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
-			if len(keys) >= flushBatch && p != from {
-				from, more = p, true
-				return false
-			}
-			if !o.Tombstone() && (remainder[0] == 1 || key.DB == remainder[1]) {
-				keys = append(keys, key)
-			}
-			from = p
-			return k.peers.Context().Err() == nil
-		})
-		if err == nil {
-			err = k.deleteAll(keys)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	k.awaitReplicas()
-	return k.peers.Context().Err()
-}
-
-// awaitReplicas waits until the reachable nodes have applied what this node has sent them. A delete's quorum need not
-// include the key's coordinator, which DBSIZE reads from, and which may receive the deleted write only after its own
-// scan.
-func (k *Keyspace) awaitReplicas() {
-	nodes := k.peers.Ring().Nodes()
-	applied, requested := make(chan struct{}, len(nodes)), 0
-	for _, node := range nodes {
-		if node.ID != k.peers.Self && k.peers.Up(string(node.ID)) {
-			requested++
-			k.coordinator.Probe(node.ID, func(bool) { applied <- struct{}{} })
-		}
-	}
+	var lost, failed error
 	for range requested {
 		select {
-		case <-applied:
-		case <-k.peers.Context().Done():
-			return
+		case err := <-results:
+			if _, ok := errors.AsType[nodeError](err); ok {
+				lost = err
+			} else {
+				failed = cmp.Or(failed, err)
+			}
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
+	return cmp.Or(failed, lost)
 }
 
-// KeyCommand builds an internal command on one key.
-func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator.Command {
-	return &coordinator.Command{
-		Args:     [][]byte{[]byte(name), []byte(key.Name)},
-		FirstKey: 1, LastKey: 1, KeyStep: 1,
-		Slot: key.Slot(), DB: key.DB, Proto: 2, Mode: mode,
+// flushNode has a node delete its keys page by page. A nodeError means that the node was lost and deletes no more, so
+// that the flush can succeed without it.
+func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
+	timeout := k.peers.Settings().Timeout
+	if !k.peers.SpeaksOnlyBelow(string(id), transport.VersionFlushPages) {
+		q.lease = timeout / 2
 	}
-}
-
-// ExecuteHere runs commands on one key each with this node as their coordinator, and waits for them. Those on serial
-// keys go to their leaders instead.
-func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
-	var ordinary, serial []*coordinator.Command
-	for _, c := range batch {
-		if !k.store.Standalone() && k.storesSerial(c.Key(1)) {
-			serial = append(serial, c)
-		} else {
-			ordinary = append(ordinary, c)
+	for advanced := time.Now(); time.Since(advanced) < flushTimeout; {
+		next, sent, err := k.requestFlush(id, q)
+		switch {
+		case errors.Is(err, transport.ErrLost) && q.lease > 0:
+			k.peers.Sleep(q.lease + timeout - time.Since(sent)) // a delete may be on its way to a serial key's leader
+			return nodeError{id, err}
+		case errors.Is(err, transport.ErrNotSent):
+			return nodeError{id, err}
+		case err != nil:
+			return fmt.Errorf("node %.8s: %w", id, err)
+		case q.lease == 0 || next == peers.EndOfKeys:
+			return nil
+		case next > q.from:
+			q.from, advanced = next, time.Now()
 		}
 	}
-	ended := make(chan struct{}, 1)
-	done := func() { ended <- struct{}{} }
-	if len(ordinary) > 0 {
-		if finished := k.coordinator.Execute(ordinary, done); !finished {
-			<-ended
-		}
-	}
-	if len(serial) > 0 {
-		k.serial.Execute(serial, done)
-		<-ended
-	}
+	return transport.ErrTimeout
 }
 
-// isSerial reports whether a key is under a pattern, or has been written serially.
-func (k *Keyspace) isSerial(key object.Key, o *object.Object) bool {
-	return k.serial.Matches(key) || engine.WrittenSerially(o)
-}
-
-// deleteAll deletes keys that this node holds, as DEL does. Any primary may coordinate a delete, and only a node that
-// has the value has the context that covers it.
-func (k *Keyspace) deleteAll(keys []object.Key) error {
-	if len(keys) == 0 {
-		return nil
+// requestFlush returns the cursor of the next page, and a time by which the lease had begun.
+func (k *Keyspace) requestFlush(id ring.NodeID, q flushRequest) (next uint64, sent time.Time, err error) {
+	var response []byte
+	if id == k.peers.Self {
+		sent = time.Now()
+		response, err = k.ServeFlush(q.encode(), sent)
+	} else {
+		replies := k.peers.Send(id, peers.KindFlush, q.encode(), flushTimeout)
+		sent = time.Now()
+		response, err = k.peers.AwaitReply(replies)
 	}
-	batch := make([]*coordinator.Command, len(keys))
-	for i, key := range keys {
-		batch[i] = KeyCommand("DEL", key, coordinator.Write|coordinator.Idempotent)
-		batch[i].Silent = true // as in Redis
-	}
-	k.ExecuteHere(batch)
-	for _, c := range batch {
-		if c.Err != nil {
-			return fmt.Errorf("delete: %w", c.Err)
-		}
-	}
-	return nil
-}
-
-// storesSerial is isSerial for the stored object.
-func (k *Keyspace) storesSerial(key object.Key) bool {
-	o, _ := k.store.Peek(key) // if the store has failed, so will what follows
-	return k.isSerial(key, o)
+	r := wire.NewReader(response)
+	return r.Uint64(), sent, err
 }

@@ -1,13 +1,63 @@
 package keyspace
 
 import (
+	"context"
 	"math/rand/v2"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
+
+// RandomKey returns a random key of a database, or false if there is none.
+func (k *Keyspace) RandomKey(ctx context.Context, db uint8, choice ring.Quorum) (key string, found bool, err error) {
+	err = k.withFailover(func() (err error) {
+		key, found, err = k.drawKey(ctx, db, choice)
+		return err
+	})
+	return key, found, err
+}
+
+func (k *Keyspace) drawKey(ctx context.Context, db uint8, choice ring.Quorum) (string, bool, error) {
+	requested, err := k.scope(Whole, 0, choice.Or(k.peers.Settings().Quorum))
+	if err != nil {
+		return "", false, err
+	}
+	requested, counts, err := k.gather(ctx, requested, peers.KindCount, []byte{db})
+	if err != nil {
+		return "", false, err
+	}
+	var total uint64
+	for _, a := range counts {
+		total += keysCounted(a)
+	}
+	// Try the nodes in random order, weighted by key count: a node whose keys have all expired returns none.
+	for len(counts) > 0 && total > 0 {
+		draw := rand.Uint64N(total)
+		for to, a := range counts {
+			count := keysCounted(a)
+			if draw >= count {
+				draw -= count
+				continue
+			}
+			_, responses, err := k.gather(ctx, targets{to: requested[to]}, peers.KindRandom, []byte{db})
+			if err != nil {
+				return "", false, err
+			}
+			for _, key := range responses {
+				if len(key) > 0 {
+					return string(key[1:]), true, nil
+				}
+			}
+			total -= count
+			delete(counts, to)
+			break
+		}
+	}
+	return "", false, nil
+}
 
 // serveRandom responds with the byte 1 and a key name, or with nothing. Slots are weighted by their key count.
 func (k *Keyspace) serveRandom(hints bool, payload []byte) ([]byte, error) {

@@ -58,11 +58,8 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 	if err != nil {
 		return nil, 0, err
 	}
-	for reader := range readers {
-		id := reader.id
-		r.Expired = r.Expired && (id == k.peers.Self || k.peers.Speaks(string(id), transport.VersionClusterAdmin))
-	}
-	responses, err := k.gather(ctx, readers, peers.KindScan, appendScan(nil, r, from))
+	r.Expired = r.Expired && k.peers.AllSpeak(transport.VersionClusterAdmin)
+	readers, responses, err := k.gather(ctx, readers, peers.KindScan, appendScan(nil, r, from))
 	if err != nil {
 		return nil, 0, err
 	}

@@ -46,7 +46,8 @@ type sharing struct {
 func sharingOf(u *submission) sharing {
 	first := u.commands[0]
 	how := sharing{quorum: first.Quorum, by: first.By, writes: writes(u.commands)}
-	if first.Mode&coordinator.Replay != 0 || (&request{commands: u.commands}).size() > maxSharedBytes {
+	if first.Mode&coordinator.Replay != 0 || !first.Before.IsZero() ||
+		(&request{commands: u.commands}).size() > maxSharedBytes {
 		how.only = u
 	}
 	return how

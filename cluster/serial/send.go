@@ -122,6 +122,10 @@ func (d *delivery) next() {
 		d.giveUp()
 		return
 	}
+	if len(d.commands) > 0 && d.commands[0].Late() { // all have the same deadline
+		d.fail(coordinator.ErrLate)
+		return
+	}
 	d.attempts++
 	d.leader = s.Peers.FirstOf(d.group.Primaries, d.tried, silentTicks*s.tick())
 	switch found := d.leader != "" && s.responsive(d.leader); {

@@ -118,6 +118,9 @@ func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
 	first := !s.Ordinary || r.t.Primaries[0] == s.Self
 	for _, c := range commands {
 		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, first
+		if c.Late() {
+			c.Err = coordinator.ErrLate
+		}
 	}
 	r.commands = append(r.commands, commands...)
 }

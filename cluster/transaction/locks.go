@@ -63,16 +63,37 @@ func (l *locks) request(ctx context.Context, keys []object.Key) (granted bool, e
 		of[owner] = append(of[owner], key)
 	}
 	l.id.Try++
-	answers := make(chan coordinator.LockOutcome, len(of))
+	answers := make(chan answer, len(of))
 	for _, h := range l.held[before:] {
 		l.ask(h, of[h.node], answers)
 	}
-	for range of {
+	return l.await(ctx, of, answers)
+}
+
+// answer is a coordinator's response to a request for locks.
+type answer struct {
+	node    ring.NodeID
+	outcome coordinator.LockOutcome
+}
+
+// await waits for the nodes in pending. An unresponsive one counts as a refusal, and the next try bypasses it.
+func (l *locks) await(
+	ctx context.Context, pending map[ring.NodeID][]object.Key, answers <-chan answer,
+) (granted bool, err error) {
+	for checks, tick := 0, time.Tick(l.r.HedgeDelay()); len(pending) > 0; {
 		select {
-		case outcome := <-answers:
-			if outcome != coordinator.LockGranted {
-				l.id.InOrder = l.id.InOrder || outcome == coordinator.LockInOrder
+		case a := <-answers:
+			if a.outcome != coordinator.LockGranted {
+				l.id.InOrder = l.id.InOrder || a.outcome == coordinator.LockInOrder
 				return false, nil
+			}
+			delete(pending, a.node)
+		case <-tick:
+			checks++
+			for id := range pending {
+				if l.r.CheckUnresponsive(id, checks) {
+					return false, nil
+				}
 			}
 		case <-ctx.Done():
 			return false, ctx.Err()
@@ -81,15 +102,16 @@ func (l *locks) request(ctx context.Context, keys []object.Key) (granted bool, e
 	return true, nil
 }
 
-func (l *locks) ask(h heldLock, keys []object.Key, answers chan<- coordinator.LockOutcome) {
+func (l *locks) ask(h heldLock, keys []object.Key, answers chan<- answer) {
+	respond := func(o coordinator.LockOutcome) { answers <- answer{h.node, o} }
 	if h.node == l.r.Self {
-		l.r.Coordinator.LockKeys(h.id, keys, func(o coordinator.LockOutcome) { answers <- o })
+		l.r.Coordinator.LockKeys(h.id, keys, respond)
 		return
 	}
 	payload := coordinator.LockRequest(h.id, keys)
-	sent := l.r.Call(h.node, payload, time.Until(l.deadline), func(r transport.Reply) { answers <- outcomeOf(r) })
+	sent := l.r.Call(h.node, payload, time.Until(l.deadline), func(r transport.Reply) { respond(outcomeOf(r)) })
 	if !sent {
-		answers <- coordinator.LockGranted
+		respond(coordinator.LockGranted)
 	}
 }
 

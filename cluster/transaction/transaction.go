@@ -68,6 +68,9 @@ type Options struct {
 	CoordinatorOf func(slot object.Slot) (id ring.NodeID, first bool)
 	// Call sends a lock request. It returns false if the node's protocol version has no locks.
 	Call func(id ring.NodeID, payload []byte, timeout time.Duration, done func(transport.Reply)) bool
+	// CheckUnresponsive is called after each HedgeDelay while a node has not answered: see peers.Peers.
+	CheckUnresponsive func(id ring.NodeID, checks int) bool
+	HedgeDelay        func() time.Duration
 	// Timeout returns the request timeout.
 	Timeout func() time.Duration
 	// Now is the wall clock, from which wait-die timestamps are taken.

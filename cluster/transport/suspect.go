@@ -32,6 +32,9 @@ func (o *outgoing) suspect(after time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := o.clock.micros()
+	if now-o.lastReply < after.Microseconds() {
+		return // without looking at every call
+	}
 	oldest, waiting := o.calls.oldest()
 	if silence := now - max(oldest, o.lastReply); waiting && silence >= after.Microseconds() {
 		o.silence.Store(max(1, silence))

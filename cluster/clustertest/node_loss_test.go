@@ -1,0 +1,117 @@
+package clustertest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+)
+
+// All times in this file are fake.
+
+const lostNode, lossLasts = 2, 5 * time.Second
+
+// nodeLosses are the ways in which node 0 loses lostNode.
+var nodeLosses = map[string]func(*clients){
+	"crash": func(c *clients) { c.Crash(lostNode) },
+	"stop":  func(c *clients) { c.Stop(lostNode) },
+	"pause": func(c *clients) { c.Stall(lostNode, lossLasts) },
+	"cut":   func(c *clients) { c.Net.CutBoth(c.Nodes[0].Host, c.Nodes[lostNode].Host, memnet.Silent) },
+}
+
+// eachLoss runs a test for each way of losing a node, on three and on five nodes.
+func eachLoss(t *testing.T, name string, test func(t *testing.T, c *clients, lose func())) {
+	for how, lose := range nodeLosses {
+		for _, nodes := range []int{3, 5} {
+			t.Run(fmt.Sprint(name, "/", how, "/", nodes), func(t *testing.T) {
+				onOrderedCluster(t, nodes, func(t *testing.T, c *clients) {
+					test(t, c, func() { lose(c) })
+					for c.Stalled(lostNode) {
+						time.Sleep(time.Second)
+					}
+				})
+			})
+		}
+	}
+}
+
+// numbered repeats a text n times, with # replaced by each number.
+func numbered(n int, text string) string {
+	var all strings.Builder
+	for i := range n {
+		all.WriteString(strings.ReplaceAll(text, "#", itoa(i)))
+	}
+	return all.String()
+}
+
+// Each command runs alone, so that no other can have detected the loss for it.
+func TestCommandsOnAllNodesBypassALostOne(t *testing.T) {
+	mset := "MSET" + numbered(20, " key# v")
+	for line, want := range map[string]struct {
+		text  string
+		times int
+	}{
+		"KEYS *": {"key", 20}, "SCAN 0 COUNT 100": {"key", 20}, "RANDOMKEY": {"key", 1}, "DBSIZE": {"(integer) 20", 1},
+		"INFO keyspace": {"keys=20,", 1}, mset: {"OK", 1},
+	} {
+		args := strings.Fields(line)
+		eachLoss(t, args[0], func(t *testing.T, c *clients, lose func()) {
+			c.wantWords(t, 0, mset, "OK")
+			var running sync.WaitGroup
+			running.Go(func() {
+				for range 12 {
+					began := time.Now()
+					got := fmt.Sprint(c.do(0, args))
+					if strings.Count(got, want.text) != want.times || time.Since(began) > 250*time.Millisecond {
+						t.Errorf("after %s: %s", time.Since(began), got)
+					}
+				}
+			})
+			time.Sleep(10500 * time.Microsecond)
+			lose()
+			running.Wait()
+		})
+	}
+}
+
+// A node that is lost during a flush does not fail it, and deletes no key that is written afterwards.
+func TestFlushOutlivesANode(t *testing.T) {
+	const keys = 2000
+	exists := "EXISTS" + numbered(keys, " key#")
+	for _, quorum := range []string{"R 2", "SERIAL"} {
+		fill := commandsOf("QUORUM " + quorum + numbered(keys, ";SET key# v"))
+		eachLoss(t, quorum, func(t *testing.T, c *clients, lose func()) {
+			c.pipeline(0, fill)
+			var running sync.WaitGroup
+			running.Go(func() { c.wantWords(t, 0, "FLUSHALL;"+exists, "OK", "(integer) 0") })
+			time.Sleep(1500 * time.Microsecond)
+			lose()
+			running.Wait()
+			c.pipeline(0, fill)
+			time.Sleep(lossLasts)
+			c.wantWords(t, 1, exists, fmt.Sprint("(integer) ", keys))
+		})
+	}
+}
+
+// By the time that such a page arrives, the flush may have succeeded without its node.
+func TestLatePageOfAFlushDeletesNothing(t *testing.T) {
+	for _, quorum := range []string{"R 2", "SERIAL"} {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			const delay = 1050 * time.Millisecond // longer than the lease
+			nodes := c.preferred("k")
+			holder, flusher := nodes[0], nodes[2]
+			c.wantWords(t, holder, "QUORUM "+quorum+";SET k v", "OK", "OK")
+			c.Net.SetDelay(c.Nodes[flusher].Host, c.Nodes[holder].Host, delay)
+			var running sync.WaitGroup
+			running.Go(func() { c.wantWords(t, flusher, "FLUSHALL;EXISTS k", "OK", "(integer) 0") })
+			time.Sleep(delay + 100*time.Millisecond)
+			c.wantWords(t, holder, "GET k", "v")
+			c.slowLinks(time.Millisecond)
+			running.Wait()
+		})
+	}
+}

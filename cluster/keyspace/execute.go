@@ -1,0 +1,51 @@
+package keyspace
+
+import (
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// KeyCommand builds an internal command on one key.
+func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator.Command {
+	return &coordinator.Command{
+		Args:     [][]byte{[]byte(name), []byte(key.Name)},
+		FirstKey: 1, LastKey: 1, KeyStep: 1,
+		Slot: key.Slot(), DB: key.DB, Proto: 2, Mode: mode,
+	}
+}
+
+// ExecuteHere runs commands on one key each with this node as their coordinator, and waits for them. Those on serial
+// keys go to their leaders instead.
+func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
+	var ordinary, serial []*coordinator.Command
+	for _, c := range batch {
+		if !k.store.Standalone() && k.storesSerial(c.Key(1)) {
+			serial = append(serial, c)
+		} else {
+			ordinary = append(ordinary, c)
+		}
+	}
+	ended := make(chan struct{}, 1)
+	done := func() { ended <- struct{}{} }
+	if len(ordinary) > 0 {
+		if finished := k.coordinator.Execute(ordinary, done); !finished {
+			<-ended
+		}
+	}
+	if len(serial) > 0 {
+		k.serial.Execute(serial, done)
+		<-ended
+	}
+}
+
+// isSerial reports whether a key is under a pattern, or has been written serially.
+func (k *Keyspace) isSerial(key object.Key, o *object.Object) bool {
+	return k.serial.Matches(key) || engine.WrittenSerially(o)
+}
+
+// storesSerial is isSerial for the stored object.
+func (k *Keyspace) storesSerial(key object.Key) bool {
+	o, _ := k.store.Peek(key) // if the store has failed, so will what follows
+	return k.isSerial(key, o)
+}

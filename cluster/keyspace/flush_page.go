@@ -1,0 +1,136 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// flushBatch is how many keys a page of a flush has. They are deleted in one quorum round trip.
+const flushBatch = 512
+
+// flushRequest asks a node to delete a page of the keys that it holds. The response is the cursor of the next page.
+type flushRequest struct {
+	slots *engine.SlotSet
+	db    int // negative for all
+	from  uint64
+	// lease is for how long after the request was sent a delete may start. Below transport.VersionFlushPages it is 0,
+	// which asks for all pages.
+	lease time.Duration
+}
+
+func (q flushRequest) encode() []byte {
+	all := byte(0)
+	if q.db < 0 {
+		all = 1
+	}
+	b := append(peers.AppendSlots(nil, q.slots), all, byte(max(0, q.db)))
+	if q.lease == 0 {
+		return b
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, q.from), uint64(q.lease))
+}
+
+func decodeFlushRequest(payload []byte) (flushRequest, error) {
+	slots, rest, err := peers.DecodeSlots(payload)
+	r := wire.NewReader(rest)
+	all, q := r.Byte(), flushRequest{slots: slots}
+	if q.db = int(r.Byte()); all == 1 {
+		q.db = -1
+	}
+	if r.Len() > 0 {
+		q.from, q.lease = r.Uint64(), time.Duration(r.Uint64())
+	}
+	if err != nil || !r.Done() || q.from >= peers.EndOfKeys || q.lease < 0 || (q.lease == 0 && q.from > 0) {
+		return q, coordinator.ErrMalformed
+	}
+	return q, nil
+}
+
+// ServeFlush handles a KindFlush that was sent no earlier than at a time.
+func (k *Keyspace) ServeFlush(payload []byte, sent time.Time) ([]byte, error) {
+	if k.peers.NeedsBootstrap() {
+		return nil, peers.ErrBootstrapping
+	}
+	q, err := decodeFlushRequest(payload)
+	for more := true; more && err == nil; more = q.lease == 0 && q.from < peers.EndOfKeys {
+		q.from, err = k.flushPage(q, sent)
+	}
+	return binary.BigEndian.AppendUint64(nil, q.from), err
+}
+
+// flushPage returns where to continue, which is the same page if its lease has expired.
+func (k *Keyspace) flushPage(q flushRequest, sent time.Time) (next uint64, err error) {
+	keys, next, err := k.keysToFlush(q)
+	if err != nil {
+		return 0, err
+	}
+
+	// Any primary may coordinate a delete, and only a node that has the value has the context that covers it.
+	batch := make([]*coordinator.Command, len(keys))
+	for i, key := range keys {
+		batch[i] = KeyCommand("DEL", key, coordinator.Write|coordinator.Idempotent)
+		batch[i].Silent = true // as in Redis
+		if q.lease > 0 {
+			batch[i].Before = sent.Add(q.lease)
+		}
+	}
+	k.ExecuteHere(batch)
+	for _, c := range batch {
+		if errors.Is(c.Err, coordinator.ErrLate) {
+			next = q.from
+		} else if c.Err != nil {
+			return 0, fmt.Errorf("delete: %w", c.Err)
+		}
+	}
+
+	if next == peers.EndOfKeys {
+		k.awaitReplicas()
+	}
+	return next, k.peers.Context().Err()
+}
+
+// keysToFlush returns the keys of a page. It leaves most of the lease for deleting them.
+func (k *Keyspace) keysToFlush(q flushRequest) (keys []object.Key, next uint64, err error) {
+	next, last, began := peers.EndOfKeys, peers.PositionOf(q.from), time.Now()
+	err = k.store.Scan(q.slots, last, func(at engine.Cursor, key object.Key, o *object.Object) bool {
+		if at != last && (len(keys) >= flushBatch || (q.lease > 0 && time.Since(began) > q.lease/4)) {
+			next = peers.CursorAt(at)
+			return false
+		}
+		if !o.Tombstone() && (q.db < 0 || int(key.DB) == q.db) {
+			keys = append(keys, key)
+		}
+		last = at
+		return k.peers.Context().Err() == nil
+	})
+	return keys, next, err
+}
+
+// awaitReplicas waits until the reachable nodes have applied what this node has sent them. A delete's quorum need not
+// include the key's coordinator, which DBSIZE reads from, and which may receive the deleted write only after its own
+// scan.
+func (k *Keyspace) awaitReplicas() {
+	nodes := k.peers.Ring().Nodes()
+	applied, requested := make(chan struct{}, len(nodes)), 0
+	for _, node := range nodes {
+		if node.ID != k.peers.Self && k.peers.Up(string(node.ID)) {
+			requested++
+			k.coordinator.Probe(node.ID, func(bool) { applied <- struct{}{} })
+		}
+	}
+	for range requested {
+		select {
+		case <-applied:
+		case <-k.peers.Context().Done():
+			return
+		}
+	}
+}

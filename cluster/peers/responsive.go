@@ -1,0 +1,33 @@
+package peers
+
+import (
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
+)
+
+// Heartbeats take over a second to reveal a peer that is paused or has lost power. A caller that can turn to another
+// replica does not wait for that.
+
+// maxSilence returns for how long a peer may answer nothing, not even a probe.
+func (p *Peers) maxSilence(id ring.NodeID) time.Duration {
+	settings := p.Settings()
+	return (WriteHedgeFactor - 1) * max(settings.HedgeDelay, settings.HedgeAfter(p.Late(string(id))))
+}
+
+// IsUnresponsive reports whether a connected peer is known to have stopped answering.
+func (p *Peers) IsUnresponsive(id ring.NodeID) bool {
+	_, silence := p.Reach(string(id))
+	return silence > 0 && silence >= p.maxSilence(id)
+}
+
+// CheckUnresponsive is IsUnresponsive for a caller that waits for a node, and calls it after each hedge delay. checks
+// counts these calls: unlike the clock, that leaves out a pause of this process.
+func (p *Peers) CheckUnresponsive(id ring.NodeID, checks int) bool {
+	p.Probe(string(id), coordinator.KindProbe)
+	if checks >= WriteHedgeFactor && !p.IsUnresponsive(id) {
+		p.Suspect(string(id), p.maxSilence(id))
+	}
+	return p.IsUnresponsive(id)
+}
