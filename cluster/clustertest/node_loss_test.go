@@ -101,6 +101,7 @@ func TestFlushOutlivesANode(t *testing.T) {
 func TestLatePageOfAFlushDeletesNothing(t *testing.T) {
 	for _, quorum := range []string{"R 2", "SERIAL"} {
 		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			t.Log("QUORUM", quorum)
 			const delay = 1050 * time.Millisecond // longer than the lease
 			nodes := c.preferred("k")
 			holder, flusher := nodes[0], nodes[2]

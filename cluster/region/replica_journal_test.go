@@ -64,3 +64,31 @@ func TestReplicaJournalHasOtherRegions(t *testing.T) {
 		})
 	}
 }
+
+// A new leader journals the last two entries again. In one record, a restore would have the later write too early.
+func TestTakeoverKeepsTheTimesOfWrites(t *testing.T) {
+	simulate(t, func(w *world) {
+		a := w.start(3, func(c *clustertest.Config) { c.SerialKeys = []string{"*"} })
+		since, leader := a.archive(), a.coordinator("k")
+		a.expect("SET {k}1 earlier", "OK")
+		time.Sleep(10 * time.Millisecond)
+		between := causal.TimeAt(time.Now().UnixMilli())
+		time.Sleep(10 * time.Millisecond)
+		a.expect("SET {k}2 later", "OK")
+		a.kill(100, leader)
+		a.expect("GET {k}2", "later")
+		a.wantReplicated(since, "later")
+
+		regions := a.Nodes[a.first()].Regions()
+		_, records, err := regions.ReadJournal(since)
+		page, failed := regions.ReadReplicaJournals(since, since)
+		if err := errors.Join(err, failed); err != nil {
+			w.t.Fatal(err)
+		}
+		for _, r := range append(records, page.Records...) {
+			if bytes.Contains(journal.Append(nil, r), []byte("later")) && r.WriteTime() < between {
+				w.t.Errorf("the later write is in a record of %s", r.WriteTime().Wall())
+			}
+		}
+	})
+}

@@ -73,8 +73,8 @@ func (a *application) end() {
 	for i := range a.slots {
 		switch c := &a.slots[i]; {
 		case c.Err == nil:
-			if !a.first && s.ReplicaJournal.On() {
-				s.ReplicaJournal.AddProposals(journal.Written, c.changes)
+			for j := 0; j < len(c.changes) && !a.first && s.ReplicaJournal.On(); j++ {
+				s.ReplicaJournal.AddProposals(journal.Written, c.changes[j:j+1]) // each has its own time
 			}
 		case errors.Is(c.Err, engine.ErrClosed), errors.Is(c.Err, engine.ErrFailed):
 			failure = c.Err

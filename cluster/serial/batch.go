@@ -20,8 +20,8 @@ type batch struct {
 
 	needsEntry bool // otherwise the ballot is only confirmed
 	changes    []engine.Proposal
-	journaled  []engine.Proposal // those that no origin adds to its journal
-	newest     causal.Time       // no change or new intent is later
+	journaled  [][]engine.Proposal // those that no origin adds to its journal, by run or entry
+	newest     causal.Time         // no change or new intent is later
 	runs       []*commandRun
 	entered    []object.Slot // see handOver
 }
@@ -63,7 +63,7 @@ func (b *batch) addChanges(changes []engine.Proposal, journaled bool) {
 		b.changes = append(b.changes, changes...)
 	}
 	if journaled && b.s.Journal.On() {
-		b.journaled = append(b.journaled, changes...)
+		b.journaled = append(b.journaled, changes)
 	}
 }
 
@@ -180,8 +180,11 @@ func (b *batch) leaveGate() {
 }
 
 func (b *batch) journal(kind journal.Kind) {
-	if b.s.Journal.On() {
-		for changes := range bySlot(b.journaled) {
+	if !b.s.Journal.On() {
+		return
+	}
+	for _, together := range b.journaled {
+		for changes := range bySlot(together) {
 			b.s.Journal.AddProposals(kind, changes)
 		}
 	}

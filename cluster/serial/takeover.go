@@ -2,9 +2,9 @@ package serial
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -83,7 +83,7 @@ func (t *term) adopt(votes []vote) {
 func (t *term) begin() {
 	t.s.counters.takeovers.Add(1)
 	b := &batch{term: t, changes: t.state.changes, needsEntry: t.state.hasChanges() || !mutant.Breaks("no-rewrite")}
-	b.newest, b.journaled = newestOf(b.changes), slices.Concat(t.state.previous, b.changes)
+	b.newest, b.journaled = newestOf(b.changes), [][]engine.Proposal{t.state.previous, b.changes}
 	t.state.ballot, t.state.changes, t.behind = t.ballot, nil, true
 	addAll(&t.changing, t.Slots)
 	t.propose(b)
