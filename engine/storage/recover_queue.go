@@ -54,7 +54,8 @@ func (q *replayQueue) add(key string, value []byte, deletes bool) {
 	q.bytes = append(append(q.bytes, key...), value...)
 	own := q.bytes[len(q.bytes)-len(key)-len(value):]
 	q.changes = append(q.changes, queuedChange{q.selected, mem.AsString(own[:len(key)]), own[len(key):], deletes})
-	if n := len(q.changes); n >= maxQueued || (n == MaxPrefetch && !q.db.UsesDevice()) || len(q.bytes) >= maxQueuedBytes {
+	n := len(q.changes)
+	if n >= maxQueued || (n == MaxPrefetch && !q.db.UsesDevice()) || len(q.bytes) >= maxQueuedBytes {
 		q.flushChanges()
 	}
 }
