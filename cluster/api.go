@@ -82,7 +82,15 @@ func (n *Node) Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanR
 func (n *Node) Count(
 	ctx context.Context, db uint8, scope keyspace.Scope, slot object.Slot, choice ring.Quorum,
 ) (keyspace.KeyCount, error) {
-	return n.keyspace.Count(ctx, db, scope, slot, choice)
+	counts, err := n.keyspace.Count(ctx, []uint8{db}, scope, slot, choice)
+	return counts[0], err
+}
+
+// CountEach is Count for several databases, in one round trip.
+func (n *Node) CountEach(
+	ctx context.Context, dbs []uint8, scope keyspace.Scope, choice ring.Quorum,
+) ([]keyspace.KeyCount, error) {
+	return n.keyspace.Count(ctx, dbs, scope, 0, choice)
 }
 
 // RandomKey returns a random key of a database, or false if it is empty.

@@ -73,8 +73,8 @@ func testExpiringFollowsDeadlines(t *testing.T, options optionsFunc) {
 			checkExpiryIndex(t, s)
 			want := expiringSeen(t, s)
 			some = some || want[0] > 0 && want[1] > 0 && want[2] > 0
-			fields := s.ExpiringFields(wholeStore(), 0) + s.ExpiringFields(wholeStore(), 1)
-			if got := [3]int64{s.Expiring(wholeStore(), 0), s.Expiring(wholeStore(), 1), fields}; got != want {
+			a, b := s.Total(wholeStore()).Counts(0), s.Total(wholeStore()).Counts(1)
+			if got := [3]int64{a.Expiring, b.Expiring, a.ExpiringFields + b.ExpiringFields}; got != want {
 				t.Fatalf("seed %d, round %d: %d keys with a deadline, want %d", seed, round, got, want)
 			}
 		}

@@ -38,17 +38,6 @@ func (s *Store) Deadlines() int64 {
 	return index.Len()
 }
 
-// Expiring returns the number of keys of a database in slots that have a deadline, including expired keys that are not
-// yet removed.
-func (s *Store) Expiring(slots *SlotSet, db uint8) int64 {
-	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Counts(db).Expiring })
-}
-
-// ExpiringFields is like Expiring, but counts hashes that have a field with a deadline.
-func (s *Store) ExpiringFields(slots *SlotSet, db uint8) int64 {
-	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Counts(db).ExpiringFields })
-}
-
 // otherSlotsGrace is how long a due entry outside the requested slots is ignored. The key's coordinator will soon
 // remove the key, and the entry with it.
 const otherSlotsGrace = time.Minute

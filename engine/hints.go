@@ -83,8 +83,7 @@ func (s *Store) ScanHintObjects(slots *SlotSet, from Cursor, visit Visitor) erro
 	return s.scan(s.db, storage.Hints, slots, from, visit)
 }
 
-// CountHints returns the number of live keys of a database among the hints in slots.
-func (s *Store) CountHints(slots *SlotSet, db uint8) (n int64, err error) {
-	s.db.Summaries(storage.Hints, slots, func(_ object.Slot, sum *storage.Summary) { n += sum.Counts(db).Live })
-	return n, nil
+// TotalOfHints is Total for the hints.
+func (s *Store) TotalOfHints(slots *SlotSet) *storage.Summary {
+	return s.db.Total(storage.Hints, slots)
 }

@@ -47,10 +47,11 @@ func (s *Store) Verify(slot object.Slot) (v Verification, err error) {
 	return v, s.db.Flush()
 }
 
-// Count returns the number of live keys of a database in slots, including expired keys that are not yet removed.
-func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
-	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Counts(db).Live })
-}
+// Total returns the counts of slots; nil means all. They include expired keys that are not yet removed.
+func (s *Store) Total(slots *SlotSet) *storage.Summary { return s.db.Total(storage.Objects, slots) }
+
+// Count returns the number of live keys of a database in slots.
+func (s *Store) Count(slots *SlotSet, db uint8) int64 { return s.Total(slots).Counts(db).Live }
 
 // SlotAt returns the slot of the n-th key that Count counts, in slot order, or false if there are too few.
 func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, bool) {
@@ -64,9 +65,7 @@ func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, b
 }
 
 // Keys returns the number of keys in slots over all databases, including tombstones.
-func (s *Store) Keys(slots *object.SlotSet) (n int64) {
-	return s.sum(slots, (*storage.Summary).Keys)
-}
+func (s *Store) Keys(slots *SlotSet) int64 { return s.Total(slots).Keys() }
 
 // Tree returns a copy of a slot's Merkle tree.
 func (s *Store) Tree(slot object.Slot) (tree object.MerkleTree) {
@@ -80,19 +79,11 @@ func (s *Store) NonEmptySlots() *object.SlotSet {
 }
 
 // Tombstones returns the number of tombstones in slots.
-func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
-	return s.sum(slots, func(sum *storage.Summary) int64 { return sum.Tombstones })
-}
+func (s *Store) Tombstones(slots *SlotSet) int64 { return s.Total(slots).Tombstones }
 
 // SlotsWithTombstones returns the slots that hold a tombstone.
 func (s *Store) SlotsWithTombstones() *object.SlotSet {
 	return s.slotsWhere(func(sum *storage.Summary) bool { return sum.Tombstones > 0 })
-}
-
-// sum adds up a number of the summaries of slots; nil means all.
-func (s *Store) sum(slots *SlotSet, of func(*storage.Summary) int64) (n int64) {
-	s.db.Summaries(storage.Objects, slots, func(_ object.Slot, sum *storage.Summary) { n += of(sum) })
-	return n
 }
 
 func (s *Store) slotsWhere(matches func(*storage.Summary) bool) *SlotSet {

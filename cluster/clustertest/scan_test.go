@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 )
@@ -249,6 +250,19 @@ func TestRandomKeyIsUniform(t *testing.T) {
 		}
 		if len(drawn) != keys {
 			t.Errorf("%d keys came, of %d", len(drawn), keys)
+		}
+	})
+}
+
+// Many clients send INFO whenever they connect.
+func TestInfoCountsAllDatabasesInOneRoundTrip(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.pipeline(0, commandsOf("SET a 1;SELECT 15;SET a 1;SET b 1 EX 100;SET c 1;SWAPDB 0 3"))
+		began := time.Now() // fake time
+		got := strings.Join(strings.Fields(c.do(1, []string{"INFO", "keyspace"})[0]), " ")
+		want := "# Keyspace db3:keys=1,expires=0,avg_ttl=0,subexpiry=0 db15:keys=3,expires=1,avg_ttl=0,subexpiry=0"
+		if got != want || time.Since(began) > 2*time.Millisecond {
+			t.Errorf("after %s: %s", time.Since(began), got)
 		}
 	})
 }

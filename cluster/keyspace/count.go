@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -20,40 +21,56 @@ type KeyCount struct {
 	ExpiringFields int64
 }
 
-// Count counts the keys of a database. slot applies to scope OneSlot. Unset parts of choice default to the node's
-// settings.
+// Count counts the keys of each of some databases. slot applies to scope OneSlot. Unset parts of choice default to the
+// node's settings.
 func (k *Keyspace) Count(
-	ctx context.Context, db uint8, scope Scope, slot object.Slot, choice ring.Quorum,
-) (sum KeyCount, err error) {
-	var responses map[target][]byte
+	ctx context.Context, dbs []uint8, scope Scope, slot object.Slot, choice ring.Quorum,
+) (counts []KeyCount, err error) {
 	err = k.withFailover(func() error {
+		counts = make([]KeyCount, len(dbs))
+		together := 1
+		if k.peers.AllSpeak(transport.VersionKeyspace) {
+			together = len(dbs)
+		}
 		requested, err := k.scope(scope, slot, choice.Or(k.peers.Settings().Quorum))
-		if err == nil {
-			_, responses, err = k.gather(ctx, requested, peers.KindCount, []byte{db})
+		for i := 0; i < len(dbs) && err == nil; i += together {
+			var responses map[target][]byte
+			_, responses, err = k.gather(ctx, requested, peers.KindCount, dbs[i:i+together])
+			for _, response := range responses {
+				addCounts(counts[i:i+together], response)
+			}
 		}
 		return err
 	})
-	for _, a := range responses {
-		r := wire.NewReader(a) // counts that an older node does not send are read as 0
-		sum.Keys += int64(r.Uvarint())
-		sum.Expiring += int64(r.Uvarint())
-		sum.ExpiringFields += int64(r.Uvarint())
-	}
-	return sum, err
+	return counts, err
 }
 
-func (k *Keyspace) serveCount(hints bool, payload []byte) ([]byte, error) {
-	set, remainder, err := peers.DecodeSlots(payload)
-	if err != nil || len(remainder) != 1 {
+func addCounts(to []KeyCount, response []byte) {
+	r := wire.NewReader(response) // counts that an older node does not send are read as 0
+	for i := range to {
+		to[i].Keys += int64(r.Uvarint())
+		to[i].Expiring += int64(r.Uvarint())
+		to[i].ExpiringFields += int64(r.Uvarint())
+	}
+}
+
+func (k *Keyspace) serveCount(hints bool, payload []byte) (out []byte, err error) {
+	set, dbs, err := peers.DecodeSlots(payload)
+	if err != nil || len(dbs) == 0 {
 		return nil, coordinator.ErrMalformed
 	}
+	totalOf := k.store.Total
 	if hints {
-		count, err := k.store.CountHints(set, remainder[0])
-		return binary.AppendUvarint(nil, uint64(count)), err
+		totalOf = k.store.TotalOfHints
 	}
-	out := binary.AppendUvarint(nil, uint64(max(0, k.store.Count(set, remainder[0]))))
-	out = binary.AppendUvarint(out, uint64(k.store.Expiring(set, remainder[0])))
-	return binary.AppendUvarint(out, uint64(k.store.ExpiringFields(set, remainder[0]))), nil
+	total := totalOf(set)
+	for _, db := range dbs {
+		c := total.Counts(db)
+		for _, n := range [...]int64{c.Live, c.Expiring, c.ExpiringFields} {
+			out = binary.AppendUvarint(out, uint64(max(0, n)))
+		}
+	}
+	return out, nil
 }
 
 // keysCounted returns the number of keys in a response from serveCount.

@@ -82,7 +82,7 @@ func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int) er
 // that the flush can succeed without it.
 func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 	timeout := k.peers.Settings().Timeout
-	if !k.peers.SpeaksOnlyBelow(string(id), transport.VersionFlushPages) {
+	if !k.peers.SpeaksOnlyBelow(string(id), transport.VersionKeyspace) {
 		q.lease = timeout / 2
 	}
 	for advanced := time.Now(); time.Since(advanced) < flushTimeout; {

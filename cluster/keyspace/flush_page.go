@@ -21,7 +21,7 @@ type flushRequest struct {
 	slots *engine.SlotSet
 	db    int // negative for all
 	from  uint64
-	// lease is for how long after the request was sent a delete may start. Below transport.VersionFlushPages it is 0,
+	// lease is for how long after the request was sent a delete may start. Below transport.VersionKeyspace it is 0,
 	// which asks for all pages.
 	lease time.Duration
 }

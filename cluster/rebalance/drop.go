@@ -47,11 +47,31 @@ func (b *Rebalancer) dropLoop() {
 // unownedSlots returns the slots that have data in the store, but of which this node is not a primary in either
 // placement.
 func (b *Rebalancer) unownedSlots(table *ring.Table) []object.Slot {
-	var out []object.Slot
-	for slot := range b.store.NonEmptySlots().All() {
-		if primaries := table.Primaries(slot); len(primaries) > 0 && !slices.Contains(primaries, b.peers.Self) &&
-			!slices.Contains(table.Next(slot), b.peers.Self) {
-			out = append(out, slot)
+	o := b.ownership.Load()
+	if o == nil || o.table != table {
+		o = ownershipOf(b.peers.Self, table)
+		b.ownership.Store(o)
+	}
+	if b.store.Keys(&o.others) == 0 { // as usual; INFO must not visit every slot
+		return nil
+	}
+	return slices.Collect(b.store.NonEmptySlots().Without(&o.own).All())
+}
+
+// ownership divides the slots into those that a node keeps under a ring, and the others.
+type ownership struct {
+	table       *ring.Table
+	own, others object.SlotSet
+}
+
+func ownershipOf(id ring.NodeID, table *ring.Table) *ownership {
+	out := &ownership{table: table}
+	for slot := range object.Slot(object.Slots) {
+		primaries := table.Primaries(slot)
+		if len(primaries) == 0 || slices.Contains(primaries, id) || slices.Contains(table.Next(slot), id) {
+			out.own.Add(slot)
+		} else {
+			out.others.Add(slot)
 		}
 	}
 	return out

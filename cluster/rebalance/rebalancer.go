@@ -61,7 +61,8 @@ type Rebalancer struct {
 
 	transfers transfers
 	earlier   earlierWrites
-	warned    bool // that no node has founded the cluster
+	ownership atomic.Pointer[ownership] // a cache for unownedSlots
+	warned    bool                      // that no node has founded the cluster
 	// handedOffAt is the ring version at which this leaving node completed finalHandoff.
 	handedOffAt atomic.Uint64
 	// waits holds the nodes that a settling change waited for at the last check.

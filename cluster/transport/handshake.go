@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionFlushPages
+	maxVersion       = VersionKeyspace
 )
 
 const (
@@ -49,8 +49,8 @@ const (
 	VersionEviction uint8 = 25
 	// VersionReadDigest lets reads wait for the ordered changes that a replica has voted for.
 	VersionReadDigest uint8 = 26
-	// VersionFlushPages divides a flush into pages, each with a lease.
-	VersionFlushPages uint8 = 27
+	// VersionKeyspace divides a flush into pages, each with a lease, and counts several databases at once.
+	VersionKeyspace uint8 = 27
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

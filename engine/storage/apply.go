@@ -125,6 +125,7 @@ func (d *dataset) put(key *Key, value []byte, before Flags, leaf, sequence uint6
 
 	g := d.touch(p, key.Group)
 	g.Replace(key, before, FlagsOf(value), leaf)
+	p.totals[key.Group/object.Slots].count(key, before, FlagsOf(value))
 	g.Changed = sequence
 	bytes := p.table.Bytes()
 	if onDisk := d.db.disk != nil; onDisk || len(value) > 0 {
@@ -211,6 +212,7 @@ func (d *dataset) applyRepair(slot object.Slot, encoded []byte, sequence uint64)
 	}
 	g := d.touch(d.partition(slot), Objects.group(slot))
 	g.Add(difference, 1)
+	d.partition(slot).totals[Objects].addCounts(difference, 1)
 	g.Changed = sequence
 	return true
 }

@@ -39,8 +39,9 @@ type dataset struct {
 type partition struct {
 	// The latch guards all fields. It is held for single lookups and commits, or by a Latched.
 	sync.Mutex
-	table *hashTable
-	used  [2]object.SlotSet // the slots that have a group, by space
+	table  *hashTable
+	used   [2]object.SlotSet // the slots that have a group, by space
+	totals [2]Summary        // their counts
 
 	trees   map[TreeID]*tree
 	clock   list.List              // the trees in the order of eviction

@@ -206,6 +206,14 @@ func checkDerived(t *testing.T, db *DB, c content) {
 		difference.Replace(new(Objects.Key(object.Key{Name: name})), 0, Live, hashOf(name, "", entries[""]))
 		trees[TreeOf([]byte(entries[""]))] = true
 	}
+	some := &object.SlotSet{}
+	some.AddRun(100, 9000)
+	inSome := int64(0)
+	db.Summaries(Objects, some, func(_ object.Slot, s *Summary) { inSome += s.Keys() })
+	all, part := db.Total(Objects, nil).Keys(), db.Total(Objects, some).Keys()
+	if all != int64(len(c)) || part != inSome {
+		t.Fatalf("the totals are %d and %d, want %d and %d", all, part, len(c), inSome)
+	}
 	db.Summaries(Objects, nil, func(_ object.Slot, s *Summary) { difference.Add(s, -1) })
 	if buckets, counts := difference.NonZero(); buckets+counts > 0 {
 		t.Fatalf("%d buckets and %d counts are wrong", buckets, counts)

@@ -133,6 +133,7 @@ func (d *dataset) loadSummaries() error {
 		id := Group(r.Uint16())
 		g := d.group(id)
 		g.Summary, g.Changed = *s, 1
+		d.partition(SlotOf(id)).totals[id/object.Slots].addCounts(s, 1)
 		if b := d.block(id); b.cold == nil {
 			d.setFilter(b, &filter{})
 			d.cache.stale = append(d.cache.stale, id)

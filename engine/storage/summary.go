@@ -65,6 +65,10 @@ func (s *Summary) Keys() int64 {
 // Replace counts the change of a record. leaf is the XOR of its old and its new Merkle leaf.
 func (s *Summary) Replace(key *Key, before, after Flags, leaf uint64) {
 	s.Tree[key.Position().Bucket()] ^= leaf
+	s.count(key, before, after)
+}
+
+func (s *Summary) count(key *Key, before, after Flags) {
 	if before == after {
 		return
 	}
@@ -84,6 +88,10 @@ func (s *Summary) Add(o *Summary, sign int64) {
 	for i := range s.Tree {
 		s.Tree[i] ^= o.Tree[i]
 	}
+	s.addCounts(o, sign)
+}
+
+func (s *Summary) addCounts(o *Summary, sign int64) {
 	s.Tombstones += sign * o.Tombstones
 	for db := range len(o.rest()) + 1 {
 		s.counts(db).add(*o.counts(db), sign)
@@ -163,6 +171,23 @@ func (db *DB) Summaries(space Space, slots *object.SlotSet, read func(object.Slo
 		}
 		p.Unlock()
 	}
+}
+
+// Total adds up the counts of a set of slots; nil means all, which takes constant time. The result has no tree.
+func (db *DB) Total(space Space, slots *object.SlotSet) *Summary {
+	d, total := db.data.Load(), &Summary{}
+	for i, p := range d.partitions {
+		d.lockBetweenCommits(1 << i)
+		if used := p.usedIn(space, slots); *used == p.used[space/object.Slots] {
+			total.addCounts(&p.totals[space/object.Slots], 1)
+		} else {
+			for slot := range used.All() {
+				total.addCounts(&d.group(space.group(slot)).Summary, 1)
+			}
+		}
+		p.Unlock()
+	}
+	return total
 }
 
 // usedIn returns the slots of a set, or of all if it is nil, that have a group.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -22,16 +21,7 @@ func Facts(ctx context.Context, h *command.Handler) string {
 			s.write(w)
 		}
 	}
-	w.section("Keyspace")
-	for db := range r.Settings().Databases {
-		n, err := h.Cluster.Count(ctx, r.Databases.Stored(uint8(db)), keyspace.Own, 0, ring.Quorum{})
-		if err != nil {
-			break // too few nodes are reachable
-		}
-		if n.Keys > 0 {
-			w.database(db, n)
-		}
-	}
+	w.keyspace(keyspace.Own)
 	w.section("Cluster Info")
 	w.b.WriteString(clusterInfoText(h))
 	return w.b.String()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/antientropy"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
@@ -370,17 +371,23 @@ func infoCluster(w *infoWriter) {
 }
 
 // infoKeyspace counts the keys of the cluster, or of this node's slots on cluster-port. The average TTL is not known.
-func infoKeyspace(w *infoWriter) {
+func infoKeyspace(w *infoWriter) { w.keyspace(w.r.Scope()) }
+
+func (w *infoWriter) keyspace(scope keyspace.Scope) {
 	w.section("Keyspace")
 	databases := w.r.Settings().Databases
 	if w.r.Session.Persona == frontend.Cluster {
 		databases = 1
 	}
-	for db := range databases {
-		n, err := w.h.Cluster.Count(w.r.Ctx, w.r.Databases.Stored(uint8(db)), w.r.Scope(), 0, w.r.Quorum)
-		if err != nil {
-			return // too few nodes are reachable
-		}
+	stored := make([]uint8, databases)
+	for db := range stored {
+		stored[db] = w.r.Databases.Stored(uint8(db))
+	}
+	counts, err := w.h.Cluster.CountEach(w.r.Ctx, stored, scope, w.r.Quorum)
+	if err != nil {
+		return // too few nodes are reachable
+	}
+	for db, n := range counts {
 		if n.Keys > 0 {
 			w.database(db, n)
 		}

@@ -292,11 +292,18 @@ func (c *fakeCluster) Scan(_ context.Context, r keyspace.ScanRequest) (out keysp
 func (c *fakeCluster) Count(
 	_ context.Context, db uint8, scope keyspace.Scope, slot object.Slot, _ ring.Quorum,
 ) (keyspace.KeyCount, error) {
-	slots := c.slots(scope, slot)
-	return keyspace.KeyCount{
-		Keys: c.store.Count(slots, db), Expiring: c.store.Expiring(slots, db),
-		ExpiringFields: c.store.ExpiringFields(slots, db),
-	}, nil
+	n := c.store.Total(c.slots(scope, slot)).Counts(db)
+	return keyspace.KeyCount{Keys: n.Live, Expiring: n.Expiring, ExpiringFields: n.ExpiringFields}, nil
+}
+
+func (c *fakeCluster) CountEach(
+	ctx context.Context, dbs []uint8, scope keyspace.Scope, choice ring.Quorum,
+) (counts []keyspace.KeyCount, err error) {
+	for _, db := range dbs {
+		n, _ := c.Count(ctx, db, scope, 0, choice)
+		counts = append(counts, n)
+	}
+	return counts, nil
 }
 
 func (c *fakeCluster) RandomKey(context.Context, uint8, ring.Quorum) (string, bool, error) {
