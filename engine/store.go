@@ -99,8 +99,8 @@ func (s *Store) Standalone() bool { return s.base.Standalone() }
 // SetShared sets the function that reports whether other regions write a key too.
 func (s *Store) SetShared(shared func(object.Key) bool) { s.base.Shared.Store(&shared) }
 
-// SetClockLag sets how far the wall clock lags behind most other nodes, so that their writes are not refused as drift.
-func (s *Store) SetClockLag(d time.Duration) { s.base.ClockLag.Store(int64(d)) }
+// SetClockLag sets what tells how far the wall clock lags behind most nodes, so that their writes are not refused.
+func (s *Store) SetClockLag(lag func() time.Duration) { s.base.ClockLag.Store(&lag) }
 
 // OpenOrQuarantine is Open for a node that can bootstrap from its peers: a broken store is moved away and replaced by
 // an empty one. quarantine is the directory that it was moved to, or empty.

@@ -62,7 +62,7 @@ func New(options Options) (*Transport, error) {
 		options:  options,
 		listener: listener,
 		refusals: newRefusalLog(options.Logger),
-		walls:    &wallClocks{now: options.Now, limit: options.MaxClockDrift, ahead: map[string]int64{}},
+		walls:    newWallClocks(options.Now, options.MaxClockDrift),
 		budget:   &budget{limit: int64(options.MaxAssembly), perConn: int64(options.MaxAssembly / 2)},
 		begun:    time.Now(),
 		process:  rand.Uint64(),

@@ -16,11 +16,18 @@ import (
 // this node's clock that has jumped back, which is harmless.
 type wallClocks struct {
 	now   func() time.Time
+	begun time.Time
 	limit time.Duration // how far ahead a peer may be
 
 	mu    sync.Mutex // guards the fields below
 	peers map[string]*peer
-	ahead map[string]int64 // each peer's last reported clock, minus this node's at that time
+	// offsets has each peer's last reported clock, minus the monotonic time since begun. So a jump of this node's wall
+	// clock shows at once, without further reports.
+	offsets map[string]int64
+}
+
+func newWallClocks(now func() time.Time, limit time.Duration) *wallClocks {
+	return &wallClocks{now: now, begun: time.Now(), limit: limit, offsets: map[string]int64{}}
 }
 
 func (c *wallClocks) millis() int64 {
@@ -39,20 +46,20 @@ func (c *wallClocks) check(peer string, reported int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.peers[peer] != nil {
-		c.ahead[peer] = reported - own
+		c.offsets[peer] = reported - time.Since(c.begun).Milliseconds()
 	}
-	if ahead := reported - own - c.reference(); ahead > c.limit.Milliseconds() {
+	if ahead := reported - own - c.reference(own); ahead > c.limit.Milliseconds() {
 		return refusal{reason: reasonClock, ahead: time.Duration(ahead) * time.Millisecond}
 	}
 	return nil
 }
 
-// reference returns how many milliseconds the majority of clocks is ahead of this node's: the lower median, but at
-// least 0. mu must be held.
-func (c *wallClocks) reference() int64 {
-	all := []int64{0}
-	for _, ahead := range c.ahead {
-		all = append(all, ahead)
+// reference returns how many milliseconds the majority of clocks is ahead of own: the lower median, but at least 0.
+// mu must be held.
+func (c *wallClocks) reference(own int64) int64 {
+	all, elapsed := []int64{0}, time.Since(c.begun).Milliseconds()
+	for _, offset := range c.offsets {
+		all = append(all, offset+elapsed-own)
 	}
 	slices.Sort(all)
 	return max(0, all[(len(all)-1)/2])
@@ -63,14 +70,14 @@ func (c *wallClocks) follow(peers map[string]*peer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.peers = peers
-	maps.DeleteFunc(c.ahead, func(id string, _ int64) bool { return peers[id] == nil })
+	maps.DeleteFunc(c.offsets, func(id string, _ int64) bool { return peers[id] == nil })
 }
 
 // ClockBehind returns how far this node's clock is behind the majority's, or 0.
 func (t *Transport) ClockBehind() time.Duration {
 	t.walls.mu.Lock()
 	defer t.walls.mu.Unlock()
-	return time.Duration(t.walls.reference()) * time.Millisecond
+	return time.Duration(t.walls.reference(t.walls.millis())) * time.Millisecond
 }
 
 // ClockAhead returns the clock offset of a peer that is refused for being ahead, and 0 for any other.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -27,11 +28,10 @@ func TestWallClocks(t *testing.T) {
 		"as many are ahead as are not":    {[]int64{0, 0, 60, 60}, "2 3", 0},
 		"most are ahead, this one agrees": {[]int64{0, 60, 60, 60}, "", 60 * time.Second},
 	} {
-		t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(name)
 			peers := map[string]*peer{}
-			clocks := &wallClocks{
-				now: func() time.Time { return now }, limit: 10 * time.Second, ahead: map[string]int64{},
-			}
+			clocks := newWallClocks(func() time.Time { return now }, 10*time.Second)
 			for i := range c.reported {
 				peers[fmt.Sprint(i)] = &peer{}
 			}
@@ -48,15 +48,15 @@ func TestWallClocks(t *testing.T) {
 			if got := strings.Join(refused, " "); got != c.refused {
 				t.Errorf("refused are %q, want %q", got, c.refused)
 			}
-			if got := time.Duration(clocks.reference()) * time.Millisecond; got != c.behind {
+			if got := time.Duration(clocks.reference(now.UnixMilli())) * time.Millisecond; got != c.behind {
 				t.Errorf("this node is %s behind, want %s", got, c.behind)
 			}
 			// An unknown node's clock is checked, but does not count towards the median.
-			before := clocks.reference()
+			before := clocks.reference(now.UnixMilli())
 			if clocks.check("outsider", now.UnixMilli()+seconds(1000)) == nil {
 				t.Error("an outsider is not refused")
 			}
-			if clocks.reference() != before {
+			if clocks.reference(now.UnixMilli()) != before {
 				t.Error("an outsider's clock counts")
 			}
 		})

@@ -3,7 +3,6 @@ package txn
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -37,8 +36,9 @@ func (access *Access) proposedDot(key object.Key, of *object.Object, now causal.
 		last.Actor = causal.Actor{Node: node, Birth: now}
 	}
 	// Other stores would refuse the times that a clock issues after it has been far ahead.
-	drift := access.base.MaxDrift + time.Duration(access.base.ClockLag.Load())
-	if now <= last.Time || (now.Milliseconds() > access.opts.Now && now.Wall().Sub(access.base.Now()) > drift) {
+	base := access.base
+	mayDrift := now.Milliseconds()-access.opts.Now > base.MaxDrift.Milliseconds()
+	if now <= last.Time || (mayDrift && now.Wall().Sub(base.Now()) > base.allowedDrift()) {
 		access.fail(causal.ErrDrift)
 	}
 	return causal.Dot{Actor: last.Actor, Time: now}
