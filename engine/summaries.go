@@ -78,6 +78,11 @@ func (s *Store) NonEmptySlots() *object.SlotSet {
 	return s.slotsWhere(func(sum *storage.Summary) bool { return sum.Tree != object.MerkleTree{} })
 }
 
+// SlotsOfDB returns the slots that hold a live key of a database.
+func (s *Store) SlotsOfDB(db uint8) *SlotSet {
+	return s.slotsWhere(func(sum *storage.Summary) bool { return sum.Counts(db).Live > 0 })
+}
+
 // Tombstones returns the number of tombstones in slots.
 func (s *Store) Tombstones(slots *SlotSet) int64 { return s.Total(slots).Tombstones }
 

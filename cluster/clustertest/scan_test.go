@@ -266,3 +266,12 @@ func TestInfoCountsAllDatabasesInOneRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+func TestSearchesSkipSlotsWithoutAResult(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.wantWords(t, 0, "MSET {q}:1 v"+numbered(5000, " key# v")+";SELECT 1;SET a v", "OK", "OK", "OK")
+		c.wantWords(t, 1, "SCAN 0 MATCH {q}:*;SELECT 1;SCAN 0", "0", "  {q}:1", "OK", "0", "  a")
+		c.wantWords(t, 2, "SELECT 1;FLUSHDB;EXISTS a", "OK", "OK", "(integer) 0")
+		c.wantWords(t, 0, "SELECT 0;DBSIZE", "OK", "(integer) 5001")
+	})
+}

@@ -99,6 +99,9 @@ func (k *Keyspace) flushPage(q flushRequest, sent time.Time) (next uint64, err e
 
 // keysToFlush returns the keys of a page. It leaves most of the lease for deleting them.
 func (k *Keyspace) keysToFlush(q flushRequest) (keys []object.Key, next uint64, err error) {
+	if q.db >= 0 {
+		q.slots = k.narrowToDB(q.slots, uint8(q.db))
+	}
 	next, last, began := peers.EndOfKeys, peers.PositionOf(q.from), time.Now()
 	err = k.store.Scan(q.slots, last, func(at engine.Cursor, key object.Key, o *object.Object) bool {
 		if at != last && (len(keys) >= flushBatch || (q.lease > 0 && time.Since(began) > q.lease/4)) {

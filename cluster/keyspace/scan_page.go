@@ -143,6 +143,9 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	if err != nil || r.Failed() {
 		return nil, coordinator.ErrMalformed
 	}
+	if set = narrowToPattern(set, match); !hints {
+		set = k.narrowToDB(set, db)
+	}
 	from := peers.PositionOf(start)
 	now := k.now().UnixMilli()
 	if kind == withExpired {
