@@ -271,6 +271,7 @@ func (n *Node) build(o *Options) (err error) {
 // connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Handler, o.Transport.Now, o.Transport.Waits = n, o.Now, mayWait
+	o.Transport.ProbeKind = coordinator.KindProbe
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Down: n.peerDown, DuplicateRefused: n.guard.ReportDuplicate,

@@ -3,7 +3,6 @@ package peers
 import (
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
@@ -25,7 +24,7 @@ func (p *Peers) IsUnresponsive(id ring.NodeID) bool {
 // CheckUnresponsive is IsUnresponsive for a caller that waits for a node, and calls it after each hedge delay. checks
 // counts these calls: unlike the clock, that leaves out a pause of this process.
 func (p *Peers) CheckUnresponsive(id ring.NodeID, checks int) bool {
-	p.Probe(string(id), coordinator.KindProbe)
+	p.Probe(string(id))
 	if checks >= WriteHedgeFactor && !p.IsUnresponsive(id) {
 		p.Suspect(string(id), p.maxSilence(id))
 	}

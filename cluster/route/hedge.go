@@ -150,7 +150,7 @@ func (g *dispatch) overdue(waited time.Duration) (late []*routed, later bool) {
 		case bound[e.command.Slot]:
 			later = later || waited < g.writeFailoverDelay() // to check the node once more
 		case writing[e.command.Slot] && (waited < g.writeFailoverDelay() || g.awaited(e)):
-			g.router.peers.Probe(string(e.tried[len(e.tried)-1]), coordinator.KindProbe)
+			g.router.peers.Probe(string(e.tried[len(e.tried)-1]))
 			later = true
 		default:
 			late = append(late, e)

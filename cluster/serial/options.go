@@ -79,7 +79,7 @@ type Peers interface {
 	IsBootstrapping(ring.NodeID) bool
 	Reach(id string) (up bool, silence time.Duration)
 	Late(id string) time.Duration
-	Probe(id string, kind uint8)
+	Probe(id string)
 	Suspect(id string, after time.Duration)
 }
 

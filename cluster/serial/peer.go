@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
@@ -93,7 +92,7 @@ func (s *Service) hasMajority(g *group) bool {
 // probe is called at each tick by a caller that has waited for a node since some time.
 func (s *Service) probe(id ring.NodeID, since time.Time) {
 	if id != s.Self {
-		s.Peers.Probe(string(id), coordinator.KindProbe)
+		s.Peers.Probe(string(id))
 		// Suspect looks at every call in flight, so the callers share it.
 		stored, _ := s.suspected.Load(id)
 		last, _ := stored.(time.Time)

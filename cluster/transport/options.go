@@ -55,6 +55,8 @@ type Options struct {
 	// Waits reports whether the handler of a kind of request may wait, as for a lock or in a long poll. Such calls say
 	// nothing about a peer's latency. Default: none does.
 	Waits func(kind uint8) bool
+	// ProbeKind is a kind of request that the handler responds to at once.
+	ProbeKind uint8
 	// Logger gets refusals, losses and recoveries. Default: discarded.
 	Logger *slog.Logger
 	// Refuses reports whether to refuse an authenticated node. SetPeers closes such a node's incoming connection. It

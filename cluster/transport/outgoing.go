@@ -26,7 +26,7 @@ type outgoing struct {
 	lastReply int64 // when a reply last arrived, by clock
 	sweep     *time.Timer
 
-	silence atomic.Int64 // microseconds, as measured by Suspect; reset by a reply or heartbeat
+	silence atomic.Int64 // microseconds, as measured by Suspect; reset by a reply
 
 	completions []completion // the replies from the current read; owned by the reader
 	slab        slab
@@ -221,7 +221,9 @@ func (o *outgoing) handleFrame(body []byte) error {
 			return err
 		}
 		o.acceptor.observe(int64(clock), o.clock.micros())
-		o.silence.Store(0)
+		if o.silence.Load() != 0 {
+			o.peer.probe()
+		}
 	case frameWall:
 		reported, err := parseNumber(body)
 		if err != nil {

@@ -4,7 +4,8 @@ import "time"
 
 // Heartbeats take seconds to detect a peer that is paused or partitioned. A call that waits longer than usual triggers
 // an earlier check: Suspect records how long the peer has been unresponsive with calls waiting, so that later callers
-// can prefer other peers. Any reply or heartbeat clears the suspicion, so a peer that is merely slow is tried again.
+// can prefer other peers. Any reply clears the suspicion. A heartbeat only causes a probe, because a peer that cannot
+// receive, or waits for its disk, still sends heartbeats.
 
 // slowDeviations is how many mean deviations above the mean make a response slower than nearly all others.
 const slowDeviations = 4
@@ -41,14 +42,18 @@ func (o *outgoing) suspect(after time.Duration) {
 	}
 }
 
-// Probe sends a liveness probe, unless one is in flight. kind must be one that the peer's handler responds to at once.
-// A peer whose other responses are waiting on third nodes is then not mistaken for unresponsive.
-func (t *Transport) Probe(id string, kind uint8) {
-	p := (*t.peers.Load())[id]
-	if p == nil || !p.probing.CompareAndSwap(false, true) {
-		return
+// Probe sends a liveness probe, unless one is in flight. A peer whose other responses are waiting on third nodes is
+// then not mistaken for unresponsive.
+func (t *Transport) Probe(id string) {
+	if p := (*t.peers.Load())[id]; p != nil {
+		p.probe()
 	}
-	p.call(kind, 0, nil, nil, 0, func(Reply) { p.probing.Store(false) })
+}
+
+func (p *peer) probe() {
+	if p.probing.CompareAndSwap(false, true) {
+		p.call(p.transport.options.ProbeKind, 0, nil, nil, 0, func(Reply) { p.probing.Store(false) })
+	}
 }
 
 // oldest returns the start time of the oldest call in flight, or false if there is none.

@@ -16,7 +16,7 @@ func TestSuspect(t *testing.T) {
 		net := memnet.New()
 		var holds atomic.Bool
 		a, _ := connected(t, net, nil, func(o *transport.Options) {
-			o.Heartbeat = time.Hour // a heartbeat would clear the suspicion
+			o.Heartbeat = time.Hour // a heartbeat would cause a probe
 			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
 				for _, r := range batch {
 					if !holds.Load() || len(r.Payload) > 0 {
@@ -59,22 +59,47 @@ func TestSuspect(t *testing.T) {
 		}
 		// A probe's reply clears the suspicion too. Only one probe is in flight at a time.
 		holds.Store(false)
-		a.Probe("b", 7)
+		a.Probe("b")
 		time.Sleep(15 * time.Millisecond)
 		if got := silence(20 * time.Millisecond); got != 0 {
 			t.Errorf("b answered a probe 15 ms ago, and is silent for %v", got)
 		}
 		holds.Store(true)
 		before := a.Stats()[0].Calls
-		a.Probe("b", 7)
-		a.Probe("b", 7)
+		a.Probe("b")
+		a.Probe("b")
 		if sent := a.Stats()[0].Calls - before; sent != 1 {
 			t.Errorf("%d probes under way", sent)
 		}
-		a.Probe("nobody", 7)
+		a.Probe("nobody")
 		a.Suspect("nobody", 0)
 		if up, _ := a.Reach("nobody"); up || a.Late("nobody") != 0 {
 			t.Error("a node that is no peer can be reached")
+		}
+	})
+}
+
+func TestHeartbeatsDoNotClearASuspicion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var serves atomic.Bool
+		a, _ := connected(t, memnet.New(), nil, func(o *transport.Options) {
+			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
+				for _, r := range batch {
+					if serves.Load() {
+						r.Respond(0)
+					}
+				}
+			})
+		})
+		a.Call("b", 7, nil, time.Second, func(transport.Reply) {})
+		time.Sleep(50 * time.Millisecond)
+		a.Suspect("b", time.Millisecond)
+		for _, responds := range []bool{false, true} {
+			serves.Store(responds)
+			time.Sleep(time.Minute)
+			if up, silence := a.Reach("b"); !up || (silence == 0) != responds {
+				t.Errorf("b responds: %t, is up: %t, and is silent for %v", responds, up, silence)
+			}
 		}
 	})
 }
