@@ -8,7 +8,7 @@ export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS) -trimpath)
 # Less garbage collection speeds up the compiler and the tests. Nodes that tests start do not inherit it.
 TEST := GOGC=400 $(GO) test
 
-.PHONY: help demo run build test race soak pages mutants sim pauses chaos cuts regions lint bench clients
+.PHONY: help demo run build test race soak pages mutants sim pauses chaos cuts degraded regions lint bench clients
 .PHONY: releases dist distcheck manifest image
 
 help: ## list the targets
@@ -74,6 +74,10 @@ chaos: build ## as root: five nodes in namespaces under kills, cuts, full disks,
 cuts: build ## as root: measure the pause of serial keys behind one-way cuts
 	$(GO) build -o bin/chaos ./bench/chaos
 	bin/chaos -binary bin/kindred -cuts
+
+degraded: build ## as root: measure latencies beside a node with a slow link, processor or disk
+	$(GO) build -o bin/chaos ./bench/chaos
+	bin/chaos -binary bin/kindred -degraded
 
 RATE ?= 10000
 regions: build ## as root: measure three regions over delayed links, and destroy one; RATE=10000 DURATION=5m

@@ -5,7 +5,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -42,13 +41,8 @@ type slotCounters struct {
 }
 
 func measureCuts(binary, folder string) error {
-	net, err := newNetwork()
-	for node := 0; err == nil && node < 3; node++ {
-		err = errors.Join(net.add(node), exec.Command("nsenter", "--net="+netnsPath(node), binary, "serve",
-			"--bind", address(node), "--port", fmt.Sprint(regionPort), "--dir", filepath.Join(folder, fmt.Sprint(node)),
-			"--protected-mode", "no", "--secret", folder, "--serial-keys", "*",
-			"--join", fmt.Sprint(address(0), ":", regionPort)).Start())
-	}
+	dirs := [3]string{filepath.Join(folder, "0"), filepath.Join(folder, "1"), filepath.Join(folder, "2")}
+	net, _, err := startThree(binary, dirs, "*")
 	if err != nil {
 		return err
 	}
@@ -73,10 +67,8 @@ func measureCuts(binary, folder string) error {
 
 // during returns the longest command while links are cut and healed.
 func (all *slotCounters) during(net *network, links [][2]int) (_ time.Duration, err error) {
-	for node := range 3 {
-		if err := awaitNode(node, 0, "members_alive:3", "node_state:member", "ring_changing:0"); err != nil {
-			return 0, err
-		}
+	if err := awaitThree(); err != nil {
+		return 0, err
 	}
 	var longest [cutClients]time.Duration
 	var errs [cutClients]error

@@ -55,6 +55,11 @@ func (d *disk) mount() error { return command("mount", "-o", "loop,commit=300", 
 
 func (d *disk) unmount() error { return command("umount", d.mounted) }
 
+// freeze makes all writes wait until thaw.
+func (d *disk) freeze() error { return command("fsfreeze", "--freeze", d.mounted) }
+
+func (d *disk) thaw() error { return command("fsfreeze", "--unfreeze", d.mounted) }
+
 // copied returns the path that copy writes to.
 func (d *disk) copied() string { return d.image + ".copy" }
 

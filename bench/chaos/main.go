@@ -30,11 +30,12 @@ var errStuck = errors.New("the cluster did not recover")
 
 type options struct {
 	binary, dir, mutant string
-	faults              string
+	faults, threshold   string
 	duration            time.Duration
 	seed                uint64
 	skip, planOnly      bool
 	once, cuts          bool
+	degraded            bool
 	regions             int
 }
 
@@ -51,6 +52,8 @@ func main() {
 	flag.BoolVar(&o.planOnly, "plan", false, "print the plan and exit")
 	flag.IntVar(&o.regions, "regions", 0, "measure three regions at so many writes per second instead")
 	flag.BoolVar(&o.cuts, "cuts", false, "measure the pause of serial keys behind one-way cuts instead")
+	flag.BoolVar(&o.degraded, "degraded", false, "measure latencies beside a slow node instead; -faults selects rows")
+	flag.StringVar(&o.threshold, "threshold", "20ms", "the slow-node-threshold for -degraded")
 	flag.Parse()
 	code, err := run(o)
 	if errors.Is(err, errSkipped) && o.skip {
@@ -107,10 +110,6 @@ func (o *options) plan() (*plan, error) {
 func inside(o options, folder string) (int, error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	p, err := o.plan()
-	if err != nil {
-		return exitError, err
-	}
 	binary, err := filepath.Abs(o.binary)
 	if err != nil {
 		return exitError, err
@@ -118,17 +117,15 @@ func inside(o options, folder string) (int, error) {
 	if err := setUpMounts(); err != nil {
 		return exitUnable, err
 	}
-	if o.regions > 0 || o.cuts {
-		defer context.AfterFunc(ctx, func() { os.Exit(exitError) })()
-		if o.cuts {
-			err = measureCuts(binary, folder)
-		} else {
-			err = measureRegions(binary, folder, o.regions, o.duration)
-		}
-		if err != nil {
+	if o.regions > 0 || o.cuts || o.degraded {
+		if err := o.measure(ctx, binary, folder); err != nil {
 			return exitError, err
 		}
 		return exitOK, nil
+	}
+	p, err := o.plan()
+	if err != nil {
+		return exitError, err
 	}
 	p.write(os.Stdout)
 	w, err := newHarness(ctx, p, folder, binary, o.mutant, os.Stdout)
@@ -159,6 +156,18 @@ func inside(o options, folder string) (int, error) {
 	fmt.Printf("all guarantees held: %d writes acknowledged, %d indeterminate, %d refused; seed %d\n",
 		t[acknowledged], t[indeterminate], t[refused], p.seed)
 	return exitOK, nil
+}
+
+// measure takes one of the measurements.
+func (o *options) measure(ctx context.Context, binary, folder string) error {
+	if o.degraded {
+		return measureDegraded(ctx, binary, folder, o.faults, o.threshold)
+	}
+	defer context.AfterFunc(ctx, func() { os.Exit(exitError) })()
+	if o.cuts {
+		return measureCuts(binary, folder)
+	}
+	return measureRegions(binary, folder, o.regions, o.duration)
 }
 
 // play starts the cluster, runs the workloads and faults, and verifies the final state.
