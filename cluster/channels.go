@@ -28,6 +28,7 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger, Published: n.logPublished,
 		Subscribed:   func(k pubsub.Kind, name string, subscribed bool) { n.regions.NoteTopic(k, name, subscribed) },
 		Self:         n.peers.Self,
+		Slow:         n.peers.IsSlow,
 		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply)) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/membership"
@@ -45,7 +46,7 @@ func nodeStatus(n *Node, r membership.Record, assigned *keyspace.Assignment) Nod
 		Zone: r.Zone, Weight: int(r.Weight), State: stateOf(&r),
 		Alive:      r.ID == n.peers.Self || n.peers.Up(string(r.ID)),
 		Replicated: assigned.Replicated[r.ID], Version: r.Software,
-		ClockAhead: n.peers.ClockAhead(string(r.ID)),
+		ClockAhead: n.peers.ClockAhead(string(r.ID)), Slow: n.peers.IsSlow(r.ID),
 	}
 	if set := assigned.Slots[r.ID]; set != nil {
 		for slot := range set.All() {
@@ -150,8 +151,8 @@ func (n *Node) Share() (weight int, zone string) {
 // ID is this node's id.
 func (n *Node) ID() string { return string(n.peers.Self) }
 
-// Serving returns nil if this node should receive clients, or else the reason: it is not a member, is bootstrapping, or
-// reaches too few nodes for a quorum even with fallbacks.
+// Serving returns nil if this node should receive clients, or else the reason: it is not a member, is bootstrapping,
+// has a hung disk, or reaches too few nodes for a quorum even with fallbacks.
 func (n *Node) Serving() error {
 	if n.peers.IsRemoved(n.peers.Self) {
 		return errors.New("this node is no member any more: it has left the cluster, or was removed from it")
@@ -170,6 +171,9 @@ func (n *Node) Serving() error {
 	}
 	if n.peers.Joining() {
 		return errors.New("this node is joining: it is being filled")
+	}
+	if n.outliers.Hung() {
+		return fmt.Errorf("the disk has not completed a write for %s", n.DiskWait().Round(time.Second))
 	}
 	return n.reachesQuorum()
 }

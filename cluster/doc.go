@@ -12,6 +12,7 @@
 //	ring                   slot placement and quorum arithmetic
 //	transport, membership  connections between nodes, and gossip
 //	peers                  this node's view of the others
+//	outlier                which nodes are too slow to coordinate
 //	dedup                  request ids
 //	coordinator            quorum reads and writes, key locks, and the replica's side of them
 //	route                  choice of the coordinator, hedging and failover

@@ -17,6 +17,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/outlier"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/rebalance"
@@ -117,6 +118,7 @@ type Node struct {
 	events      *pubsub.Announcer        // keyspace events
 	databases   *metadata.Swapper
 	handover    *route.Handover    // decides when a node starts to coordinate
+	outliers    *outlier.Detector  // decides which nodes are slow
 	register    *metadata.Register // settings that all nodes share
 
 	journal        journal.Journal // the latest writes, for other regions and continuous backups
@@ -151,11 +153,11 @@ func Start(o Options) (*Node, error) {
 	n.peers.Go(n.sweeper.Evict)
 	n.peers.Go(n.guard.WatchClock)
 	n.peers.Go(n.guard.WatchLineages)
-	for _, run := range []func(context.Context){n.repair.Run, n.hints.Run, n.waiting.Run, n.register.Run} {
+	for _, run := range []func(context.Context){
+		n.repair.Run, n.hints.Run, n.waiting.Run, n.register.Run, n.serial.Run, n.ordered.Run, n.outliers.Run,
+	} {
 		n.peers.Go(func() { run(n.peers.Context()) })
 	}
-	n.peers.Go(func() { n.serial.Run(n.peers.Context()) })
-	n.peers.Go(func() { n.ordered.Run(n.peers.Context()) })
 	n.peers.Go(n.regions.Run)
 	n.rebalancer.Run()
 	return n, nil
@@ -208,6 +210,7 @@ func (n *Node) build(o *Options) (err error) {
 		Incomplete:  n.peers.NeedsBootstrap,
 		Events:      pubsub.NewEventOrder(n.events.PublishEvents),
 		Coordinates: n.coordinates,
+		Slow:        n.peers.IsSlow,
 		Agree:       n.peers.Agree,
 		CopyFrom:    n.copies.FetchAsync,
 		CopyTo:      n.copies.PushAsync,
@@ -255,6 +258,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.databases = metadata.NewSwapper(n.peers,
 		metadata.SwapHooks{Changed: n.feed.InvalidateLocal, Moved: n.waiting.DatabasesSwapped})
 	n.handover = n.newHandover()
+	n.outliers = n.newOutliers()
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
@@ -271,7 +275,7 @@ func (n *Node) build(o *Options) (err error) {
 // connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Handler, o.Transport.Now, o.Transport.Waits = n, o.Now, mayWait
-	o.Transport.ProbeKind = coordinator.KindProbe
+	o.Transport.ProbeKind, o.Transport.Offline = coordinator.KindProbe, n.outliers.Hung
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Down: n.peerDown, DuplicateRefused: n.guard.ReportDuplicate,

@@ -72,10 +72,17 @@ func (n *Node) serve(request *transport.Request) {
 	request.Respond(coordinator.StatusOK, out)
 }
 
-// mayWait reports whether a kind of request may wait for a lock, a sync or a change.
+// mayWait reports whether a kind of request says nothing about the latency of commands. Most kinds poll,
+// take locks, sync or scan.
 func mayWait(kind uint8) bool {
-	return serial.Handles(kind) || feed.KeysHandles(kind) || feed.MonitorHandles(kind) ||
-		kind == peers.KindChangeLog || kind == peers.KindRegion || kind == peers.KindEvict || kind == peers.KindFlush
+	switch kind {
+	case coordinator.KindRun, coordinator.KindRunWithin, coordinator.KindRunWithIDs, coordinator.KindReplicate,
+		coordinator.KindDigest, coordinator.KindReadDigest, coordinator.KindFollowerDigest, coordinator.KindHint,
+		coordinator.KindHintDigest, coordinator.KindPrepare, coordinator.KindProbe, pubsub.KindPublish,
+		peers.KindSlowNodes:
+		return false
+	}
+	return true
 }
 
 // isTransient reports whether an error is temporary and expected, and so not worth logging.
@@ -96,46 +103,38 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 			n.coordinator.ServeBatch(from, batch[start:i])
 		}
 		start = i + 1
-		if blocking.Handles(r.Kind) {
-			n.waiting.Serve(ring.NodeID(from), r)
-			continue
-		}
-		if serial.Handles(r.Kind) {
-			if serial.IsOrdinary(r.Kind) {
-				n.ordered.Serve(r)
-			} else {
-				n.serial.Serve(r)
-			}
-			continue
-		}
-		if pubsub.Handles(r.Kind) {
-			n.channels.Serve(ring.NodeID(from), r)
-			continue
-		}
-		if feed.KeysHandles(r.Kind) {
-			n.feed.Serve(ring.NodeID(from), r)
-			continue
-		}
-		if feed.MonitorHandles(r.Kind) {
-			n.monitor.Serve(ring.NodeID(from), r)
-			continue
-		}
-		if r.Kind == coordinator.KindBatchLog {
-			n.coordinator.ServeBatchLog(r)
-			continue
-		}
-		if r.Kind == peers.KindHandover {
-			r.Respond(coordinator.StatusOK)
-			n.handover.Receive(ring.NodeID(from), r.Payload)
-			continue
-		}
-		if r.Kind == peers.KindLineage {
-			n.guard.ServeLineage(r)
-			continue
-		}
-		n.peers.Go(func() { n.serve(r) })
+		n.dispatch(ring.NodeID(from), r)
 	}
 	if start < len(batch) {
 		n.coordinator.ServeBatch(from, batch[start:])
+	}
+}
+
+// dispatch passes on a request that is not served in a batch. It does not block.
+func (n *Node) dispatch(from ring.NodeID, r *transport.Request) {
+	switch {
+	case blocking.Handles(r.Kind):
+		n.waiting.Serve(from, r)
+	case serial.Handles(r.Kind) && serial.IsOrdinary(r.Kind):
+		n.ordered.Serve(r)
+	case serial.Handles(r.Kind):
+		n.serial.Serve(r)
+	case pubsub.Handles(r.Kind):
+		n.channels.Serve(from, r)
+	case feed.KeysHandles(r.Kind):
+		n.feed.Serve(from, r)
+	case feed.MonitorHandles(r.Kind):
+		n.monitor.Serve(from, r)
+	case r.Kind == coordinator.KindBatchLog:
+		n.coordinator.ServeBatchLog(r)
+	case r.Kind == peers.KindHandover:
+		r.Respond(coordinator.StatusOK)
+		n.handover.Receive(from, r.Payload)
+	case r.Kind == peers.KindSlowNodes:
+		n.serveOutliers(r)
+	case r.Kind == peers.KindLineage:
+		n.guard.ServeLineage(r)
+	default:
+		n.peers.Go(func() { n.serve(r) })
 	}
 }

@@ -42,6 +42,8 @@ type NodeStatus struct {
 	State string
 	// Alive is set if this node can reach it.
 	Alive bool
+	// Slow is set while others coordinate its slots because it answers slowly.
+	Slow bool
 	// ClockAhead is how far its clock is ahead if this node refuses it for that reason, and otherwise 0.
 	ClockAhead time.Duration
 	// Slots are the slots that it currently coordinates, as the first live node of their preference lists.

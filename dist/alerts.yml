@@ -71,6 +71,14 @@ groups:
         annotations:
           summary: "A node is refused until its clock is right."
           description: "{{ $labels.instance }}: Synchronize the clocks of all machines: chronyc tracking."
+      - alert: KindredSlowNode
+        expr: 'kindred_members_slow > 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node answers slowly, so others coordinate its slots."
+          description: "{{ $labels.instance }}: kindred status names it. Check its disk, processors and network."
       - alert: KindredHintsGrow
         expr: 'kindred_hints_bytes > 64e6 and deriv(kindred_hints_bytes[30m]) > 0'
         for: 30m

@@ -52,6 +52,9 @@ func (s *Store) SetSync(p SyncPolicy) { s.db.SetSync(p) }
 // Sync blocks until all earlier commits are on disk.
 func (s *Store) Sync() error { return s.db.Sync() }
 
+// DiskWait is disk.Log.Wait, or 0 for a store in memory.
+func (s *Store) DiskWait(needsSync bool) time.Duration { return s.db.DiskWait(needsSync) }
+
 // SyncMark returns the current point in the order of commits.
 func (s *Store) SyncMark() SyncMark { return s.db.SyncMark() }
 

@@ -39,7 +39,7 @@ var layers = []string{
 	"cluster",
 	"cluster/keyspace cluster/region",
 	"cluster/metadata cluster/rebalance cluster/route cluster/serial",
-	"cluster/antientropy cluster/hints cluster/peers cluster/transaction",
+	"cluster/antientropy cluster/hints cluster/outlier cluster/peers cluster/transaction",
 	"cluster/blocking cluster/coordinator cluster/feed cluster/membership",
 	"cluster/journal cluster/pubsub",
 	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/ring " +

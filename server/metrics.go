@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/resp/command"
@@ -193,15 +194,19 @@ func exported() []metric {
 		newMetric("disk_refused_writes_total", "Client and peer writes rejected because the disk was nearly full.",
 			counter,
 			func(n *Node) float64 { return float64(n.store.Stats().DiskRefused) }),
+		newMetric("disk_wait_seconds", "For how long writes have been waiting for the disk; usually 0.", gauge,
+			func(n *Node) float64 { return n.cluster.DiskWait().Seconds() }),
 		newMetric("store_cache_bytes", "Bytes of a disk store's data that are in memory.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().CacheBytes) }),
 		newMetric("members_alive", "Members that this node can reach, itself included.", gauge,
-			func(n *Node) float64 { alive, _ := n.members(); return float64(alive) }),
+			countMembers(func(m cluster.NodeStatus) bool { return m.Alive })),
+		newMetric("members_slow", "Members that coordinate no slots because they answer slowly.", gauge,
+			countMembers(func(m cluster.NodeStatus) bool { return m.Slow })),
 		newMetric("members_refused_for_clock",
 			"Members that this node refuses because their clocks are ahead by more than max-clock-drift.", gauge,
-			func(n *Node) float64 { return float64(n.refusedForClock()) }),
+			countMembers(func(m cluster.NodeStatus) bool { return m.ClockAhead > 0 })),
 		newMetric("members", "Members of the cluster.", gauge,
-			func(n *Node) float64 { _, all := n.members(); return float64(all) }),
+			countMembers(func(cluster.NodeStatus) bool { return true })),
 		newMetric("ready", "1 while /readyz answers 200.", gauge,
 			func(n *Node) float64 {
 				if n.ready(false) == nil {
@@ -222,23 +227,15 @@ func (n *Node) heldKeys() int64 {
 	return max(0, n.store.Keys(held)-n.store.Tombstones(held))
 }
 
-func (n *Node) members() (alive, all int) {
-	for _, m := range n.cluster.Status().Nodes {
-		all++
-		if m.Alive {
-			alive++
+func countMembers(counts func(cluster.NodeStatus) bool) func(*Node) float64 {
+	return func(n *Node) (sum float64) {
+		for _, m := range n.cluster.Status().Nodes {
+			if counts(m) {
+				sum++
+			}
 		}
+		return sum
 	}
-	return alive, all
-}
-
-func (n *Node) refusedForClock() (refused int) {
-	for _, m := range n.cluster.Status().Nodes {
-		if m.ClockAhead > 0 {
-			refused++
-		}
-	}
-	return refused
 }
 
 // lastRound is not in exported because it has a label.

@@ -250,6 +250,7 @@ func (n *Node) apply(c *config.Config) {
 	n.quorums.Store(&coordinator.Settings{
 		Quorum:     ring.Quorum{R: uint8(c.ReadQuorum), W: uint8(c.WriteQuorum)},
 		HedgeDelay: c.HedgeDelay, Timeout: c.RequestTimeout, Unordered: !c.OrderedWrites,
+		SlowThreshold: c.SlowNodeThreshold,
 	})
 	n.applyBound(c)
 	if n.store != nil {

@@ -85,6 +85,7 @@ func DefaultConfig() Config {
 		Nodes: 5,
 		Settings: coordinator.Settings{
 			Quorum: ring.Quorum{R: 2, W: 2}, HedgeDelay: 20 * time.Millisecond, Timeout: 2 * time.Second,
+			SlowThreshold: 20 * time.Millisecond,
 		},
 		Replicas:    3,
 		Sync:        engine.SyncEverySecond,

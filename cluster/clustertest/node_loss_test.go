@@ -116,3 +116,28 @@ func TestLatePageOfAFlushDeletesNothing(t *testing.T) {
 		})
 	}
 }
+
+// With one node of three down, a write has to wait for a coordinator that pauses.
+func TestWritesOutlastAPauseWhileANodeIsDown(t *testing.T) {
+	for point := range StallPoints {
+		for _, pause := range []time.Duration{150 * time.Millisecond, 900 * time.Millisecond} {
+			t.Run(fmt.Sprint(point, "/", pause), func(t *testing.T) {
+				onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+					nodes := c.preferred("k")
+					c.Crash(nodes[2])
+					for passes := range 6 {
+						time.Sleep(4 * time.Second)
+						c.StallAt(nodes[0], point, passes%2, pause)
+						began := time.Now()
+						c.wantWords(t, nodes[1], "SET k "+itoa(passes)+";GET k", "OK", itoa(passes))
+						if took := time.Since(began); took > pause+50*time.Millisecond {
+							t.Errorf("the commands take %s", took)
+						}
+					}
+					c.Unstall(nodes[0])
+					time.Sleep(pause)
+				})
+			})
+		}
+	}
+}

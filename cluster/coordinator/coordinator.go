@@ -71,6 +71,8 @@ type Settings struct {
 	// HedgeDelay is how long a read waits for a replica of unknown latency before it also asks the next. See
 	// HedgeAfter.
 	HedgeDelay time.Duration
+	// SlowThreshold is the latency up to which no node is bypassed as slow; 0 means never.
+	SlowThreshold time.Duration
 	// Timeout is how long a command may take. Messages that were in flight for longer are refused.
 	Timeout time.Duration
 	// Unordered turns ordered writes off, so that this package runs all commands on ordinary keys.
@@ -92,6 +94,8 @@ type Options struct {
 	Incomplete func() bool
 	// Coordinates, if set, reports whether this node coordinates a slot, as far as it knows.
 	Coordinates func(object.Slot) bool
+	// Slow, if set, reports whether a node, possibly this one, is bypassed as slow.
+	Slow func(ring.NodeID) bool
 	// Agree, if set, exchanges member records with a peer. It must not block; done is called once, from any goroutine,
 	// with whether both now have the same ring.
 	Agree func(peer ring.NodeID, done func(same bool))
@@ -162,6 +166,9 @@ func New(o Options) *Coordinator {
 	}
 	if c.Coordinates == nil {
 		c.Coordinates = func(object.Slot) bool { return true }
+	}
+	if c.Slow == nil {
+		c.Slow = func(ring.NodeID) bool { return false }
 	}
 	if c.Votes == nil {
 		c.Votes = noVotes{}
@@ -272,7 +279,7 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, 
 	if txn != nil {
 		b.beginTxn(commands, txn)
 	}
-	b.maybeStale = c.mayBeStale()
+	b.maybeStale = c.Slow(c.Self) || c.mayBeStale()
 	reads := false
 	for i, command := range commands {
 		o := &b.ops[i]
@@ -333,7 +340,7 @@ const (
 	staleAfterPartition = 10 * time.Second
 )
 
-// PeersChanged is called when a peer connects or is lost.
+// PeersChanged is called when a peer connects or is lost, and before a node starts or stops being slow.
 func (c *Coordinator) PeersChanged() { c.markStale(staleAfterPartition) }
 
 func (c *Coordinator) mayBeStale() bool {

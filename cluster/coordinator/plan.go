@@ -165,6 +165,21 @@ type peerState struct {
 	id           ring.NodeID
 	up           bool
 	unresponsive bool
+	slow         bool
+}
+
+// readPasses is the number of passes in which a read tries the primaries.
+const readPasses = 3
+
+// readPass returns the pass in which the peer is tried. A suspicion often ends within a millisecond, so slow is worse.
+func (p peerState) readPass() int {
+	switch {
+	case p.slow:
+		return 2
+	case p.unresponsive:
+		return 1
+	}
+	return 0
 }
 
 // reachable counts the nodes that can take part, this one included.
@@ -188,7 +203,7 @@ func (b *batch) peer(id ring.NodeID) peerState {
 		}
 	}
 	up, silence := b.c.Peers.Reach(string(id))
-	b.up = append(b.up, peerState{id, up, silence > 0})
+	b.up = append(b.up, peerState{id, up, silence > 0, b.c.Slow(id)})
 	return b.up[len(b.up)-1]
 }
 

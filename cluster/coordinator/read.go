@@ -334,27 +334,26 @@ func (o *op) noteReadError(err error) {
 	}
 }
 
-// candidate returns the i-th node to read from: responsive primaries first, then unresponsive ones, then fallbacks. ok
-// is false if the position must be skipped: it is this node, is unreachable, or belongs to the other pass over the
-// primaries.
+// candidate returns the i-th node to read from: the primaries by readPass, then fallbacks. ok is false if the position
+// must be skipped: it is this node, is unreachable, or belongs to another pass.
 func (o *op) candidate(i int) (id ring.NodeID, fallback, ok bool) {
 	n := len(o.primaries)
-	if i < 2*n {
+	if i < readPasses*n {
 		id = o.primaries[i%n]
 	} else {
-		id, fallback = o.fallbacks[i-2*n], true
+		id, fallback = o.fallbacks[i-readPasses*n], true
 	}
 	if id == o.b.c.Self || (o.command.isRetry() && !slices.Contains(o.command.promised, id)) {
 		return id, fallback, false // without a promise it may return the changes of a superseded attempt
 	}
 	peer := o.b.peer(id)
-	return id, fallback, peer.up && (fallback || peer.unresponsive == (i >= n))
+	return id, fallback, peer.up && (fallback || peer.readPass() == i/n)
 }
 
 // hasCandidates reports whether more nodes may be left to read from. At most N fallbacks are tried.
 func (o *op) hasCandidates() bool {
 	n := len(o.primaries)
-	return o.read.next < 2*n || (o.read.next < 2*n+len(o.fallbacks) && o.read.asked < n)
+	return o.read.next < readPasses*n || (o.read.next < readPasses*n+len(o.fallbacks) && o.read.asked < n)
 }
 
 // keepsHints reports whether this node keeps hints of all keys of a command.

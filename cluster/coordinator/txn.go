@@ -192,6 +192,9 @@ func (b *batch) writeBatchLog() {
 	if m.size() > maxBatchLogEntry {
 		logNodes = nil
 	}
+	if len(logNodes) > 0 && b.c.Slow(logNodes[0]) {
+		slices.Reverse(logNodes)
+	}
 	b.writeBatchLogTo(logNodes, id, m)
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -33,22 +34,35 @@ func (p *Peers) PrimaryOf(table *ring.Table, slot object.Slot, tried []ring.Node
 
 // SetCoordinating records whether a node coordinates the slots of which it is the first primary.
 func (p *Peers) SetCoordinating(id ring.NodeID, coordinates bool) {
+	p.mark(&p.coordinating, id, coordinates)
+}
+
+// SetSlow records whether a node, possibly this one, is bypassed as slow.
+func (p *Peers) SetSlow(id ring.NodeID, slow bool) {
+	p.mark(&p.slow, id, slow)
+	p.generation.Add(1)
+}
+
+func (p *Peers) mark(set *atomic.Pointer[map[ring.NodeID]bool], id ring.NodeID, member bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	coordinating := maps.Clone(*p.coordinating.Load())
-	if coordinates {
-		coordinating[id] = true
+	next := maps.Clone(*set.Load())
+	if member {
+		next[id] = true
 	} else {
-		delete(coordinating, id)
+		delete(next, id)
 	}
-	p.coordinating.Store(&coordinating)
+	set.Store(&next)
 }
+
+// IsSlow reports whether a node is bypassed as slow.
+func (p *Peers) IsSlow(id ring.NodeID) bool { return (*p.slow.Load())[id] }
 
 // IsCoordinating reports whether a node coordinates the slots of which it is the first primary.
 func (p *Peers) IsCoordinating(id ring.NodeID) bool { return (*p.coordinating.Load())[id] }
 
-// FirstOf returns the first of the nodes that is reachable and not in tried. Nodes that do not coordinate yet, or that
-// have been unresponsive for too long (see silenceLimit), are chosen last. Bootstrapping nodes are skipped.
+// FirstOf returns the first of the nodes that is reachable and not in tried. Nodes that do not coordinate yet, are
+// slow, or have been unresponsive for too long (see silenceLimit), are chosen last. Bootstrapping nodes are skipped.
 func (p *Peers) FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) (first ring.NodeID) {
 	bootstrapping, coordinating := *p.bootstrapping.Load(), *p.coordinating.Load()
 	for _, id := range nodes {
@@ -62,7 +76,7 @@ func (p *Peers) FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) (f
 		if !up {
 			continue
 		}
-		if (coordinating[id] || mutant.CoordinatesAtOnce) &&
+		if (coordinating[id] || mutant.CoordinatesAtOnce) && !p.IsSlow(id) &&
 			(silence == 0 || silence <= p.silenceLimit(id, maxSilence)) {
 			return id
 		}

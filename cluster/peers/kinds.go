@@ -52,4 +52,6 @@ const (
 	KindRegion uint8 = 91
 	// KindEvict asks a coordinator to evict from some slots, and whether it could. Since protocol version 25.
 	KindEvict uint8 = 92
+	// KindSlowNodes carries the requests of package outlier. Since protocol version 28.
+	KindSlowNodes uint8 = 93
 )

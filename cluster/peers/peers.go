@@ -59,7 +59,7 @@ type Peers struct {
 	// allV20 caches AllSpeakV20. It is updated when a peer connects or disconnects.
 	allV20 atomic.Bool
 
-	// table is the ring built from the member records. It is copy-on-write, like the three maps below.
+	// table is the ring built from the member records. It is copy-on-write, like the four maps below.
 	table atomic.Pointer[ring.Table]
 	// removed holds the nodes that have been removed from the cluster.
 	removed atomic.Pointer[map[ring.NodeID]bool]
@@ -68,7 +68,9 @@ type Peers struct {
 	// coordinating holds the nodes that coordinate the slots of which they are first primary. See the handover in
 	// package route.
 	coordinating atomic.Pointer[map[ring.NodeID]bool]
-	// generation changes whenever the table does, or a peer connects or disconnects.
+	// slow holds the nodes that all have agreed to bypass. See package outlier.
+	slow atomic.Pointer[map[ring.NodeID]bool]
+	// generation changes whenever table or slow does, or a peer connects or disconnects.
 	generation atomic.Uint64
 
 	mu       sync.Mutex // guards the five below
@@ -91,6 +93,7 @@ func New(o Options, self membership.Record) *Peers {
 	p.needsBootstrap.Store(o.NeedsBootstrap)
 	p.backlog.Store(o.Backlog)
 	p.coordinating.Store(&map[ring.NodeID]bool{})
+	p.slow.Store(&map[ring.NodeID]bool{})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.Changed([]membership.Record{self})
 	return p

@@ -30,3 +30,8 @@ func (p *Peers) CheckUnresponsive(id ring.NodeID, checks int) bool {
 	}
 	return p.IsUnresponsive(id)
 }
+
+// IsHealthy reports whether a node, possibly this one, can be expected to answer promptly.
+func (p *Peers) IsHealthy(id ring.NodeID) bool {
+	return p.IsReachable(id) && !p.IsSlow(id) && !p.IsUnresponsive(id)
+}

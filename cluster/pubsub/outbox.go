@@ -45,7 +45,8 @@ func (p *peer) post(m *publication) {
 	l := queuedMessage{m.record, m}
 	b.mu.Lock()
 	lost := b.bytes > 0 && b.bytes+len(l.record) > maxQueued
-	waits := !lost && (b.failed.IsZero() || p.s.o.Now().Sub(b.failed) >= lease)
+	slow := p.s.o.Slow != nil && p.s.o.Slow(p.id)
+	waits := !lost && !slow && (b.failed.IsZero() || p.s.o.Now().Sub(b.failed) >= lease)
 	if !waits {
 		l.pub = nil
 	}

@@ -34,6 +34,8 @@ type Options struct {
 	Begin, End func()
 	// Call sends a request to another node, as transport.CallParts does.
 	Call func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply))
+	// Slow, if set, reports whether not to wait for a node's receiver count at all.
+	Slow func(id ring.NodeID) bool
 	// Timeout returns how long to wait for a node's receiver count.
 	Timeout func(id ring.NodeID) time.Duration
 	// Self is this node. KnowsForeign reports whether another node's version understands Message.Foreign.

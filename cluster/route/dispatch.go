@@ -34,15 +34,16 @@ type dispatch struct {
 	maxSilence time.Duration // from Router.MaxSilence
 	phase      uint32        // from coordinator.InFlight
 
-	mu         sync.Mutex // guards the fields below, and the commands of unsettled items
-	items      []routed
-	all        []*routed     // pointers to items
-	attempts   []*attempt    // in the order of their creation
-	open       int           // items without an outcome
-	extended   bool          // the delay was extended once for large commands
-	sendingFor time.Duration // how long sending them took
-	delay      time.Duration
-	begun      time.Time // zero if the timer is not used
+	mu               sync.Mutex // guards the fields below, and the commands of unsettled items
+	items            []routed
+	all              []*routed     // pointers to items
+	attempts         []*attempt    // in the order of their creation
+	open             int           // items without an outcome
+	needsCoordinator bool          // see isReplaceable
+	extended         bool          // the delay was extended once for large commands
+	sendingFor       time.Duration // how long sending them took
+	delay            time.Duration
+	begun            time.Time // zero if the timer is not used
 }
 
 const (
@@ -105,6 +106,7 @@ func (g *dispatch) start(table *ring.Table) bool {
 	g.delay = g.hedgeDelay(attempts)
 	if hedged && g.delay > 0 {
 		g.begun = time.Now()
+		g.needsCoordinator = slices.ContainsFunc(attempts, func(a *attempt) bool { return !g.isReplaceable(table, a) })
 		for _, a := range attempts {
 			g.assignIDs(table, a)
 			a.within = g.beginWithin(a.commands)
@@ -139,7 +141,36 @@ func (g *dispatch) hedgeDelay(attempts []*attempt) (delay time.Duration) {
 // or of the configured hedge delay, whichever is longer. A process on a busy machine can stall for one or two hedge
 // delays by itself. mu must be held.
 func (g *dispatch) writeFailoverDelay() time.Duration {
-	return peers.WriteHedgeFactor * max(g.delay, g.router.peers.Settings().HedgeDelay)
+	settings := g.router.peers.Settings()
+	delay := peers.WriteHedgeFactor * max(g.delay, settings.HedgeDelay)
+	if g.needsCoordinator {
+		return max(delay, settings.Timeout)
+	}
+	return delay
+}
+
+// isReplaceable reports whether the first write of an attempt has a quorum of healthy nodes besides its coordinator.
+// Otherwise a second attempt would wait for that node too, and could only supersede the first.
+func (g *dispatch) isReplaceable(table *ring.Table, a *attempt) bool {
+	view, first := g.router.peers, slices.IndexFunc(a.commands, writes)
+	if first < 0 || a.peer == view.Self {
+		return true
+	}
+	c := a.commands[first]
+	stores := [2][]ring.NodeID{table.Primaries(c.Slot)}
+	quorum := c.Quorum.Or(view.Settings().Quorum).Within(len(stores[0]))
+	if quorum.Strict < ring.Strict {
+		stores[1] = table.Fallbacks(c.Slot)
+	}
+	missing := quorum.W
+	for _, nodes := range stores {
+		for i := 0; i < len(nodes) && missing > 0; i++ {
+			if id := nodes[i]; id != a.peer && view.IsHealthy(id) {
+				missing--
+			}
+		}
+	}
+	return missing == 0
 }
 
 // beginWithin returns the time within which a coordinator must start writes that may fail over. It returns 0, for no

@@ -15,7 +15,8 @@ import (
 //
 //  1. A node that connects to a peer queries whether the peer is active, and routes around it until it responds.
 //  2. A node that has just started responds to all peers at once, when all have queried. It is active from then on.
-//  3. A node that receives the response, or loses a peer, notifies the others once its earlier writes have drained.
+//  3. A node that receives the response, loses a peer, or learns that one is slow or has recovered, notifies the others
+//     once its earlier writes have drained.
 //  4. Until all have drained, the new coordinator runs no read-modify-write command. See Coordinator.TakeOver.
 
 const (
@@ -133,6 +134,23 @@ func (s *Handover) Down(id ring.NodeID) {
 	for of := range s.pending {
 		s.markDrained(of, id)
 	}
+	drained := s.beginMove(id)
+	s.mu.Unlock()
+	s.options.Txns(drained)
+}
+
+// Move is called when a connected node, possibly this one, starts or stops being bypassed. reroute makes that change.
+func (s *Handover) Move(id ring.NodeID, reroute func()) {
+	s.mu.Lock()
+	drained := s.beginMove(id)
+	s.mu.Unlock()
+	s.options.Writes(drained)
+	reroute()
+}
+
+// beginMove starts a takeover that all nodes begin on their own. It returns what to call, without mu, when this node
+// has drained. mu must be held.
+func (s *Handover) beginMove(id ring.NodeID) (drained func()) {
 	var peers []ring.NodeID
 	for peer := range s.up {
 		if s.options.Supports(peer) {
@@ -144,13 +162,12 @@ func (s *Handover) Down(id ring.NodeID) {
 		s.markDrained(id, peer)
 	}
 	delete(s.early, id)
-	s.mu.Unlock()
-	s.options.Txns(func() {
+	return func() {
 		for _, peer := range peers {
 			s.sendDrained(peer, id)
 		}
 		s.selfDrained(id)
-	})
+	}
 }
 
 // selfDrained records that this node has drained for the node of.
@@ -202,7 +219,8 @@ func (s *Handover) Receive(from ring.NodeID, message []byte) {
 func (s *Handover) onDrained(from, of ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.up[of] != nil && !slices.Contains(s.early[of], from) {
+	awaited := s.pending[of] != nil && s.pending[of].by[from]
+	if !awaited && s.up[of] != nil && !slices.Contains(s.early[of], from) {
 		s.early[of] = append(s.early[of], from)
 	}
 	s.markDrained(of, from)

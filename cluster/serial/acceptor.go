@@ -116,6 +116,9 @@ func (s *Service) syncVotes() {
 	}
 }
 
+// AwaitsSync reports whether votes are waiting for the disk.
+func (s *Service) AwaitsSync() bool { return s.unsynced.busy() }
+
 func (s *Service) sendVote(p *pendingVote) {
 	defer s.leave()
 	for _, slot := range p.compare {
@@ -126,11 +129,11 @@ func (s *Service) sendVote(p *pendingVote) {
 }
 
 // incumbent returns the active leader that a challenger should leave in place, or "": one that precedes it in the
-// preference list or, if this node cannot call the challenger, any. Without this rule, two primaries that cannot reach
+// preference list or, if the challenger is slow or silent, any. Without this rule, two primaries that cannot reach
 // each other would keep deposing each other.
 func (s *Service) incumbent(g *group, challenger ring.NodeID) ring.NodeID {
 	preferred, active := g.Primaries[:max(0, slices.Index(g.Primaries, challenger))], silentTicks*s.tick()
-	if !s.responsive(challenger) {
+	if !s.fit(challenger) {
 		preferred, active = g.Primaries, s.timeout()/4
 	}
 	if len(preferred) == 0 {
@@ -138,7 +141,7 @@ func (s *Service) incumbent(g *group, challenger ring.NodeID) ring.NodeID {
 	}
 	r, heard := s.registers.get(g.Slots[0])
 	leader := g.view.nodes[r.promised.store]
-	if !slices.Contains(preferred, leader) || time.Since(heard) >= active || !s.responsive(leader) {
+	if !slices.Contains(preferred, leader) || time.Since(heard) >= active || !s.fit(leader) {
 		return ""
 	}
 	return leader

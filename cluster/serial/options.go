@@ -76,6 +76,7 @@ type Peers interface {
 
 	// Failure detection, which may be wrong.
 	FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) ring.NodeID
+	IsSlow(ring.NodeID) bool
 	IsBootstrapping(ring.NodeID) bool
 	Reach(id string) (up bool, silence time.Duration)
 	Late(id string) time.Duration

@@ -56,6 +56,9 @@ func (s *Service) responsive(id ring.NodeID) bool {
 	return id == s.Self || (up && (silence == 0 || silence < s.maxSilence(id)))
 }
 
+// fit reports whether a node should lead.
+func (s *Service) fit(id ring.NodeID) bool { return s.responsive(id) && !s.Peers.IsSlow(id) }
+
 func (s *Service) connected(id ring.NodeID) bool {
 	up, _ := s.Peers.Reach(string(id))
 	return up || id == s.Self

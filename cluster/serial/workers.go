@@ -107,6 +107,13 @@ func (m *mailbox[T]) take(used []T) (items []T) {
 	return items
 }
 
+// busy reports whether the consumer runs.
+func (m *mailbox[T]) busy() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.active
+}
+
 func (m *mailbox[T]) empty() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

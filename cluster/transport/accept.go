@@ -37,9 +37,10 @@ func (t *Transport) accept() {
 // handshake between live nodes is quick, so the oldest is the least likely to complete, and an unauthenticated client
 // that opens many idle connections cannot lock peers out.
 func (t *Transport) admit(conn net.Conn) {
+	offline := t.options.Offline()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
+	if t.closed || offline {
 		conn.Close()
 		return
 	}

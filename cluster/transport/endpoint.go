@@ -253,6 +253,9 @@ func (w *endpoint) startHeartbeats() {
 // onHeartbeat runs once per period. It counts periods rather than comparing times, so that a pause of this process is
 // not mistaken for an unresponsive peer.
 func (w *endpoint) onHeartbeat() {
+	if w.transport.options.Offline() {
+		w.close(errOffline)
+	}
 	w.mu.Lock()
 	received := w.received.Swap(false)
 	if received || w.serving.Load() {

@@ -31,6 +31,7 @@ var (
 
 // Why a connection ended, for the log.
 var (
+	errOffline     = errors.New("this node is offline")
 	errNoHeartbeat = errors.New("no heartbeat from the peer")
 	errSlowReader  = errors.New("the peer does not read its replies")
 	errRefused     = errors.New("the node was removed from the cluster")

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionKeyspace
+	maxVersion       = VersionSlowNodes
 )
 
 const (
@@ -51,6 +51,8 @@ const (
 	VersionReadDigest uint8 = 26
 	// VersionKeyspace divides a flush into pages, each with a lease, and counts several databases at once.
 	VersionKeyspace uint8 = 27
+	// VersionSlowNodes lets nodes agree to bypass a slow one.
+	VersionSlowNodes uint8 = 28
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

@@ -57,6 +57,9 @@ type Options struct {
 	Waits func(kind uint8) bool
 	// ProbeKind is a kind of request that the handler responds to at once.
 	ProbeKind uint8
+	// Offline reports whether this node cannot work. It then closes its connections at the next heartbeat, and makes no
+	// new ones. It must not block. Default: never.
+	Offline func() bool
 	// Logger gets refusals, losses and recoveries. Default: discarded.
 	Logger *slog.Logger
 	// Refuses reports whether to refuse an authenticated node. SetPeers closes such a node's incoming connection. It
@@ -147,6 +150,9 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.MaxLongBytes, 1<<30)
 	setDefault(&o.MaxAssembly, 1<<30)
 	setDefault(&o.MaxCalls, 1<<17)
+	if o.Offline == nil {
+		o.Offline = func() bool { return false }
+	}
 	setDefault(&o.MaxHandshakes, 64)
 	setDefault(&o.RequestTimeout, 2*time.Second)
 	setDefault(&o.DialTimeout, time.Second)

@@ -81,6 +81,9 @@ func (p *peer) waitRetry(pause time.Duration) (kicked bool) {
 // connect dials and authenticates.
 func (p *peer) connect() (*outgoing, error) {
 	options := &p.transport.options
+	if options.Offline() {
+		return nil, errOffline
+	}
 	ctx, cancel := context.WithTimeout(p.ctx, options.DialTimeout)
 	conn, err := options.Network.Dial(ctx, *p.address.Load())
 	cancel()

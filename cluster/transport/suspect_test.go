@@ -129,3 +129,21 @@ func TestLateExceedsNearlyAllLatencies(t *testing.T) {
 		}
 	})
 }
+
+func TestOfflineNodeDisconnects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var offline atomic.Bool
+		a, b := connected(t, memnet.New(), nil, func(o *transport.Options) { o.Offline = offline.Load })
+		b.SetPeers([]transport.Peer{peerOf("a")})
+		for _, up := range []bool{false, true} {
+			offline.Store(!up)
+			time.Sleep(time.Minute)
+			for range 100 {
+				time.Sleep(100 * time.Millisecond)
+				if a.Up("b") != up || b.Up("a") != up {
+					t.Fatalf("connected: %t and %t, want %t", a.Up("b"), b.Up("a"), up)
+				}
+			}
+		}
+	})
+}

@@ -46,6 +46,7 @@ type Log struct {
 
 	fileBytes, lastSync  atomic.Int64 // lastSync is in Unix milliseconds
 	stalls, longestFlush atomic.Uint64
+	writing, syncing     stopwatch
 }
 
 // Append copies an entry to the end of the log, and returns the position after it. It neither does nor waits for I/O.
@@ -108,7 +109,9 @@ func (l *Log) writeFrame(frame []byte) error {
 	s := l.active()
 	l.recorded = l.Synced()
 	sealFrame(frame, s.salt, Position(l.written.Load()), l.recorded)
+	l.writing.start()
 	_, err := s.file.Write(frame)
+	l.writing.stop()
 	if err = l.disk.outcome(err); err != nil {
 		return err
 	}

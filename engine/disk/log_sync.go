@@ -63,7 +63,9 @@ func (l *Log) syncLocked() error {
 		if s.file == nil {
 			continue
 		}
+		l.syncing.start()
 		err := s.file.SyncData()
+		l.syncing.stop()
 		if err == nil && i < len(segments)-1 {
 			err = s.close()
 		}

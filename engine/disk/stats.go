@@ -1,6 +1,9 @@
 package disk
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // stallThreshold is the duration above which a flush without a sync counts as a stall.
 const stallThreshold = 20 * time.Millisecond
@@ -56,4 +59,31 @@ func (l *Log) noteFlush(took time.Duration) {
 		l.stalls.Add(1)
 	}
 	raise(&l.longestFlush, uint64(took))
+}
+
+// backgroundSync is how long a sync may take if no write waits for it.
+const backgroundSync = 2 * time.Second
+
+// Wait returns for how long the write or sync in progress has been keeping writers waiting, or has been overdue.
+// needsSync says that they wait for syncs under any policy.
+func (l *Log) Wait(needsSync bool) time.Duration {
+	if needsSync || l.SyncsEach() {
+		return max(l.writing.elapsed(), l.syncing.elapsed())
+	}
+	return max(l.writing.elapsed(), l.syncing.elapsed()-backgroundSync)
+}
+
+// stopwatch times one operation at a time, for other goroutines.
+type stopwatch struct{ began atomic.Int64 } // since processStart; 0 while stopped
+
+var processStart = time.Now()
+
+func (s *stopwatch) start() { s.began.Store(int64(time.Since(processStart))) }
+func (s *stopwatch) stop()  { s.began.Store(0) }
+
+func (s *stopwatch) elapsed() time.Duration {
+	if began := s.began.Load(); began != 0 {
+		return time.Since(processStart) - time.Duration(began)
+	}
+	return 0
 }

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/kindredkv/kindred/engine/disk"
 )
@@ -158,6 +159,14 @@ func (db *DB) SetSync(p disk.SyncPolicy) {
 	if db.log != nil {
 		db.log.SetSync(p)
 	}
+}
+
+// DiskWait is disk.Log.Wait, or 0 without a log.
+func (db *DB) DiskWait(needsSync bool) time.Duration {
+	if db.log == nil {
+		return 0
+	}
+	return db.log.Wait(needsSync)
 }
 
 // SyncsEach reports whether Flush waits for the disk.

@@ -394,13 +394,21 @@ func (w *infoWriter) keyspace(scope keyspace.Scope) {
 	}
 }
 
+func infoMembers(w *infoWriter, members []cluster.NodeStatus) {
+	alive, slow, ahead := 0, 0, 0
+	for i := range members {
+		alive += flag(members[i].Alive)
+		slow += flag(members[i].Slow)
+		ahead += flag(members[i].ClockAhead > 0)
+	}
+	w.field("members_known", len(members))
+	w.field("members_alive", alive)
+	w.field("members_slow", slow)
+	w.field("members_refused_for_clock", ahead)
+}
+
 func infoKindred(w *infoWriter) {
 	s, settings := w.h.Cluster.Status(), w.r.Settings()
-	alive, ahead := 0, 0
-	for i := range s.Nodes {
-		alive += flag(s.Nodes[i].Alive)
-		ahead += flag(s.Nodes[i].ClockAhead > 0)
-	}
 	var self cluster.NodeStatus
 	if len(s.Nodes) > 0 {
 		self = s.Nodes[s.Self]
@@ -414,9 +422,7 @@ func infoKindred(w *infoWriter) {
 	w.field("node_state", self.State)
 	w.field("zone", self.Zone)
 	w.field("weight", self.Weight)
-	w.field("members_known", len(s.Nodes))
-	w.field("members_alive", alive)
-	w.field("members_refused_for_clock", ahead)
+	infoMembers(w, s.Nodes)
 	w.field("replicas", settings.Replicas)
 	w.field("read_quorum", settings.ReadQuorum)
 	w.field("write_quorum", settings.WriteQuorum)

@@ -73,7 +73,7 @@ func ringLookup(r *command.Request) {
 }
 
 // RING NODES → [{id, self, host, port, cluster-port, peer-port, http-port, weight, replicates, coordinates, zone,
-// state, alive, clock-ahead, version, store} ...]
+// state, alive, clock-ahead, version, store, slow} ...]
 //
 // clock-ahead is the node's clock skew in milliseconds if it is rejected for that, and otherwise 0. store is the id in
 // the dots of the node's writes, as 16 hexadecimal digits.
@@ -87,7 +87,7 @@ func ringNodes(r *command.Request) {
 		for _, slots := range n.Slots {
 			coordinates += int(slots.Last-slots.First) + 1
 		}
-		w.Map(16)
+		w.Map(17)
 		w.BulkString("id")
 		w.BulkString(n.ID)
 		w.BulkString("self")
@@ -117,6 +117,8 @@ func ringNodes(r *command.Request) {
 		w.BulkString(n.Version)
 		w.BulkString("store")
 		w.BulkString(fmt.Sprintf("%016x", uint64(n.Store)))
+		w.BulkString("slow")
+		w.Bool(n.Slow)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 
 // Any node serves any key, so the master announced to Sentinel clients is only an address to connect to. It needs no
 // election, and it is harmless if nodes briefly disagree. Each names the reachable member with the longest uptime: all
-// agree on that, and a node that restarts does not draw the clients back.
+// agree on that, and a node that restarts does not draw the clients back. A slow node comes last.
 
 // instance is a node as described to Sentinel clients.
 type instance struct {
@@ -32,9 +32,12 @@ func instanceOf(h *command.Handler, n *cluster.NodeStatus) *instance {
 // Clients then have to ask another.
 func sentinelMaster(h *command.Handler, s *cluster.Status) (master *instance, up bool) {
 	started := func(n *instance) int64 { return cmp.Or(n.Started, math.MaxInt64) }
+	precedes := func(a, b *instance) bool {
+		return cmp.Or(flag(a.Slow)-flag(b.Slow), cmp.Compare(started(a), started(b))) < 0
+	}
 	for i := range s.Nodes {
 		n := instanceOf(h, &s.Nodes[i])
-		if n.Alive && n.State == "member" && n.Port != 0 && (master == nil || started(n) < started(master)) {
+		if n.Alive && n.State == "member" && n.Port != 0 && (master == nil || precedes(n, master)) {
 			master = n
 		}
 	}

@@ -32,6 +32,7 @@ type statusNode struct {
 	Self        bool        `json:"self"`
 	State       string      `json:"state"`
 	Alive       bool        `json:"alive"`
+	Slow        bool        `json:"slow"`
 	Zone        string      `json:"zone"`
 	Weight      int         `json:"weight"`
 	Share       float64     `json:"share"`
@@ -86,7 +87,7 @@ func (c *StatusCommand) Run(out io.Writer) error {
 			result.Alive++
 		}
 		result.Nodes[i] = statusNode{
-			ID: m.ID, Address: m.address(), Self: m.Self, State: m.State, Alive: m.Alive,
+			ID: m.ID, Address: m.address(), Self: m.Self, State: m.State, Alive: m.Alive, Slow: m.Slow,
 			Zone: m.Zone, Weight: m.Weight,
 			Share: share, Replicates: m.Replicates, Coordinates: m.Coordinates, Version: m.Version,
 		}
@@ -174,6 +175,10 @@ func (a *statusResult) write(out io.Writer) error {
 			_, err = fmt.Fprintf(out,
 				"The disk of %s is nearly full, with %s left: it rejects writes that add data, but accepts deletes.\n",
 				short(n.ID), size(n.Load.DiskFreeBytes))
+		}
+		if err == nil && n.Slow {
+			_, err = fmt.Fprintf(out,
+				"%s is slow, so others coordinate its slots. Check its disk, processors and network.\n", short(n.ID))
 		}
 		if err != nil {
 			return err

@@ -66,6 +66,8 @@ type Config struct {
 	OrderedWrites bool
 	// HedgeDelay is how long to wait for a replica before sending a hedged request. Less than RequestTimeout.
 	HedgeDelay time.Duration
+	// SlowNodeThreshold is the latency up to which no node is bypassed as slow; 0 means never.
+	SlowNodeThreshold time.Duration
 	// RequestTimeout is how long a command may wait for its quorum.
 	RequestTimeout time.Duration
 	// MaxClockDrift is how far a node's clock may be ahead of the majority's.

@@ -74,6 +74,10 @@ func ownRows() []Directive {
 			"How long a read waits for a replica before it sends a hedged request to another. The delay adapts to "+
 				"that replica's latency, between a tenth of and ten times this value. A write waits at least five "+
 				"times as long. Must be less than request-timeout.")),
+		mutable(row("slow-node-threshold", "20ms", duration(0, time.Minute),
+			func(c *Config) *time.Duration { return &c.SlowNodeThreshold },
+			"A node that for seconds takes longer than this to answer, and four times as long as the others, "+
+				"coordinates no slots until it recovers. 0: this node reports no other as slow.")),
 		mutable(row("request-timeout", "2s", duration(time.Millisecond, time.Hour),
 			func(c *Config) *time.Duration { return &c.RequestTimeout },
 			"How long a command may wait for its quorum before it fails with NOQUORUM.")),

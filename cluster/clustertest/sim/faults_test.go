@@ -215,12 +215,7 @@ var allFaults = []*fault{
 		weight: 2, victims: someNodes, text: nodesFor(
 			"the links of nodes %v stop one by one and come back in another order, within %s"), run: swizzle,
 	},
-	{
-		weight: 2, victims: someNodes,
-		text: describe("what nodes %v send takes %s, for %s",
-			func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
-		run: slow,
-	},
+	slowLinks,
 	{
 		weight: 2, victims: someNodes,
 		text: describe("links of nodes %v have random delays of up to %s for %s",
@@ -355,6 +350,13 @@ func swizzle(w *harness, e event) {
 		w.links(e.nodes[i:i+1], w.c.Net.HealBoth)
 		time.Sleep(pause)
 	}
+}
+
+var slowLinks = &fault{
+	weight: 2, victims: someNodes,
+	text: describe("what nodes %v send takes %s, for %s",
+		func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
+	run: slow,
 }
 
 func slow(w *harness, e event) {

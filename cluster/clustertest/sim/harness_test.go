@@ -114,7 +114,8 @@ func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	config.Backlog, config.LongBytes, config.SerialKeys = p.backlog, p.long, p.serialKeys
 	config.AssumeDevice = onDevice(p.seed)
 	config.Settings = coordinator.Settings{
-		Quorum: ring.Quorum{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,
+		SlowThreshold: 10 * time.Millisecond,
+		Quorum:        ring.Quorum{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,
 		Unordered: p.unordered,
 	}
 	for i := range p.all() {

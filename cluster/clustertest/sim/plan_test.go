@@ -165,6 +165,10 @@ func (p *plan) drawEvents(rng *rand.Rand, size sizes) {
 			p.events = append(p.events, e)
 		}
 	}
+	if size.wide && p.seed%3 == 2 { // long enough for the node to lose its slots, and often to get them back
+		p.events = append(p.events,
+			event{fault: slowLinks, nodes: []int{0}, delay: 25 * time.Millisecond, lasts: p.safety / 2})
+	}
 	slices.SortStableFunc(p.events, func(a, b event) int { return int(a.at - b.at) })
 }
 

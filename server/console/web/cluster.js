@@ -18,6 +18,7 @@ import { histograms, percentile, since, sum } from "./latency.js";
  * @property {boolean} alive
  * @property {number} replicates slots
  * @property {number} coordinates slots
+ * @property {boolean} slow
  * @property {number} clockAhead milliseconds
  * @property {string} version
  * @property {string} store the store id in its writes
@@ -205,6 +206,7 @@ function memberOf(n) {
     alive: n.alive === 1,
     replicates: n.replicates,
     coordinates: n.coordinates,
+    slow: n.slow === 1,
     clockAhead: n["clock-ahead"],
     version: n.version,
     store: n.store,

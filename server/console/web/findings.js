@@ -80,6 +80,14 @@ export function findings(c) {
         todo: "Correct its clock.",
       });
     }
+    if (m.slow) {
+      out.push({
+        level: "warn",
+        what: `${m.address} is slow`,
+        means: "Other nodes coordinate its slots until it recovers. Its own clients still wait for it.",
+        todo: "Check its disk, processors and network.",
+      });
+    }
     if (m.alive && /version is older/.test(m.error)) {
       out.push({
         level: "note",

@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/outlier"
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
+)
+
+func (n *Node) newOutliers() *outlier.Detector {
+	return outlier.New(outlier.Options{
+		Self: n.peers.Self, Connected: n.peers.IsReachable, Changed: n.setSlow, Logger: n.logger,
+		Members: func() (members []ring.NodeID) {
+			for _, node := range n.peers.Ring().Nodes() {
+				if !node.Gone() {
+					members = append(members, node.ID)
+				}
+			}
+			return members
+		},
+		Threshold: func() time.Duration {
+			if !n.peers.AllSpeak(transport.VersionSlowNodes) { // an older node would not follow a verdict
+				return 0
+			}
+			return n.peers.Settings().SlowThreshold
+		},
+		DiskWait: n.DiskWait,
+		Call: func(id ring.NodeID, request []byte, done func(transport.Reply)) {
+			if !n.peers.Speaks(string(id), transport.VersionSlowNodes) {
+				done(transport.Reply{Err: transport.ErrNotSent})
+				return
+			}
+			n.peers.Call(string(id), peers.KindSlowNodes, request, 0, done)
+		},
+	})
+}
+
+// DiskWait returns for how long writes have been waiting for this node's disk.
+func (n *Node) DiskWait() time.Duration { return n.store.DiskWait(n.serial.AwaitsSync()) }
+
+func (n *Node) serveOutliers(r *transport.Request) {
+	if response, ok := n.outliers.Serve(ring.NodeID(r.From), r.Payload); ok {
+		r.Respond(coordinator.StatusOK, response)
+	} else {
+		r.Respond(coordinator.StatusRefused)
+	}
+}
+
+// setSlow moves a node's slots to their next primaries, or back.
+func (n *Node) setSlow(id ring.NodeID, slow bool) {
+	n.coordinator.PeersChanged()
+	n.handover.Move(id, func() { n.peers.SetSlow(id, slow) })
+	n.waiting.Kick()
+	if slow {
+		n.logger.Warn("a node is slow, so others coordinate its slots", "node", string(id), "self", id == n.peers.Self)
+	} else {
+		n.logger.Info("a node no longer counts as slow", "node", string(id), "self", id == n.peers.Self)
+	}
+}
