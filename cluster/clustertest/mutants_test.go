@@ -26,6 +26,7 @@ var scenarios = map[string]string{
 	"subscribes-early":            "TestMessagesAmongFaults$",
 	"reads-before-own-votes":      "TestReadsFollowOrderedWrites$",
 	"answers-before-votes":        "TestReadsFollowOrderedWrites$",
+	"releases-reads-early":        "TestNoWritePassesARaisedFence$",
 	"keeps-caches":                "TestCachesAmongFaults$",
 	"runs-with-lost-locks":        "TestLocksWhileANodeDiesAndComesBack$/leaderless",
 	"coordinates-at-once":         "TestLocksWhileANodeDiesAndComesBack$/leaderless",

@@ -133,3 +133,44 @@ func TestReadsOfAnUndecidedTransaction(t *testing.T) {
 		t.Error("no strict read has failed")
 	}
 }
+
+// A script writes only while a fence is down. Whoever has raised the fence must see all writes that will ever pass it.
+func TestNoWritePassesARaisedFence(t *testing.T) {
+	const guarded = "if not redis.call('get', KEYS[1]) then redis.call('set', KEYS[2], 'v') end"
+	for _, raise := range []string{"SET # 1", "INCR #"} {
+		for _, w := range []string{"2", "3"} {
+			outcomes := map[string]bool{}
+			for after := time.Duration(0); after < 200*time.Millisecond; after += 20 * time.Millisecond {
+				onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+					fence, data := c.keyOn(1, 2, 0), c.keyOn(2, 1, 0)
+					c.delayFrom(0, 50*time.Millisecond)
+					var running sync.WaitGroup
+					running.Go(func() {
+						got := c.pipeline(0, [][]string{{"QUORUM", "W", w}, {"EVAL", guarded, "2", fence, data}})
+						if !slices.Equal(got, []string{"OK", "(nil)"}) {
+							t.Errorf("W=%s: the script returns %q", w, got)
+						}
+					})
+					time.Sleep(after)
+					c.do(2, strings.Fields(strings.ReplaceAll(raise, "#", fence)))
+					seen := c.do(2, []string{"GET", data})[0]
+					running.Wait()
+					c.wantWords(t, 2, "GET "+data+";GET "+fence, seen, "1")
+					outcomes[seen] = true
+				})
+			}
+			if !outcomes["v"] || !outcomes["(nil)"] {
+				t.Errorf("%s was never early, or never late: %v", raise, outcomes)
+			}
+		}
+	}
+}
+
+// keyOn returns a key with a preference list.
+func (c *clients) keyOn(nodes ...int) string {
+	for i := 0; ; i++ {
+		if key := itoa(i); slices.Equal(c.preferred(key), nodes) {
+			return key
+		}
+	}
+}

@@ -152,7 +152,8 @@ func (t *term) requireBases(p *pending, held *lock) {
 	}
 }
 
-// addIntent turns a lock into an intent. If the lock includes the home slot, it is kept for the commit.
+// addIntent turns a lock into an intent. If the lock includes the home slot, it is kept for the commit. A lock
+// that holds the gate is kept too, so that leaderless writes do not change what the transaction has read.
 func (b *batch) addIntent(p *pending) status {
 	held := b.lockOf(p.request)
 	if held == nil && mutant.Breaks("intent-without-lock") {
@@ -165,7 +166,7 @@ func (b *batch) addIntent(p *pending) status {
 	if len(p.changes) > 0 {
 		b.state.intents, b.needsEntry = append(b.state.intents, intent{p.txn, p.home, p.changes}), true
 	}
-	if !slices.Contains(held.slots, p.home) {
+	if !slices.Contains(held.slots, p.home) && (!held.entered || len(p.changes) == 0) {
 		b.handOver(held)
 	}
 	return statusOK
@@ -205,14 +206,14 @@ func (b *batch) commit(p *pending) status {
 // resolveIntents commits or drops all of a transaction's intents in the group.
 func (b *batch) resolveIntents(p *pending) {
 	b.revoke(p.txn, p.slots)
+	p.recalled = true
 	b.state.intents = slices.DeleteFunc(b.state.intents, func(i intent) bool {
 		if i.txn == p.txn && p.op == opApply {
-			p.wrote = append(p.wrote, i.changes...)
+			p.wrote, p.recalled = append(p.wrote, i.writes()...), false
 		}
 		b.needsEntry = b.needsEntry || i.txn == p.txn
 		return i.txn == p.txn
 	})
-	p.recalled = len(p.wrote) == 0
 	b.addChanges(p.wrote, p.recovers)
 }
 
@@ -231,13 +232,13 @@ func (t *term) updateBlocked() {
 	}
 	open := map[requestID][]engine.Proposal{}
 	for _, i := range t.state.intents {
-		open[i.txn] = append(open[i.txn], i.changes...)
+		open[i.txn] = append(open[i.txn], i.writes()...)
 		for j := 0; j < len(i.changes) && !mutant.Breaks("intent-does-not-block"); j++ {
 			t.blocked.Add(i.changes[j].Slot)
 		}
 	}
 	for id, changes := range open {
-		if txn := t.txn(id); txn.unblock == nil && t.s.Ordinary {
+		if txn := t.txn(id); txn.unblock == nil && t.s.Ordinary && len(changes) > 0 {
 			txn.unblock = t.s.Coordinator.Block(keysOf(changes))
 		}
 	}

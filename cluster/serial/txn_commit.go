@@ -111,11 +111,14 @@ func (a *attempt) decide() (d decision, committed bool, err error) {
 		q := a.request(opPrepare, p)
 		q.home = d.home
 		q.changes = changesIn(a.Changes, func(slot object.Slot) bool { return slot != d.home && a.partOf[slot] == p })
+		reads := a.readIntents(p, q.changes, d.home)
+		q.changes, d.slots = append(q.changes, reads...), append(d.slots, slotsOf(reads)...)
 		onlyHome := len(p.slots) == 1 && p.slots[0] == d.home
 		if !onlyHome && (len(q.changes) > 0 || !mutant.Breaks("reads-not-validated")) {
 			prepares = append(prepares, q)
 		}
 	}
+	slices.Sort(d.slots)
 	if err = a.s.step(prepares...); err == nil {
 		q := a.request(opCommit, a.partOf[d.home])
 		q.slots, q.home, q.others = slots[:1], d.home, d.slots

@@ -36,7 +36,7 @@ func (r *row) unapplied() map[object.Key][][]byte {
 		}
 	}
 	for _, i := range e.intents {
-		add(i.changes)
+		add(i.writes())
 	}
 	return r.byKey
 }

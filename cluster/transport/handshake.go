@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionSlowNodes
+	maxVersion       = VersionReadIntents
 )
 
 const (
@@ -53,6 +53,8 @@ const (
 	VersionKeyspace uint8 = 27
 	// VersionSlowNodes lets nodes agree to bypass a slow one.
 	VersionSlowNodes uint8 = 28
+	// VersionReadIntents keeps the slots that an ordered transaction has read blocked until it commits.
+	VersionReadIntents uint8 = 29
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
