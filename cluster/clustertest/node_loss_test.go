@@ -117,12 +117,13 @@ func TestLatePageOfAFlushDeletesNothing(t *testing.T) {
 	}
 }
 
-// With one node of three down, a write has to wait for a coordinator that pauses.
+// With one node down, a write has to wait for a coordinator that pauses.
 func TestWritesOutlastAPauseWhileANodeIsDown(t *testing.T) {
 	for point := range StallPoints {
-		for _, pause := range []time.Duration{150 * time.Millisecond, 900 * time.Millisecond} {
-			t.Run(fmt.Sprint(point, "/", pause), func(t *testing.T) {
-				onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		for i := range 4 {
+			size, pause := []int{3, 5}[i/2], []time.Duration{150, 900}[i%2]*time.Millisecond
+			t.Run(fmt.Sprint(point, "/", size, "/", pause), func(t *testing.T) {
+				onOrderedCluster(t, size, func(t *testing.T, c *clients) {
 					nodes := c.preferred("k")
 					c.Crash(nodes[2])
 					for passes := range 6 {

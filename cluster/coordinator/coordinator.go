@@ -121,7 +121,8 @@ type Coordinator struct {
 	replica    replica // the local store as other coordinators see it
 	outbox     outbox
 	hedger     hedger
-	lost       sync.Map // peer id → when it was last lost; the zero time if it has reconnected
+	lost       sync.Map                  // peer id → when it was last lost; the zero time if it has reconnected
+	latestLoss atomic.Pointer[time.Time] // the latest of those times
 	remainders remainders
 	gaps       gaps
 	locks      LockTable

@@ -158,14 +158,14 @@ func (c *Coordinator) UnlockKeys(id LockID) { c.locks.Release(id) }
 
 // PeerFound is called when a peer connects.
 func (c *Coordinator) PeerFound(id string) {
-	c.lost.Store(id, time.Time{})
+	c.noteLoss(id, time.Time{})
 	c.contacts.end(ring.NodeID(id))
 }
 
 // PeerLost releases the locks of a lost node's transactions, records the time, and replays its batch log entries.
 func (c *Coordinator) PeerLost(id string) {
 	c.locks.ReleaseNode(id)
-	c.lost.Store(id, time.Now())
+	c.noteLoss(id, time.Now())
 	c.replica.replayAll(id)
 }
 

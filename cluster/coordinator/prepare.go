@@ -182,6 +182,22 @@ func (l *prepare) fallbacks(table *ring.Table, command *Command) []ring.NodeID {
 	return table.Fallbacks(command.Slot)
 }
 
+func (c *Coordinator) noteLoss(id string, at time.Time) {
+	c.lost.Store(id, at)
+	for _, other := range c.lost.Range {
+		if other := other.(time.Time); other.After(at) {
+			at = other
+		}
+	}
+	c.latestLoss.Store(&at)
+}
+
+// MissesVoter reports whether some node is down but not yet gone, so that a prepare would wait for it.
+func (c *Coordinator) MissesVoter() bool {
+	at := c.latestLoss.Load()
+	return at != nil && !at.IsZero() && time.Since(*at) < rememberEffects
+}
+
 // isGone reports whether a node was lost so long ago that it cannot be involved in any command in flight.
 func (c *Coordinator) isGone(id ring.NodeID) bool {
 	if up, _ := c.Peers.Reach(string(id)); up {

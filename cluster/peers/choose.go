@@ -58,6 +58,9 @@ func (p *Peers) mark(set *atomic.Pointer[map[ring.NodeID]bool], id ring.NodeID, 
 // IsSlow reports whether a node is bypassed as slow.
 func (p *Peers) IsSlow(id ring.NodeID) bool { return (*p.slow.Load())[id] }
 
+// AnySlow reports whether some node is bypassed as slow.
+func (p *Peers) AnySlow() bool { return len(*p.slow.Load()) > 0 }
+
 // IsCoordinating reports whether a node coordinates the slots of which it is the first primary.
 func (p *Peers) IsCoordinating(id ring.NodeID) bool { return (*p.coordinating.Load())[id] }
 

@@ -149,28 +149,26 @@ func (g *dispatch) writeFailoverDelay() time.Duration {
 	return delay
 }
 
-// isReplaceable reports whether the first write of an attempt has a quorum of healthy nodes besides its coordinator.
-// Otherwise a second attempt would wait for that node too, and could only supersede the first.
+// isReplaceable reports whether a retry of an attempt's first write could do without its coordinator. Otherwise it
+// would wait for that node too, and could only supersede the first attempt.
 func (g *dispatch) isReplaceable(table *ring.Table, a *attempt) bool {
 	view, first := g.router.peers, slices.IndexFunc(a.commands, writes)
 	if first < 0 || a.peer == view.Self {
 		return true
 	}
 	c := a.commands[first]
-	stores := [2][]ring.NodeID{table.Primaries(c.Slot)}
-	quorum := c.Quorum.Or(view.Settings().Quorum).Within(len(stores[0]))
-	if quorum.Strict < ring.Strict {
-		stores[1] = table.Fallbacks(c.Slot)
+	primaries := table.Primaries(c.Slot)
+	quorum := c.Quorum.Or(view.Settings().Quorum).Within(len(primaries))
+	if quorum.Strict < ring.Strict && len(table.Fallbacks(c.Slot)) > 0 { // the retry prepares at all other nodes
+		return !view.AnySlow() && !g.router.coordinator.MissesVoter()
 	}
-	missing := quorum.W
-	for _, nodes := range stores {
-		for i := 0; i < len(nodes) && missing > 0; i++ {
-			if id := nodes[i]; id != a.peer && view.IsHealthy(id) {
-				missing--
-			}
+	others := 0
+	for _, id := range primaries {
+		if id != a.peer && view.IsHealthy(id) {
+			others++
 		}
 	}
-	return missing == 0
+	return others >= int(quorum.W)
 }
 
 // beginWithin returns the time within which a coordinator must start writes that may fail over. It returns 0, for no
