@@ -88,6 +88,7 @@ func laterAttemptsAreAbandoned(t *testing.T, defaults Config) {
 		defer c.Close()
 		primaries := c.Nodes[0].Ring().Primaries(object.SlotOf("k"))
 		first, second, client := c.index(primaries[0]), c.index(primaries[1]), c.index(primaries[2])
+		time.Sleep(200 * time.Millisecond) // until the first probes have measured the latencies
 		c.Net.CutBoth(c.Nodes[first].Host, c.Nodes[second].Host, memnet.Silent)
 		c.StallAt(first, Running, 1, 200*time.Millisecond)
 		c.Stall(second, time.Second)
