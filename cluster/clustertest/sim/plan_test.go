@@ -19,6 +19,7 @@ type plan struct {
 	departures   []departure
 	r, w         int
 	strict       bool
+	healthy      bool // see TestHealthy
 	unordered    bool // Settings.Unordered
 	loose        bool // half of the writes use W=1, so no store may be destroyed
 	sync         engine.SyncPolicy

@@ -104,12 +104,15 @@ type serialHistory struct {
 
 // group returns the group that clients use now. They move on after a few unknown outcomes, because each doubles the
 // cost of the check. Groups that begin with p are under a pattern, with q use QUORUM SERIAL, and with o are ordinary.
+// Those with d also have the default quorum, and leaderless writes.
 func (h *serialHistory) group() keyGroup {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := h.counts[indeterminate]/3 + h.counts[acknowledged]/200
 	prefixes := []string{"p", "q"}
-	if h.w.plan.ordersAll {
+	if h.w.plan.healthy {
+		prefixes = []string{"d"}
+	} else if h.w.plan.ordersAll {
 		prefixes = []string{"p", "o", "q", "o"}
 	}
 	return keyGroup(fmt.Sprint(prefixes[n%len(prefixes)], n))
@@ -167,6 +170,9 @@ func (h *serialHistory) work(rng *rand.Rand) {
 		commands := make([]serialCommand, pick(rng, 1, 1, 1, 2, 3))
 		for i := range commands {
 			commands[i] = g.draw(rng, "v"+strconv.Itoa(w.nextOp()))
+		}
+		if g[0] == 'd' && rng.IntN(2) == 0 {
+			commands = []serialCommand{g.drawBlind(rng, "v"+strconv.Itoa(w.nextOp()))}
 		}
 		if g[0] != 'o' || len(commands) > 1 || commands[0].words[0] != "set" { // a plain SET is leaderless
 			h.do(rng.IntN(len(w.members)), g, commands)

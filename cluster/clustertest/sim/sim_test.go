@@ -22,6 +22,7 @@ var (
 	one     = flag.String("seed", "", "the seed that TestSeed runs")
 	short   = flag.Bool("brief", false, "use short runs, as make test does")
 	serial  = flag.Bool("serial", false, "simulate serial keys")
+	healthy = flag.Bool("healthy", false, "simulate a cluster without faults, as TestHealthy does")
 	verbose = flag.Bool("tell", false, "print each fault as it is injected")
 	once    = flag.Bool("once", true, "check that each command takes effect once, even when processes are paused")
 )
@@ -133,6 +134,9 @@ func TestSeed(t *testing.T) {
 	p, simulate := drawPlan(seed, size), (*harness).simulate
 	if *serial {
 		p, simulate = drawSerialPlan(seed, size), (*harness).simulateSerial
+	}
+	if *healthy {
+		p, simulate = drawHealthyPlan(seed, size), (*harness).simulateSerial
 	}
 	shape(p)
 	fmt.Print(p)
