@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // whileLinksVary calls each function in a loop for some fake time, while the links keep changing their delays. Many
@@ -36,6 +37,10 @@ func (c *clients) whileLinksVary(lasts time.Duration, loops ...func()) {
 
 // Keys that are incremented together are equal, so no read may return less than an earlier read of any of them.
 func TestReadsFollowOrderedWrites(t *testing.T) {
+	lasts := 15 * time.Second
+	if testkit.Soak { // as for the mutants, which need a rare race
+		lasts *= 3
+	}
 	for _, keys := range [][]string{{"a"}, {"{a}1", "{a}2"}, {"a", "b", "c"}} {
 		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
 			var seen atomic.Int64
@@ -51,7 +56,7 @@ func TestReadsFollowOrderedWrites(t *testing.T) {
 					}
 				})
 			}
-			c.whileLinksVary(15*time.Second, loops...)
+			c.whileLinksVary(lasts, loops...)
 			if seen.Load() < 20 {
 				t.Errorf("keys %q: the reads have seen only %d transactions", keys, seen.Load())
 			}
