@@ -29,31 +29,56 @@ func (n *Node) AwaitSeeds(ctx context.Context) bool {
 	return !n.peers.IsStandalone()
 }
 
-// AwaitRegister waits until this node has the shared settings: a peer has sent them, or there are no peers. It returns
-// false if ctx ends or the node stops first.
+// pullRetry is the pause after a failed attempt to pull the shared settings from a member.
+const pullRetry = 100 * time.Millisecond
+
+// AwaitRegister waits until this node has the shared settings: it has pulled them from a member, or is the only member.
+// A joining peer does not count, since it may know as little as this node. The result is false if ctx ends or the node
+// stops first.
 func (n *Node) AwaitRegister(ctx context.Context) bool {
+	pulling, stop := context.WithCancel(n.peers.Context())
+	defer stop()
+	asked, pulled := map[ring.NodeID]bool{}, make(chan struct{})
 	for {
 		updates := n.peers.Updates()
-		if n.knowsRegister() {
+		alone := n.peers.IsMember()
+		for _, r := range n.peers.Records() {
+			if r.ID == n.peers.Self || r.State == ring.Joining || r.State == ring.Removed {
+				continue
+			}
+			alone = false
+			if !asked[r.ID] && n.peers.SpeaksV20(string(r.ID)) {
+				asked[r.ID] = true
+				n.peers.Go(func() { n.pullRegister(pulling, r.ID, pulled) })
+			}
+		}
+		if alone {
 			return true
 		}
 		select {
 		case <-updates:
-		case <-n.register.Synced():
+		case <-pulled:
+			return true
 		case <-ctx.Done():
 			return false
-		case <-n.peers.Context().Done():
+		case <-pulling.Done():
 			return false
 		}
 	}
 }
 
-func (n *Node) knowsRegister() bool {
+// pullRegister tries to pull the shared settings from a member until ctx ends, and reports success to pulled.
+func (n *Node) pullRegister(ctx context.Context, member ring.NodeID, pulled chan<- struct{}) {
+	for n.register.Pull(string(member)) != nil {
+		select {
+		case <-time.After(pullRetry):
+		case <-ctx.Done():
+			return
+		}
+	}
 	select {
-	case <-n.register.Synced():
-		return true
-	default:
-		return n.peers.IsStandalone() && n.peers.IsMember()
+	case pulled <- struct{}{}:
+	case <-ctx.Done():
 	}
 }
 

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,6 +67,38 @@ func TestSharedSettings(t *testing.T) {
 		for i, n := range c.Nodes {
 			if !has(n, "user/bob", []byte("3")) || !has(n, "user/alice", nil) {
 				t.Errorf("node %d has not learned what it missed", i)
+			}
+		}
+	})
+}
+
+// Two new nodes that meet before either reaches a member must not take each other's empty settings for the cluster's.
+func TestJoiningNodesAwaitTheSettingsOfAMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 1
+		config.Runner = func(*Node) cluster.Runner { return registers{} }
+		c := New(t, config)
+		defer c.Close()
+		password := []byte("secret")
+		if err := c.Nodes[0].Register().Set("user/default", password); err != nil {
+			t.Fatal(err)
+		}
+		await := func(i int) bool {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return c.Nodes[i].AwaitRegister(ctx)
+		}
+		c.Stop(0)
+		c.Add()
+		c.Add()
+		if await(1) || await(2) {
+			t.Error("a node claims to have the settings while the only member is down")
+		}
+		c.Start(0)
+		for i, n := range c.Nodes {
+			if !await(i) || !has(n, "user/default", password) {
+				t.Errorf("node %d lacks the settings", i)
 			}
 		}
 	})

@@ -67,9 +67,7 @@ type Register struct {
 	changes     sync.Mutex
 	subscribers []subscriber
 
-	mu      sync.Mutex // guards the fields below
-	pulling map[string]bool
-	synced  chan struct{} // closed after the first full sync with a peer
+	pulling sync.Map // the ids of the peers from which a comparison is pulling
 }
 
 type subscriber struct {
@@ -79,7 +77,7 @@ type subscriber struct {
 
 // Open loads the register from storage.
 func Open(o Options) (*Register, error) {
-	r := &Register{options: o, pulling: map[string]bool{}, synced: make(chan struct{})}
+	r := &Register{options: o}
 	t := newTable()
 	err := o.Storage.Load(func(key string, row []byte) error {
 		k, err := parseItem(key, row)

@@ -76,42 +76,24 @@ func (r *Register) Run(ctx context.Context) {
 func (r *Register) compare(id string) {
 	sum := r.known.Load().sum
 	response, err := r.options.Peers.Ask(id, binary.BigEndian.AppendUint64([]byte{msgCompare}, sum))
-	switch {
-	case err != nil || len(response) != 8:
-	case binary.BigEndian.Uint64(response) != sum:
-		r.pull(id)
-	default:
-		r.markSynced()
+	if err == nil && len(response) == 8 && binary.BigEndian.Uint64(response) != sum {
+		r.repair(id)
 	}
 }
 
-// Synced returns a channel that is closed after the first full sync with a peer.
-func (r *Register) Synced() <-chan struct{} { return r.synced }
-
-func (r *Register) markSynced() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	select {
-	case <-r.synced:
-	default:
-		close(r.synced)
-	}
-}
-
-// pull fetches the items that a peer has and this node is missing. At most one pull per peer runs at a time.
-func (r *Register) pull(id string) {
-	r.mu.Lock()
-	busy := r.pulling[id]
-	r.pulling[id] = true
-	r.mu.Unlock()
-	if busy {
+// repair pulls from a peer whose checksum differs. At most one repair per peer runs at a time.
+func (r *Register) repair(id string) {
+	if _, busy := r.pulling.LoadOrStore(id, nil); busy {
 		return
 	}
-	defer func() {
-		r.mu.Lock()
-		delete(r.pulling, id)
-		r.mu.Unlock()
-	}()
+	defer r.pulling.Delete(id)
+	if err := r.Pull(id); err != nil {
+		r.options.Logger.Warn("shared settings could not be pulled from a node", "peer", id, "error", err)
+	}
+}
+
+// Pull fetches the items that a peer has and this node is missing.
+func (r *Register) Pull(id string) error {
 	for after, more := "", true; more; more = after != "" {
 		page := r.known.Load().page(after)
 		response, err := r.options.Peers.Ask(id, page.encode([]byte{msgPull}))
@@ -119,11 +101,10 @@ func (r *Register) pull(id string) {
 			after, err = r.mergePage(response)
 		}
 		if err != nil {
-			r.options.Logger.Warn("shared settings could not be pulled from a node", "peer", id, "error", err)
-			return
+			return err
 		}
 	}
-	r.markSynced()
+	return nil
 }
 
 // mergePage merges the response to a pull, and returns the key up to which it is complete.
@@ -157,7 +138,7 @@ func (r *Register) Serve(from string, message []byte) ([]byte, error) {
 		sum := r.known.Load().sum
 		// If this node has no connection to the peer yet, it compares once it has one.
 		if ids, _ := r.options.Peers.Connected(); sum != binary.BigEndian.Uint64(rest) && slices.Contains(ids, from) {
-			r.options.Go(func() { r.pull(from) })
+			r.options.Go(func() { r.repair(from) })
 		}
 		return binary.BigEndian.AppendUint64(nil, sum), nil
 	case msg == msgPull:
