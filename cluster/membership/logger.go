@@ -31,7 +31,7 @@ var levels = []struct {
 
 // noisyLines are repeated messages about a node that is down, has moved, or has no address. They are demoted because
 // the cluster logs a lost node or a duplicate id once, and redial logs why it reaches no node.
-var noisyLines = []string{"Failed fallback TCP ping", "Conflicting address for", "failed to resolve"}
+var noisyLines = []string{"Failed fallback TCP ping", "Conflicting address for", "failed to resolve", noLabel}
 
 // Write logs one line.
 func (w logWriter) Write(line []byte) (int, error) {

@@ -19,6 +19,10 @@ var mismatches = []struct{ said, reason string }{
 	{ErrIncompatible.Error(), incompatible},
 }
 
+// noLabel is in the message on a connection that has sent nothing, such as a port check or a probe that has timed out.
+// No cluster has an empty name.
+const noLabel = `with unacceptable label ""`
+
 // incompatible is the generic reason. The delegate logs the details.
 const incompatible = "other replicas or vnodes, or another version"
 
@@ -30,7 +34,7 @@ const otherCluster = "it is of another cluster, and clusters that were begun apa
 // mismatch is the reason that a line of memberlist's log gives for a refusal; empty when it is about something else.
 func mismatch(line string) string {
 	for _, m := range mismatches {
-		if strings.Contains(line, m.said) {
+		if strings.Contains(line, m.said) && !strings.Contains(line, noLabel) {
 			return m.reason
 		}
 	}

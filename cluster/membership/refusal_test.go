@@ -63,6 +63,7 @@ func TestMismatch(t *testing.T) {
 		"memberlist: failed to receive: remote state is encrypted and encryption is not " +
 			"configured from=1.2.3.4:5": "this node has no secret",
 		`memberlist: discarding stream with unacceptable label "other": from=1.2.3.4:5`:        "another cluster-name",
+		`memberlist: discarding stream with unacceptable label "": from=1.2.3.4:5`:             "",
 		"memberlist: Suspect x has failed, no acks received":                                   "",
 		"memberlist: Push/Pull with x failed: dial tcp 1.2.3.4:5: connect: connection refused": "",
 	} {
