@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -47,6 +48,7 @@ func (s *Server) open(c *conn, p Persona, remote, local string) {
 func (s *Server) unregister(c *conn) {
 	c.hangUp()
 	s.handler.Closed(&c.Session)
+	c.Update(func() { c.Channels, c.Patterns, c.Shards, c.Watched = 0, 0, 0, nil })
 	c.dropPushes()
 	s.memory.Add(-c.chargedIn - c.chargedOut - c.chargedBatch)
 	s.mu.Lock()
@@ -57,27 +59,30 @@ func (s *Server) unregister(c *conn) {
 	}
 }
 
-// all returns the connections, oldest first.
+// all returns the connections in any order.
 func (s *Server) all() []*conn {
 	s.mu.Lock()
-	conns := make([]*conn, 0, len(s.conns))
-	for _, c := range s.conns {
-		conns = append(conns, c)
-	}
-	s.mu.Unlock()
-	slices.SortFunc(conns, func(a, b *conn) int { return cmp.Compare(a.ID, b.ID) })
-	return conns
+	defer s.mu.Unlock()
+	return slices.AppendSeq(make([]*conn, 0, len(s.conns)), maps.Values(s.conns))
 }
 
 // Clients returns the sessions that match f, oldest first.
-func (s *Server) Clients(f Filter) []*Session {
-	var found []*Session
-	for _, c := range s.all() {
-		if f.matches(&c.Session) {
-			found = append(found, &c.Session)
+func (s *Server) Clients(f Filter) (found []*Session) {
+	consider := func(c *Session) {
+		if c != nil && f.matches(c) {
+			found = append(found, c)
 		}
 	}
-	return found
+	for _, id := range f.IDs {
+		consider(s.Client(id))
+	}
+	if len(f.IDs) == 0 {
+		for _, c := range s.all() {
+			consider(&c.Session)
+		}
+	}
+	slices.SortFunc(found, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.Compact(found)
 }
 
 // Client returns the session with the given id, or nil if there is none.
@@ -93,19 +98,15 @@ func (s *Server) Client(id uint64) *Session {
 // Kill closes the connections that match f and returns their number. If self, the caller's session, is among them, it
 // is closed after its reply.
 func (s *Server) Kill(f Filter, self *Session) int {
-	n := 0
-	for _, c := range s.all() {
-		switch {
-		case !f.matches(&c.Session):
-			continue
-		case &c.Session == self:
+	found := s.Clients(f)
+	for _, c := range found {
+		if c == self {
 			self.Close = true
-		default:
-			c.kill(byKill)
+		} else {
+			c.conn.kill(byKill)
 		}
-		n++
 	}
-	return n
+	return len(found)
 }
 
 // kill closes the connection at once. Only the first call has an effect.

@@ -42,6 +42,7 @@ type Server struct {
 
 	received, rejected, queryLimitKills, outputLimitKills, evicted atomic.Int64
 	timedOut, protocolErrors, suspended, blocked                   atomic.Int64
+	subscribers, watchers, watchedKeys, maxInput, maxOutput        atomic.Int64
 
 	memory      atomic.Int64            // bytes held by all connections
 	evicting    atomic.Bool             // evict is running

@@ -242,6 +242,7 @@ func TestSlowReader(t *testing.T) {
 			}
 		}()
 		await(t, h.closed)
+		h.server.sweepOnce(time.Now())
 		if st := h.server.Stats(); st.OutputLimitCuts != 1 || st.MaxOutput != 0 {
 			t.Errorf("%+v", st)
 		}

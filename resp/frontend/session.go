@@ -123,7 +123,11 @@ func (t Tracking) Redirected() int64 {
 // without the lock.
 func (s *Session) Update(change func()) {
 	s.mu.Lock()
+	before := s.interests()
 	change()
+	if now := s.interests(); now != before && s.conn != nil {
+		s.conn.server.countInterests(before, now)
+	}
 	s.mu.Unlock()
 }
 

@@ -24,7 +24,7 @@ type Stats struct {
 	Blocked int64
 	// Memory is the current size of all input and output buffers.
 	Memory int64
-	// MaxInput and MaxOutput are the largest current input and unread output of any connection.
+	// MaxInput and MaxOutput are the largest input and unread output of any connection at the last sweep.
 	MaxInput, MaxOutput int64
 }
 
@@ -60,30 +60,32 @@ func (c *counters) reset() {
 	c.writes.Store(0)
 }
 
-// Stats returns the current statistics. It visits every connection.
+// interests is what one session adds to the statistics.
+type interests struct{ subscriptions, watched int }
+
+func (s *Session) interests() interests { return interests{s.Subscriptions(), len(s.Watched)} }
+
+func (s *Server) countInterests(before, now interests) {
+	s.subscribers.Add(int64(min(now.subscriptions, 1) - min(before.subscriptions, 1)))
+	s.watchers.Add(int64(min(now.watched, 1) - min(before.watched, 1)))
+	s.watchedKeys.Add(int64(now.watched - before.watched))
+}
+
+// Stats returns the current statistics. It visits no connection, because many clients send INFO when they connect.
 func (s *Server) Stats() Stats {
-	conns := s.all()
+	s.mu.Lock()
+	connected := len(s.conns)
+	s.mu.Unlock()
 	st := Stats{
-		ConnectedClients: int64(len(conns)), MaxClients: int64(s.limits.Load().MaxClients),
+		ConnectedClients: int64(connected), MaxClients: int64(s.limits.Load().MaxClients),
 		ConnectionsReceived: s.received.Load(), ConnectionsRejected: s.rejected.Load(),
 		QueryLimitCuts: s.queryLimitKills.Load(), OutputLimitCuts: s.outputLimitKills.Load(), Evicted: s.evicted.Load(),
 		TimedOut: s.timedOut.Load(), ProtocolErrors: s.protocolErrors.Load(), Suspended: s.suspended.Load(),
-		Blocked: s.blocked.Load(), Memory: s.memory.Load(),
+		Blocked: s.blocked.Load(), Memory: s.memory.Load(), MaxInput: s.maxInput.Load(), MaxOutput: s.maxOutput.Load(),
+		Subscribers: s.subscribers.Load(), Watchers: s.watchers.Load(), WatchedKeys: s.watchedKeys.Load(),
 	}
 	for _, c := range s.counters() {
 		c.addTo(&st)
-	}
-	for _, c := range conns {
-		st.MaxInput = max(st.MaxInput, c.query.Load())
-		st.MaxOutput = max(st.MaxOutput, c.queued.Load())
-		subscribed, watched := c.subscribedAndWatched()
-		if subscribed {
-			st.Subscribers++
-		}
-		if watched > 0 {
-			st.Watchers++
-			st.WatchedKeys += int64(watched)
-		}
 	}
 	return st
 }

@@ -10,7 +10,8 @@ const (
 	hangUpGrace = time.Second
 )
 
-// sweep enforces timeouts. One goroutine checks all connections once a second, which is cheaper than a timer for each.
+// sweep enforces timeouts, and samples buffers. One goroutine checks all connections once a second, which is cheaper
+// than a timer for each.
 func (s *Server) sweep(stop chan struct{}) {
 	ticker := time.NewTicker(sweepInterval)
 	defer ticker.Stop()
@@ -19,12 +20,20 @@ func (s *Server) sweep(stop chan struct{}) {
 		case <-stop:
 			return
 		case now := <-ticker.C:
-			l := s.limits.Load()
-			for _, c := range s.all() {
-				c.checkTimeouts(l, now)
-			}
+			s.sweepOnce(now)
 		}
 	}
+}
+
+func (s *Server) sweepOnce(now time.Time) {
+	l := s.limits.Load()
+	var input, output int64
+	for _, c := range s.all() {
+		c.checkTimeouts(l, now)
+		input, output = max(input, c.query.Load()), max(output, c.queued.Load())
+	}
+	s.maxInput.Store(input)
+	s.maxOutput.Store(output)
 }
 
 // checkTimeouts kills the connection, or cancels its batch's context, if a timeout has expired.

@@ -11,13 +11,6 @@ type Transaction struct {
 	Aborted bool
 }
 
-// subscribedAndWatched reports whether the client has subscriptions, and how many keys it watches.
-func (s *Session) subscribedAndWatched() (subscribed bool, watched int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.Subscriptions() > 0, len(s.Watched)
-}
-
 // Watched is a watched key with its version at the time of WATCH.
 type Watched struct {
 	// DB is the number under which the database's keys were stored, and Shown the number that the client uses.
