@@ -49,12 +49,8 @@ func nodeStatus(n *Node, r membership.Record, assigned *keyspace.Assignment) Nod
 		ClockAhead: n.peers.ClockAhead(string(r.ID)), Slow: n.peers.IsSlow(r.ID),
 	}
 	if set := assigned.Slots[r.ID]; set != nil {
-		for slot := range set.All() {
-			if last := len(out.Slots) - 1; last >= 0 && out.Slots[last].Last+1 == slot {
-				out.Slots[last].Last = slot
-			} else {
-				out.Slots = append(out.Slots, SlotRange{First: slot, Last: slot})
-			}
+		for first, end := range set.Runs() {
+			out.Slots = append(out.Slots, SlotRange{First: first, Last: end - 1})
 		}
 	}
 	return out

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/object"
 )
 
 // sharedSlots caches, per ring, the slots that this node replicates together with each peer. A joining node's future
@@ -77,15 +76,6 @@ func unite(into, from *engine.SlotSet) {
 }
 
 func isEmpty(s *engine.SlotSet) bool { return *s == engine.SlotSet{} }
-
-func size(s *engine.SlotSet) (n int) {
-	for slot := range object.Slot(object.Slots) {
-		if s.Has(slot) {
-			n++
-		}
-	}
-	return n
-}
 
 func allSlots() *engine.SlotSet {
 	set := &engine.SlotSet{}

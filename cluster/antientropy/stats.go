@@ -78,7 +78,7 @@ func (r *Repairer) peerStats(id ring.NodeID, shared *engine.SlotSet) PeerStats {
 	touched, _ := intersect(&p.touched, shared)
 	return PeerStats{
 		ID: string(id), Up: r.o.Peers.Up(string(id)), LastRound: p.lastRound,
-		Touched: size(touched), Failures: p.failures, LastError: p.lastError,
+		Touched: touched.Len(), Failures: p.failures, LastError: p.lastError,
 	}
 }
 

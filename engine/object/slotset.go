@@ -57,3 +57,31 @@ func (s *SlotSet) End() Slot {
 	}
 	return 0
 }
+
+// Len returns the number of slots.
+func (s *SlotSet) Len() (n int) {
+	for _, word := range s {
+		n += bits.OnesCount64(word)
+	}
+	return n
+}
+
+// Runs yields each range [first, end) of consecutive slots, in order.
+func (s *SlotSet) Runs() iter.Seq2[Slot, Slot] {
+	return func(yield func(first, end Slot) bool) {
+		first, carry := Slot(0), uint64(0)
+		for i, word := range s {
+			for edges := word ^ (word<<1 | carry); edges != 0; edges &= edges - 1 {
+				if edge := Slot(64*i + bits.TrailingZeros64(edges)); s.Has(edge) {
+					first = edge
+				} else if !yield(first, edge) {
+					return
+				}
+			}
+			carry = word >> 63
+		}
+		if carry != 0 {
+			yield(first, Slots)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"runtime/metrics"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -49,13 +50,13 @@ func statusField(status []byte, name string, fallback int64) int64 {
 }
 
 // SystemMemory is the machine's memory in bytes, 0 where it is not known.
-func SystemMemory() int64 {
+var SystemMemory = sync.OnceValue(func() int64 {
 	info, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
 		return 0
 	}
 	return statusField(append([]byte("\n"), info...), "MemTotal:", 0)
-}
+})
 
 func ProcessID() int { return os.Getpid() }
 
