@@ -1,6 +1,8 @@
 package server
 
 import (
+	"sync"
+
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -82,8 +84,31 @@ func (n *Node) needsBackpressure() bool {
 	return available < 0 && available < -n.bound.Load().slack/2 && n.cluster.Evicting()
 }
 
+// sizing is what the store's memory limits derive from. CONFIG SET and the heap's manager both change them.
+type sizing struct {
+	sync.Mutex
+	config  *config.Config
+	yielded int64
+}
+
+// fitBeside adjusts the store's memory limits to the other bytes on the heap.
+func (n *Node) fitBeside(other int64) {
+	s := &n.sizing
+	s.Lock()
+	defer s.Unlock()
+	if s.config.MaxMemory > 0 {
+		n.store.SetCacheBytes(cacheBeside(s.config, other))
+	}
+	b := n.bound.Load()
+	s.yielded = b.yield(s.yielded, other)
+	n.store.SetMemoryBound(b.bytes - s.yielded)
+}
+
 // applyBound applies the memory limit of a configuration.
 func (n *Node) applyBound(c *config.Config) {
+	n.sizing.Lock()
+	defer n.sizing.Unlock()
+	n.sizing.config = c
 	b := boundOf(c)
 	before := n.bound.Swap(&b)
 	if before == nil || before.bytes != b.bytes || before.eviction != b.eviction {
@@ -91,6 +116,7 @@ func (n *Node) applyBound(c *config.Config) {
 	}
 	if n.store != nil {
 		n.store.SetMemoryBound(b.bytes)
+		n.store.SetCacheBytes(cacheBytes(c))
 	}
 }
 

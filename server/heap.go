@@ -37,7 +37,6 @@ func outsideHeap(c *config.Config) int64 {
 
 // heap manages the runtime's memory limit and returns unused memory to the OS.
 type heap struct {
-	config  atomic.Pointer[config.Config]
 	limit   atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
 	set     int64        // the limit last passed to the runtime
 	floor   int64        // see heapStats.floor
@@ -68,18 +67,17 @@ func readHeap() heapStats {
 	}
 }
 
-// manageHeap starts managing the heap of a store's process.
-func manageHeap(store *engine.Store, c *config.Config) *heap {
+// manageHeap starts managing the heap of a store's process. It keeps telling fit how much of it is not the store's.
+func manageHeap(store *engine.Store, c *config.Config, fit func(other int64)) *heap {
 	h := &heap{stop: make(chan struct{})}
 	h.bound(c)
 	go h.run()
-	go h.followData(store)
+	go h.followData(store, fit)
 	return h
 }
 
 // bound sets the limit from a configuration, unless GOMEMLIMIT is set.
 func (h *heap) bound(c *config.Config) {
-	h.config.Store(c)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		h.limit.Store(heapLimit(c))
 	}

@@ -11,12 +11,11 @@ const shrinkInterval = 100 * time.Millisecond
 
 // followData paces the collector and sizes the cache. It also returns memory when the store has lost most of its data,
 // as by FLUSHALL. The runtime would keep that until the next collection, which is far off in an idle process.
-func (h *heap) followData(store *engine.Store) {
+func (h *heap) followData(store *engine.Store, fit func(other int64)) {
 	ticker := time.NewTicker(shrinkInterval)
 	defer ticker.Stop()
 	var s shrinking
 	var rest remainder
-	var yielded int64
 	for {
 		select {
 		case <-h.stop:
@@ -25,13 +24,7 @@ func (h *heap) followData(store *engine.Store) {
 		}
 		live, data := readHeap().live, store.DataInMemory()
 		h.pace(live, data)
-		c, other := h.config.Load(), rest.observe(live, data)
-		if c.MaxMemory > 0 {
-			store.SetCacheBytes(cacheBeside(c, other))
-		}
-		bound := boundOf(c)
-		yielded = bound.yield(yielded, other)
-		store.SetMemoryBound(bound.bytes - yielded)
+		fit(rest.observe(live, data))
 		if s.observe(data) {
 			debug.FreeOSMemory()
 		}

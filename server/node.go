@@ -60,6 +60,7 @@ type Node struct {
 	settings     atomic.Pointer[command.Settings]
 	quorums      atomic.Pointer[coordinator.Settings]
 	bound        atomic.Pointer[memoryBound]
+	sizing       sizing
 	usage        keyspace.UsageTracker
 
 	stopper         stopper
@@ -255,7 +256,6 @@ func (n *Node) apply(c *config.Config) {
 	n.applyBound(c)
 	if n.store != nil {
 		n.store.SetSync(syncPolicies[c.AppendFsync])
-		n.store.SetCacheBytes(cacheBytes(c))
 		n.store.SetMaxSiblings(c.MaxSiblings)
 		n.store.SetHintBound(c.HintMaxBytes)
 	}

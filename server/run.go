@@ -76,7 +76,7 @@ func (p *process) run() (again bool, err error) {
 		return false, err
 	}
 	c := &p.loaded.Config
-	memory := manageHeap(n.store, c)
+	memory := manageHeap(n.store, c, n.fitBeside)
 	defer memory.close()
 	spare := spareProcessor{}
 	defer spare.set(false)
