@@ -132,6 +132,10 @@ func (g *dispatch) transferWait(late []*routed, waited time.Duration) time.Durat
 	return max(0, 3*max(g.sendingFor, wait)-waited)
 }
 
+// maxHedged is the longest batch whose reads are hedged as soon as they are late. A longer one is usually late because
+// it is much work, which a hedge would double. So it leaves only an unresponsive node, as writes do.
+const maxHedged = 16
+
 // overdue returns, in order, the commands to send to the next node now. later reports that more may become overdue. mu
 // must be held.
 func (g *dispatch) overdue(waited time.Duration) (late []*routed, later bool) {
@@ -143,13 +147,14 @@ func (g *dispatch) overdue(waited time.Duration) (late []*routed, later bool) {
 			writing[slot] = writing[slot] || e.command.Mode&coordinator.Write != 0
 		}
 	}
+	bulk := len(g.items) > maxHedged && waited < g.router.peers.Settings().Timeout/2
 	for i := range g.items {
 		e := &g.items[i]
 		switch {
 		case e.settled || e.replied || e.pending == 0:
 		case bound[e.command.Slot]:
 			later = later || waited < g.writeFailoverDelay() // to check the node once more
-		case writing[e.command.Slot] && (waited < g.writeFailoverDelay() || g.awaited(e)):
+		case (bulk || writing[e.command.Slot]) && (waited < g.writeFailoverDelay() || g.awaited(e)):
 			g.router.peers.Probe(string(e.tried[len(e.tried)-1]))
 			later = true
 		default:
