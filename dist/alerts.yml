@@ -79,6 +79,14 @@ groups:
         annotations:
           summary: "A node answers slowly, so others coordinate its slots."
           description: "{{ $labels.instance }}: kindred status names it. Check its disk, processors and network."
+      - alert: KindredOverloaded
+        expr: 'kindred_throttled_clients > 0'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Clients send more than the cluster can serve, and wait in a queue."
+          description: "{{ $labels.instance }}: Look for a bulk load or a hot key, or add nodes."
       - alert: KindredHintsGrow
         expr: 'kindred_hints_bytes > 64e6 and deriv(kindred_hints_bytes[30m]) > 0'
         for: 30m

@@ -235,7 +235,7 @@ func (n *Node) apply(c *config.Config) {
 	n.settings.Store(&command.Settings{
 		RequirePass: string(c.RequirePass), ACLPubSubAll: c.ACLPubSubDefault == "allchannels",
 		ACLLogMaxLen: c.ACLLogMaxLen, TrackingTableMaxKeys: c.TrackingTableMaxKeys,
-		Databases: c.Databases, ProtoMaxBulkLen: c.ProtoMaxBulkLen,
+		Databases: c.Databases, ProtoMaxBulkLen: c.ProtoMaxBulkLen, MaxInFlight: c.MaxInFlightCommands,
 		Replicas: c.Replicas, ReadQuorum: c.ReadQuorum, WriteQuorum: c.WriteQuorum,
 		LastWriteWins:     c.ConflictPolicy == config.ConflictLWW,
 		OneSlot:           !c.CrossSlotKeys,

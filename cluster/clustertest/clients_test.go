@@ -3,6 +3,7 @@ package clustertest
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -18,7 +19,8 @@ import (
 // clients is a cluster whose nodes run the real commands, with a client for each node.
 type clients struct {
 	*Cluster
-	handlers sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
+	maxInFlight atomic.Int32
+	handlers    sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
 }
 
 func newClients(t testing.TB, config Config) *clients {
@@ -32,7 +34,7 @@ func newClients(t testing.TB, config Config) *clients {
 				return &command.Settings{
 					Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: config.Replicas,
 					ReadQuorum: int(config.Settings.Quorum.R), WriteQuorum: int(config.Settings.Quorum.W),
-					SlowlogSlowerThan: -1,
+					SlowlogSlowerThan: -1, MaxInFlight: int(c.maxInFlight.Load()),
 				}
 			},
 			Clients:  frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),

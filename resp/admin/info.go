@@ -438,6 +438,8 @@ func infoKindred(w *infoWriter) {
 	w.field("refills", s.Stats.Refills)
 	w.field("objects_copied", s.Stats.Copied)
 	w.field("hedges", s.Stats.Hedges)
+	w.field("throttled_clients", w.h.Stats.Throttled.Load())
+	w.field("throttles", w.h.Stats.Throttles.Load())
 	w.field("noquorum_errors", s.Stats.NoQuorum)
 	w.field("clusterdown_errors", s.Stats.ClusterDown)
 	w.field("siblings_seen", w.h.Stats.Siblings.Load())

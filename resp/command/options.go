@@ -163,6 +163,8 @@ type Settings struct {
 	ProtoMaxBulkLen int64
 	// Replicas, ReadQuorum and WriteQuorum are N, R and W.
 	Replicas, ReadQuorum, WriteQuorum int
+	// MaxInFlight is max-inflight-commands; 0 means no limit.
+	MaxInFlight int
 	// LastWriteWins shows only the newest of concurrent values.
 	LastWriteWins bool
 	// ConflictError says that a read of concurrent values answers -CONFLICT.

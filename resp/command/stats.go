@@ -20,6 +20,8 @@ type stats struct {
 	Hits, Misses atomic.Int64
 	Siblings     atomic.Int64 // commands that found several values of a string
 	Meters       meters
+	// Throttled counts the clients that wait for admission, and Throttles all such waits.
+	Throttled, Throttles atomic.Int64
 	// ReplInput and ReplOutput are the bytes received from a followed Redis, and those sent to Redis replicas.
 	ReplInput, ReplOutput atomic.Int64
 

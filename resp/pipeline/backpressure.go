@@ -18,6 +18,10 @@ const (
 	largeOutput = 2 << 20
 	// segmentOutput is the target size of a segment's replies, estimated from the previous segment.
 	segmentOutput = 4 << 20
+	// muchUnread is the unread output of all clients from which segments shrink.
+	muchUnread = 256 << 20
+	// throttledSegment limits segments while clients wait for admission, because each holds one in memory.
+	throttledSegment = 64
 )
 
 // segmentLimit returns the maximum number of commands in the next segment. Reply sizes are unknown in advance, so the
@@ -27,8 +31,11 @@ func (p *pipeline) segmentLimit() int {
 	if p.s.SegmentSize > 0 {
 		limit = p.s.SegmentSize
 	}
-	if unread := p.owner.unread.Load(); unread > maxLargeBytes {
-		limit = min(limit, max(1, 16>>(unread/maxLargeBytes)))
+	if unread := p.owner.unread.Load(); unread > muchUnread {
+		limit = min(limit, max(1, 16>>(unread/muchUnread)))
+	}
+	if p.h.Stats.Throttled.Load() > 0 {
+		limit = min(limit, throttledSegment)
 	}
 	return limit
 }
@@ -42,6 +49,7 @@ func (p *pipeline) resizeSegment() {
 	for _, c := range p.commands[:p.used] {
 		bytes += len(c.Reply)
 	}
+	p.noteReplySize(bytes / p.used)
 	p.s.SegmentSize = max(1, min(segmentOutput*p.used/(bytes+1), 4*p.segmentLimit(), MaxSegment))
 }
 
@@ -145,14 +153,19 @@ func (p *pipeline) waitPause() {
 	p.copyBatch()
 	p.next--
 	p.s.BeginWait(p.copied)
+	p.awaitUnpause()
+	p.s.Close = p.s.Context().Err() != nil && p.paused()
+	p.s.EndWait()
+	p.resume()
+}
+
+// awaitUnpause blocks until the pause or the connection ends.
+func (p *pipeline) awaitUnpause() {
 	if over := p.h.Clients.PauseEnded(); over != nil {
 		select {
 		case <-over:
 		case <-p.s.Context().Done():
-			p.s.Close = p.paused()
 		}
 	}
-	p.s.EndWait()
 	p.clock = p.h.Now() // the pause is not part of the command's duration
-	p.resume()
 }

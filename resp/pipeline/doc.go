@@ -12,8 +12,8 @@
 // session's database, protocol and quorum when it is collected.
 //
 // The goroutine that calls Serve must not block, so each stage returns a flow: either it is done, or it has suspended
-// the pipeline and will resume it later. pipeline.go has this state machine, and backpressure.go the waits between
-// segments.
+// the pipeline and will resume it later. pipeline.go has this state machine, backpressure.go the waits between
+// segments, and inflight.go those before execute and dispatch.
 //
 // # Two examples
 //

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/eval"
@@ -17,7 +18,8 @@ type Handler struct {
 	*eval.Scripts
 	*connection.Sessions
 
-	budget    *budget      // limits large batches
+	replyCost [classes]atomic.Int64 // per command, in the latest segment
+	windows   [classes]*throttle.Window
 	unread    atomic.Int64 // reply bytes for which pipelines are in waitReader
 	pipelines sync.Pool    // of *pipeline
 }
@@ -26,7 +28,8 @@ var _ frontend.Handler = (*Handler)(nil)
 
 // New returns a handler. See command.New for the options that may be set later.
 func New(o command.Options) *Handler {
-	h := &Handler{Handler: command.New(o), budget: newBudget(maxLargeBytes)}
+	h := &Handler{Handler: command.New(o)}
+	h.windows = newWindows(h.Handler)
 	h.Scripts, h.Sessions = eval.New(h.Handler), connection.New(h.Handler)
 	h.pipelines.New = func() any { return newPipeline(h) }
 	return h
@@ -49,9 +52,6 @@ func (h *Handler) Closed(s *frontend.Session) {
 // largeBatch is the size in bytes from which a batch runs on its own goroutine. Copying it to the store and to other
 // nodes would stall the event loop's other clients.
 const largeBatch = 1 << 20
-
-// maxLargeBytes limits the total size of the large batches that run concurrently.
-const maxLargeBytes = 256 << 20
 
 // Serve implements frontend.Handler. It returns true if the batch is complete; otherwise done is called later.
 func (h *Handler) Serve(s *frontend.Session, batch [][][]byte, done func()) bool {

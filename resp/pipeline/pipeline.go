@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -43,7 +44,9 @@ type pipeline struct {
 	sent     int                // how many items have been written to the session
 	buffered []byte             // local replies that wait for earlier keyed ones
 	waited   bool               // the current segment has waited for eviction
-	taken    int64              // budget held by the current segment
+
+	ticket    throttle.Ticket // for what is in flight
+	admission admission
 
 	remote []transaction.Remote // the segment's commands that are transactions in another region
 
@@ -69,7 +72,7 @@ type pipeline struct {
 
 func newPipeline(owner *Handler) *pipeline {
 	p := &pipeline{owner: owner, h: owner.Handler}
-	p.onExecuted, p.onTransacted = p.executed, p.transacted
+	p.onExecuted, p.onTransacted, p.ticket.Admitted = p.executed, p.transacted, p.admitted
 	p.onScriptsRan = func(err error) { p.resumeAfter(p.scriptsRan(err)) }
 	return p
 }
@@ -84,6 +87,7 @@ func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 // run runs segments until the batch is done (proceed) or has to wait (suspended).
 func (p *pipeline) run() flow {
 	for {
+		p.ticket.Leave()
 		if unread := p.s.Unread(); unread > largeOutput {
 			if p.s.OutputExceeded() {
 				return proceed
@@ -104,25 +108,26 @@ func (p *pipeline) run() flow {
 		}
 		p.waited = false
 		p.gather()
-		next := p.execute()
-		if next == proceed {
-			next = p.finishSegment()
-		}
+		next := p.admitSegment()
 		if next == suspended {
 			return suspended
 		}
 	}
 }
 
-// execute submits the segment's keyed commands to the cluster.
+// execute submits the segment's keyed commands to the cluster, and then finishes the segment.
 func (p *pipeline) execute() flow {
+	var next flow
 	if p.used == 0 {
-		return p.awaitFlush()
+		next = p.awaitFlush()
+	} else {
+		p.addReplyCost()
+		next = flow(p.h.Cluster.Execute(p.commands[:p.used], p.onExecuted))
 	}
-	if p.large > 0 {
-		p.taken = p.owner.budget.acquire(p.large)
+	if next == suspended {
+		return suspended
 	}
-	return flow(p.h.Cluster.Execute(p.commands[:p.used], p.onExecuted))
+	return p.finishSegment()
 }
 
 // executed continues when the cluster has run the segment.
@@ -137,7 +142,7 @@ func (p *pipeline) finishSegment() flow {
 		return next
 	}
 	p.ended = false
-	return p.dispatch()
+	return p.admitRequest()
 }
 
 // dispatch runs the command that ended the segment.
@@ -240,8 +245,7 @@ func (p *pipeline) resumeAfter(stage flow) {
 	}
 }
 
-// resume runs the remainder of a suspended batch. A large batch gets a goroutine, because it may block on the budget
-// and the caller must not block.
+// resume runs the remainder of a suspended batch. A large batch gets a goroutine.
 func (p *pipeline) resume() {
 	if p.large > 0 {
 		go p.runRest()

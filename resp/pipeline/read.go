@@ -55,6 +55,8 @@ func (p *pipeline) readOptimistically() flow {
 		p.next++
 		p.setRequest(spec, args, p.s.Quorum)
 	}
+	p.ticket.Add(p.used)
+	p.addReplyCost()
 	return g.round(p.commands[:p.used], g.validate)
 }
 

@@ -96,12 +96,9 @@ func (p *pipeline) flushStatsBefore() {
 
 // sendReplies writes, in order, the replies of a segment that the cluster has run.
 func (p *pipeline) sendReplies() flow {
-	if p.taken > 0 {
-		p.owner.budget.release(p.taken)
-		p.taken = 0
-	}
 	if p.sent == 0 {
 		p.resizeSegment()
+		p.ticket.Leave()
 	}
 	out := &p.s.Out
 	for ; p.sent < len(p.items); p.sent++ {

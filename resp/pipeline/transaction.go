@@ -103,6 +103,7 @@ func (p *pipeline) gatherScripts(all []command.Request) []command.Request {
 			all = append(all, p.request)
 		}
 		p.next++
+		p.ticket.Add(costOf(args))
 		all = append(all, p.h.NewRequest(p.s, spec, args, p.s.Quorum))
 	}
 	return all

@@ -68,6 +68,8 @@ type Config struct {
 	HedgeDelay time.Duration
 	// SlowNodeThreshold is the latency up to which no node is bypassed as slow; 0 means never.
 	SlowNodeThreshold time.Duration
+	// MaxInFlightCommands limits the work that clients have in the cluster at once; 0 means no limit.
+	MaxInFlightCommands int
 	// RequestTimeout is how long a command may wait for its quorum.
 	RequestTimeout time.Duration
 	// MaxClockDrift is how far a node's clock may be ahead of the majority's.

@@ -1,0 +1,129 @@
+package throttle
+
+import (
+	"sync"
+	"time"
+)
+
+// Window limits the total cost of the work in flight. Further work waits in order of arrival, without a goroutine.
+//
+// Work is admitted while the total is below the limit, and counts for at most half of it, so one large item neither
+// starves nor shuts out the rest. Work that is stuck stops counting once others have waited for one to two leases.
+type Window struct {
+	limit func() int
+	lease time.Duration
+
+	mu       sync.Mutex // guards the fields below
+	epoch    uint64     // advances once per lease while anybody waits
+	used     [2]int     // by the work of this epoch and the one before, indexed by parity
+	waiting  []*Ticket
+	draining bool // somebody is starting the waiting work
+	ticking  bool // a call of tick is scheduled
+}
+
+// NewWindow returns a Window whose limit may change at any time.
+func NewWindow(limit func() int, lease time.Duration) *Window {
+	return &Window{limit: limit, lease: lease}
+}
+
+// Ticket is one item's place in a Window. It can be used again after Leave.
+type Ticket struct {
+	// Admitted is called when a wait has ended. It must not block.
+	Admitted func()
+
+	window *Window
+	cost   int
+	epoch  uint64
+}
+
+// Enter reports whether the work may start now. Otherwise t.Admitted is called later.
+func (w *Window) Enter(t *Ticket, cost int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	t.window, t.cost = w, w.capped(cost)
+	if len(w.waiting) == 0 && w.hasRoom() {
+		w.admit(t)
+		return true
+	}
+	w.waiting = append(w.waiting, t)
+	w.schedule()
+	return false
+}
+
+// Add raises the cost of admitted work. Like Leave, it does nothing if the ticket is in no window.
+func (t *Ticket) Add(cost int) {
+	if w := t.window; w != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.recount(t, w.capped(t.cost+cost))
+	}
+}
+
+// Leave ends admitted work. It may start waiting work on the caller's goroutine.
+func (t *Ticket) Leave() {
+	if w := t.window; w != nil {
+		t.window = nil
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.recount(t, 0)
+		w.drain()
+	}
+}
+
+func (w *Window) tick() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.epoch++
+	w.used[w.epoch%2], w.ticking = 0, false
+	w.drain()
+	w.schedule()
+}
+
+// The remaining methods need mu.
+
+func (w *Window) hasRoom() bool       { return w.used[0]+w.used[1] < w.limit() }
+func (w *Window) capped(cost int) int { return min(cost, max(1, w.limit()/2)) }
+
+func (w *Window) admit(t *Ticket) {
+	t.epoch = w.epoch
+	w.used[t.epoch%2] += t.cost
+}
+
+func (w *Window) recount(t *Ticket, cost int) {
+	if w.epoch-t.epoch < 2 {
+		w.used[t.epoch%2] += cost - t.cost
+	}
+	t.cost = cost
+}
+
+func (w *Window) schedule() {
+	if len(w.waiting) > 0 && !w.ticking {
+		w.ticking = true
+		time.AfterFunc(w.lease, w.tick)
+	}
+}
+
+// maxStarts limits the work that one caller starts for others. Work that ends at once could keep it busy forever.
+const maxStarts = 64
+
+// drain starts waiting work while there is room. It releases mu meanwhile.
+func (w *Window) drain() {
+	for starts := 0; !w.draining && len(w.waiting) > 0 && w.hasRoom(); starts++ {
+		if starts == maxStarts {
+			go func() {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				w.drain()
+			}()
+			return
+		}
+		t := w.waiting[0]
+		w.waiting[0], w.waiting = nil, w.waiting[1:]
+		w.admit(t)
+		w.draining = true
+		w.mu.Unlock()
+		t.Admitted()
+		w.mu.Lock()
+		w.draining = false
+	}
+}
