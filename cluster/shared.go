@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Register returns the settings that all nodes of the cluster share.
@@ -70,9 +71,7 @@ func (n *Node) AwaitRegister(ctx context.Context) bool {
 // pullRegister tries to pull the shared settings from a member until ctx ends, and reports success to pulled.
 func (n *Node) pullRegister(ctx context.Context, member ring.NodeID, pulled chan<- struct{}) {
 	for n.register.Pull(string(member)) != nil {
-		select {
-		case <-time.After(pullRetry):
-		case <-ctx.Done():
+		if throttle.Sleep(ctx, pullRetry) != nil {
 			return
 		}
 	}

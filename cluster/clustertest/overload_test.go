@@ -22,18 +22,10 @@ func withLimit(t *testing.T, maxInFlight int32, test func(*testing.T, *clients))
 		c := newClients(t, config)
 		defer c.Close()
 		c.maxInFlight.Store(maxInFlight)
-		c.delayAll(5 * time.Millisecond)
-		time.Sleep(15 * time.Second)
+		c.slowLinks(5 * time.Millisecond)
+		time.Sleep(15 * time.Second) // fake time, until latencies are known and writes no longer read first
 		test(t, c)
 	})
-}
-
-func (c *clients) delayAll(delay time.Duration) {
-	for _, from := range c.Nodes {
-		for _, to := range c.Nodes {
-			c.Net.SetDelay(from.Host, to.Host, delay)
-		}
-	}
 }
 
 // crowd has n clients of node 0 send a pipeline, in which ';' separates commands and '#' is the client's number.
@@ -116,7 +108,7 @@ func TestLongPipelineLeavesOnlyASilentNode(t *testing.T) {
 			reads = append(reads, []string{"LRANGE", strconv.Itoa(i), "0", "-1"})
 		}
 		want := c.pipeline(0, reads)
-		c.delayAll(20 * time.Millisecond)
+		c.slowLinks(20 * time.Millisecond)
 		c.pipeline(0, reads)
 		if n := c.Nodes[0].Stats().Failovers; n > 0 {
 			t.Errorf("%d reads are hedged although their coordinators answer", n)
