@@ -39,7 +39,7 @@ func (t *Thread) Grow(b []byte, n int) []byte {
 		t.runtimeError("string length overflow")
 	}
 	t.frame.buffer = size
-	return mem.Grow(b, size)
+	return mem.Resize(b, size)
 }
 
 // Append appends to the native function's buffer.

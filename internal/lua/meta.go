@@ -225,7 +225,7 @@ func (t *Thread) join(parts []Value) Value {
 		total += len(parts[i].str())
 	}
 	t.CheckLength(total)
-	b := mem.Grow(nil, total)
+	b := mem.Resize(nil, total)
 	for _, v := range parts {
 		b = mem.AppendString(b, v.str())
 	}

@@ -71,7 +71,7 @@ var stringFunctions = Functions{
 			t.Errorf("string length overflow")
 		}
 		t.CheckLength(n * len(s))
-		b := mem.AppendString(mem.Grow(nil, n*len(s)), s)
+		b := mem.AppendString(mem.Resize(nil, n*len(s)), s)
 		for len(b) < cap(b) {
 			t.Tick()
 			b = mem.Append(b, b[:min(len(b), cap(b)-len(b))])
@@ -115,7 +115,7 @@ func (t *Thread) mapped(args []Value, f func(byte) byte) []Value {
 // bytesOf returns a copy of s that counts against the limit.
 func (t *Thread) bytesOf(s string) []byte {
 	t.State.Reserve(len(s))
-	return mem.AppendString(mem.Grow(nil, len(s)), s)
+	return mem.AppendString(mem.Resize(nil, len(s)), s)
 }
 
 // stringPos resolves a 1-based string position; a negative one counts from the end.

@@ -25,8 +25,8 @@ func String(b []byte) string {
 // Clone is strings.Clone.
 func Clone(s string) string { return String(unsafe.Slice(unsafe.StringData(s), len(s))) }
 
-// Grow returns a copy of b with a capacity of exactly size. As with Uninitialized, the spare capacity is not zeroed.
-func Grow(b []byte, size int) []byte {
+// Resize returns a copy of b with a capacity of exactly size. As with Uninitialized, the spare capacity is not zeroed.
+func Resize(b []byte, size int) []byte {
 	if size <= piece {
 		return append(make([]byte, 0, size), b...)
 	}

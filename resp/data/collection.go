@@ -9,9 +9,9 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
-	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Helpers shared by the commands on collections.
@@ -150,7 +150,7 @@ func replyList(c *command.Call, known int64, header func(n int), body func(add f
 		n--
 		if len(c.Reply.Buf) >= cluster.PageBytes {
 			c.Command.Page(c.Reply.Buf)
-			c.Reply.Buf = frontend.Grow(nil, pageCapacity)
+			c.Reply.Buf = mem.Grow(nil, pageCapacity)
 		}
 	})
 	if n != 0 && c.Access.Failed() == nil {
@@ -169,7 +169,7 @@ func listInPlace(c *command.Call, expected int, header func(n int), body func(ad
 		n++
 		if n == 1 && expected > 1 {
 			// Assume that the other elements are about as long as the first.
-			c.Reply.Buf = frontend.Grow(c.Reply.Buf, min(expected*(len(c.Reply.Buf)-at), maxExpected))
+			c.Reply.Buf = mem.Grow(c.Reply.Buf, min(expected*(len(c.Reply.Buf)-at), maxExpected))
 		}
 	})
 	c.Gathering--

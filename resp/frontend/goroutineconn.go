@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/tlsstream"
 )
 
@@ -337,7 +338,7 @@ func (t *goroutineConn) putBuffer(b []byte) {
 	if cap(b) <= maxPooledReply {
 		t.replies = b
 	} else {
-		Free(b)
+		mem.Free(b)
 	}
 }
 

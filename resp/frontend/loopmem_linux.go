@@ -1,6 +1,10 @@
 package frontend
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/kindredkv/kindred/internal/mem"
+)
 
 const (
 	// minChunkSpace is the minimum buffer space offered to a read.
@@ -103,6 +107,6 @@ func (m *loopMemory) putBuffer(b []byte) {
 	if cap(b) <= maxPooledReply && len(m.buffers) < maxFreeBuffers {
 		m.buffers = append(m.buffers, b)
 	} else {
-		Free(b)
+		mem.Free(b)
 	}
 }

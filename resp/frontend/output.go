@@ -1,5 +1,7 @@
 package frontend
 
+import "github.com/kindredkv/kindred/internal/mem"
+
 // chunkSize is the size of an event loop's shared read buffers.
 const chunkSize = 64 << 10
 
@@ -59,7 +61,7 @@ func (o *output) wrote(n int) {
 		return
 	}
 	o.held -= int64(cap(o.blocks[0]))
-	Free(o.blocks[0])
+	mem.Free(o.blocks[0])
 	o.blocks[0] = nil
 	o.blocks = o.blocks[1:]
 	o.sent = 0

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
@@ -307,7 +308,7 @@ func (p *pipeline) release() {
 	for _, c := range p.commands[:min(p.touched, len(p.commands))] {
 		c.Args, c.Known, c.Err = nil, nil, nil
 		if cap(c.Reply) > keepReply {
-			frontend.Free(c.Reply)
+			mem.Free(c.Reply)
 			c.Reply = nil
 		}
 	}

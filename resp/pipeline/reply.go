@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -190,7 +191,7 @@ func (p *pipeline) sendLong(it *item) bool {
 		p.s.Queue(nil)
 		fallthrough
 	default:
-		out.Buf = frontend.Grow(out.Buf, min(p.unsent(), writeSize))
+		out.Buf = mem.Grow(out.Buf, min(p.unsent(), writeSize))
 	}
 	return false
 }

@@ -65,7 +65,7 @@ func (r *results) reserve(n int) (abort string) {
 		r.w.quotaExceeded = true
 		return lua.NoMemory
 	case size+shortItem > cap(r.out.Buf)-r.start: // append would copy a long reply much more often
-		r.out.Buf = mem.Grow(r.out.Buf, 2*r.start+min(2*size, r.w.memory)+2*shortItem)
+		r.out.Buf = mem.Resize(r.out.Buf, 2*r.start+min(2*size, r.w.memory)+2*shortItem)
 	}
 	return ""
 }
