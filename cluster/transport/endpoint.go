@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// keptBuffer is the largest write buffer that is kept for reuse.
+	// keptBuffer is the largest write buffer that is kept for reuse beyond the next heartbeat.
 	keptBuffer = 512 << 10
 	// missedHeartbeats is the number of consecutive periods without input after which a connection is closed.
 	missedHeartbeats = 3
@@ -52,7 +52,7 @@ type endpoint struct {
 	buf     []byte
 	inWrite int
 	long    streams // the writer is not idle while one of them can send
-	spare   []byte  // the other buffer, while it is not being written
+	out     []byte  // the other buffer, which ends with the inWrite bytes
 	queued  uint64  // bytes ever appended
 	written uint64  // bytes that conn.Write has accepted
 	idle    bool    // the writer waits, or is about to wait, on wake
@@ -130,22 +130,14 @@ func (w *endpoint) push() {
 		w.wakeWriter()
 		return
 	}
-	out := w.buf
-	w.buf, w.spare = w.spare[:0], nil
-	w.inWrite = len(out)
+	out := w.take()
 	w.mu.Unlock()
 
 	n, err := w.send.send(out)
 	w.wrote(n, err)
 
 	w.mu.Lock()
-	w.inWrite = 0
-	if n < len(out) {
-		w.buf = append(out[n:], w.buf...)
-	} else if cap(out) <= keptBuffer {
-		w.spare = out[:0]
-	}
-	w.idle = len(w.buf) == 0 && !w.long.ready() && !w.closed
+	w.idle = w.backlog() == 0 && !w.long.ready() && !w.closed
 	mustWake := !w.idle
 	w.mu.Unlock()
 	if mustWake {
@@ -158,8 +150,10 @@ func (w *endpoint) write() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for !w.closed {
-		w.addParts()
-		if len(w.buf) == 0 {
+		if w.inWrite == 0 {
+			w.addParts()
+		}
+		if w.backlog() == 0 {
 			w.idle = true
 			w.mu.Unlock()
 			<-w.wake
@@ -171,24 +165,29 @@ func (w *endpoint) write() {
 	}
 }
 
-// writeOnce writes buf. mu must be held, and is released during the write.
-func (w *endpoint) writeOnce() {
-	out := w.buf
-	w.buf, w.spare = w.spare[:0], nil
-	w.inWrite = len(out)
-	w.mu.Unlock()
-	for tail := out; len(tail) > 0; {
-		n, err := w.conn.Write(tail[:min(len(tail), writePiece)])
-		tail = tail[n:]
-		w.wrote(n, err)
-		if err != nil {
-			break
-		}
+// take returns the bytes to write next, and swaps the buffers if out is written. mu must be held.
+func (w *endpoint) take() []byte {
+	if w.inWrite == 0 {
+		w.buf, w.out, w.inWrite = w.out[:0], w.buf, len(w.buf)
 	}
+	return w.out[len(w.out)-w.inWrite:]
+}
+
+// writeOnce writes up to writePiece bytes. mu must be held, and is released during the write.
+func (w *endpoint) writeOnce() {
+	out := w.take()
+	w.mu.Unlock()
+	w.wrote(w.conn.Write(out[:min(len(out), writePiece)]))
 	w.mu.Lock()
-	w.inWrite = 0
-	if cap(out) <= keptBuffer {
-		w.spare = out[:0]
+}
+
+// shrink drops the large buffers that are empty. mu must be held.
+func (w *endpoint) shrink() {
+	if len(w.buf) == 0 && cap(w.buf) > keptBuffer {
+		w.buf = nil
+	}
+	if w.inWrite == 0 && cap(w.out) > keptBuffer {
+		w.out = nil
 	}
 }
 
@@ -270,6 +269,7 @@ func (w *endpoint) onHeartbeat() {
 		w.mu.Unlock()
 		return
 	}
+	w.shrink()
 	mustWake := false
 	if w.backlog() <= maxHeartbeatBacklog {
 		before := len(w.buf)
