@@ -36,12 +36,17 @@ func (w *Writer) Bulk(b []byte) {
 		w.Buf = append(append(appendBulkHead(w.Buf, len(b)), b...), '\r', '\n')
 		return
 	}
-	w.BulkHead(len(b))
+	w.beginLongBulk(len(b))
 	w.Buf = append(mem.Append(w.Buf, b), "\r\n"...)
 }
 
-// longBulk is the length from which a string is copied in chunks.
-const longBulk = 256 << 10
+// longBulk is the length from which a string is copied in chunks, into a pooled buffer.
+const longBulk = 4 << 10
+
+func (w *Writer) beginLongBulk(n int) {
+	w.BulkHead(n)
+	w.Buf = mem.GrowShared(w.Buf, n+len("\r\n"))
+}
 
 // BulkHead begins a string of n bytes. The caller appends the bytes and \r\n.
 func (w *Writer) BulkHead(n int) { w.prefix('$', n) }
@@ -52,7 +57,7 @@ func (w *Writer) BulkString(s string) {
 		w.Buf = append(append(appendBulkHead(w.Buf, len(s)), s...), '\r', '\n')
 		return
 	}
-	w.BulkHead(len(s))
+	w.beginLongBulk(len(s))
 	w.Buf = append(mem.AppendString(w.Buf, s), "\r\n"...)
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -26,7 +27,7 @@ const minReferenced = 16 << 10
 // bytes appends a length-prefixed slice, which must not change afterwards.
 func (m *message) bytes(p []byte) {
 	if len(p) < minReferenced {
-		m.b = wire.AppendBytes(m.b, p)
+		m.b = wire.AppendBytes(mem.Grow(m.b, binary.MaxVarintLen16+len(p)), p)
 		return
 	}
 	m.b = binary.AppendUvarint(m.b, uint64(len(p)))
@@ -56,7 +57,7 @@ func (m *message) add(other *message) {
 	for _, r := range other.refs {
 		m.refs = append(m.refs, reference{len(m.b) + r.at, r.p})
 	}
-	m.b = append(m.b, other.b...)
+	m.b = append(mem.Grow(m.b, len(other.b)), other.b...)
 }
 
 // size is the length in bytes.
@@ -83,6 +84,7 @@ func (m *message) clear() {
 	clear(m.refs)
 	m.b, m.refs = m.b[:0], m.refs[:0]
 	if cap(m.b) > keptEnvelope {
+		mem.Free(m.b)
 		m.b = nil
 	}
 }

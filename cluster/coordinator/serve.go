@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -91,7 +92,7 @@ func (q *RunRequest) Encode(commands []*Command, within time.Duration, supportsI
 	if supportsIDs {
 		kind = KindRunWithIDs
 	}
-	m.b = slices.Grow(m.b, copiedBytes(commands))
+	m.b = mem.Grow(m.b, copiedBytes(commands))
 	for _, command := range commands {
 		switch {
 		case supportsIDs && command.RequestID.IsSet():

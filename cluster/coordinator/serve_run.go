@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -74,8 +75,11 @@ func (s *servedRun) done() {
 		s.out = appendOutcome(s.out, command, s.c.remainders.add)
 	}
 	s.request.Respond(StatusOK, s.out)
-	if s.retried || len(s.out) > transport.MaxShort || s.commands.used > keptOps {
+	if s.retried || s.commands.used > keptOps {
 		return
+	}
+	if len(s.out) > transport.MaxShort {
+		s.out = nil // the transport has not copied it
 	}
 	s.request.Free()
 	s.commands.recycle((*Command).reset)
@@ -101,6 +105,9 @@ func (c *Command) reset() {
 		reply = c.Reply[len(c.Reply):]
 	}
 	if c.Err != nil || cap(reply) < minReply || cap(c.Reply) > keptReply {
+		if c.Err == nil && !c.RequestID.IsSet() {
+			mem.Free(c.Reply)
+		}
 		reply = make([]byte, 0, freshReply)
 	}
 	if cap(args) > keptArgs {

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 func (g *dispatch) send(attempts []*attempt) {
@@ -94,7 +95,7 @@ func (a *attempt) settle(results []*coordinator.Command, err error) {
 		switch {
 		case result == nil:
 			if results[i] != e.command {
-				e.command.Reply = append(e.command.Reply, results[i].Reply...)
+				e.command.Reply = append(mem.GrowShared(e.command.Reply, len(results[i].Reply)), results[i].Reply...)
 				e.command.Remainder = results[i].Remainder
 				e.command.Err = nil // this node may have refused it
 			}

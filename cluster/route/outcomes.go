@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/dedup"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // outcomes holds a decoded response until its attempt is settled. It is pooled, along with its reply buffers.
@@ -38,6 +39,7 @@ func (o *outcomes) clear(n int) {
 	for _, c := range o.commands[:n] {
 		*c = coordinator.Command{Reply: c.Reply[:0]}
 		if cap(c.Reply) > keptReply {
+			mem.Free(c.Reply)
 			c.Reply = nil
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"unsafe"
 )
 
-// Replies larger than a few kilobytes are built in pooled buffers. Allocating each would trigger a garbage collection
-// every few thousand replies. The size classes are deliberately unusual, so that Free can recognize a pooled buffer by
-// its capacity. Values that the store sends without copying are larger than every class.
+// Commands, messages and replies of more than a few kilobytes are built in pooled buffers. Allocating each would
+// trigger a garbage collection every few hundred commands. Free recognizes a pooled buffer by its capacity. Values that
+// are shared instead of copied have a megabyte or more, and so are larger than every class.
 
 const (
 	// minSizeClass is the smallest class; each further class doubles it. The eighth above a power of two leaves space
@@ -23,22 +23,33 @@ var bufferPools [numSizeClasses]sync.Pool // of *byte, pointing to the start of 
 // sizeClass returns the smallest class that holds size bytes, or at least numSizeClasses if none does.
 func sizeClass(size int) int { return bits.Len(uint(max(0, size-1) / minSizeClass)) }
 
-// Grow is like slices.Grow but uses pooled buffers. It takes ownership of b.
+// Pooled reports whether Grow takes a buffer of a size from the pool.
+func Pooled(size int) bool { return size >= minSizeClass/2 && size <= minSizeClass<<(numSizeClasses-1) }
+
+// Grow is like slices.Grow, but uses pooled buffers. It takes ownership of b.
 func Grow(b []byte, n int) []byte {
-	kind := sizeClass(len(b) + n)
-	if n <= cap(b)-len(b) || len(b)+n < minSizeClass/2 || kind >= numSizeClasses {
+	if n <= cap(b)-len(b) {
+		return b
+	}
+	defer Free(b)
+	return GrowShared(b, n)
+}
+
+// GrowShared is Grow for a buffer that others may still refer to.
+func GrowShared(b []byte, n int) []byte {
+	if n <= cap(b)-len(b) || len(b)+n < minSizeClass/2 {
 		return slices.Grow(b, n)
 	}
-	size := minSizeClass << kind
-	var space []byte
-	if p, ok := bufferPools[kind].Get().(*byte); ok {
-		space = unsafe.Slice(p, size)[:0]
-	} else {
-		space = make([]byte, 0, size)
+	if !Pooled(len(b) + n) {
+		return Append(Uninitialized(max(len(b)+n+tail, len(b)+len(b)/4)), b)
 	}
-	space = append(space, b...)
-	Free(b)
-	return space
+	class := sizeClass(len(b) + n)
+	size := minSizeClass << class
+	p, ok := bufferPools[class].Get().(*byte)
+	if !ok {
+		p = unsafe.SliceData(Uninitialized(size))
+	}
+	return append(unsafe.Slice(p, size)[:0], b...)
 }
 
 // Free returns b to the pool if it has the capacity of a pooled buffer, and ignores it otherwise. b must not be used

@@ -45,7 +45,9 @@ func (in *input) space() []byte {
 		return nil
 	}
 	if cap(in.data) == len(in.data) {
+		old := in.own
 		in.grow(1)
+		mem.Free(old)
 	}
 	return in.data[len(in.data):cap(in.data)]
 }
@@ -59,11 +61,16 @@ func (in *input) filled(n int) {
 // argumentArrived reports whether the current argument is complete, so that parsing can make progress.
 func (in *input) argumentArrived() bool { return len(in.data) >= in.parse.Need() }
 
-// grow makes space for n more bytes. The capacity doubles, but stops at the end of the current argument if that comes
-// first.
+// grow makes space for n more bytes. The capacity doubles, but beyond the pooled sizes it stops at the end of the
+// current argument if that comes first.
 func (in *input) grow(n int) {
 	needed := len(in.data) + n
 	if cap(in.data) >= needed {
+		return
+	}
+	if mem.Pooled(needed) {
+		in.data = mem.GrowShared(in.data, n)
+		in.own = in.data
 		return
 	}
 	size := max(needed, 2*len(in.data))
@@ -93,17 +100,17 @@ func (in *input) take(b resp.Bounds, argv [][]byte) ([][]byte, resp.Status, resp
 // by take must be out of use.
 func (in *input) detach() {
 	in.parse.Shrink(maxKeptSpans)
-	switch {
-	case len(in.data) == 0:
-		in.data, in.own = nil, nil
-	case in.own == nil:
-		in.own = append(make([]byte, 0, max(minOwn, len(in.data))), in.data...)
-		in.data = in.own
-	case len(in.own) != len(in.data):
-		// The partial command follows consumed ones. Move it to the front, once.
-		in.data = append(make([]byte, 0, max(minOwn, len(in.data))), in.data...)
-		in.own = in.data
+	old := in.own
+	switch len(in.data) {
+	case 0:
+		in.own = nil
+	case len(old):
+		return
+	default: // the partial command is borrowed, or follows consumed ones
+		in.own = append(mem.Grow(nil, max(minOwn, len(in.data))), in.data...)
 	}
+	in.data = in.own
+	mem.Free(old)
 }
 
 // minOwn is the minimum size of a connection's own buffer.

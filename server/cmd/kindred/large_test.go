@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -140,4 +141,36 @@ func TestUnreadLongReplies(t *testing.T) {
 	if err != nil || bytes.Count(rest, []byte("\r\n$1000\r\n")) < fields-fields/10 {
 		t.Errorf("%d bytes were read, %v", len(rest), err)
 	}
+}
+
+// Values of these sizes pass through pooled buffers. With four nodes, some commands and replies are forwarded.
+func TestMediumValuesOfManyClientsStayApart(t *testing.T) {
+	t.Parallel()
+	nodes := []*node{serve(t, t.TempDir())}
+	for range 3 {
+		nodes = append(nodes, serve(t, t.TempDir(), joining(nodes[0])...))
+	}
+	awaitMembers(t, nodes...)
+	var all sync.WaitGroup
+	for i := range 8 {
+		c, rng := nodes[i%2].client(), rand.New(rand.NewPCG(1, uint64(i)))
+		all.Go(func() {
+			last := map[string]string{}
+			for round := range 40 {
+				key := fmt.Sprint(i, ":", round%8)
+				value := strings.Repeat(fmt.Sprintf("%d:%02d", i, round), (512+rng.IntN(512))<<rng.IntN(9))
+				if old := c.do("SET", key, value, "GET"); round >= 8 && old != last[key] {
+					t.Errorf("SET GET of %s returns %.20q, %d bytes", key, old, len(old))
+				}
+				last[key] = value + "!"
+				c.do("SET", key, last[key])
+				for _, got := range []string{c.do("GET", key), c.do("GETRANGE", key, "0", "-1")} {
+					if got != last[key] {
+						t.Errorf("%s is read as %.20q, %d bytes", key, got, len(got))
+					}
+				}
+			}
+		})
+	}
+	all.Wait()
 }
