@@ -22,6 +22,9 @@ type inDoubtSet struct {
 	mu          sync.Mutex    // guards the fields below
 	first, last *inDoubtEntry // a list sorted by before
 	free        *inDoubtEntry
+	// byKey has the entries of each key. It is built by the first lookup, and dropped once no entry is overdue, so a
+	// healthy node does not pay for it.
+	byKey map[object.Key][]*inDoubtEntry
 }
 
 // inDoubtEntry covers the keys of one batch's commands with request ids.
@@ -85,6 +88,28 @@ func (u *inDoubtSet) add(d *inDoubtEntry) {
 		after = after.prev
 	}
 	u.put(d, after)
+	if u.byKey != nil {
+		u.index(d)
+	}
+}
+
+// index adds an entry to byKey. mu must be held.
+func (u *inDoubtSet) index(d *inDoubtEntry) {
+	for _, key := range d.keys {
+		if list := u.byKey[key]; len(list) == 0 || list[len(list)-1] != d {
+			u.byKey[key] = append(list, d)
+		}
+	}
+}
+
+// unindex is the inverse of index. mu must be held.
+func (u *inDoubtSet) unindex(d *inDoubtEntry) {
+	for _, key := range slices.Compact(d.keys) {
+		u.byKey[key] = slices.DeleteFunc(u.byKey[key], func(other *inDoubtEntry) bool { return other == d })
+		if len(u.byKey[key]) == 0 {
+			delete(u.byKey, key)
+		}
+	}
 }
 
 // put inserts d after another entry, or at the front if that is nil. mu must be held.
@@ -118,6 +143,11 @@ func (u *inDoubtSet) end(d *inDoubtEntry) {
 	u.mu.Lock()
 	u.unlink(d)
 	u.updateEarliest()
+	if u.byKey != nil && u.overdue() {
+		u.unindex(d)
+	} else {
+		u.byKey = nil
+	}
 	waiting := d.waiting
 	clear(d.keys)
 	*d = inDoubtEntry{keys: d.keys[:0], next: u.free}
@@ -134,14 +164,18 @@ func (u *inDoubtSet) overdue() bool {
 	return earliest != 0 && u.now() >= earliest && !mutant.ShowsInDoubt
 }
 
-// find returns an overdue entry for one of the keys, or nil. mu must be held.
-func (u *inDoubtSet) find(keys func(yield func(object.Key) bool)) *inDoubtEntry {
+// find returns an overdue entry for a key, or nil. mu must be held.
+func (u *inDoubtSet) find(key object.Key) *inDoubtEntry {
+	if u.byKey == nil {
+		u.byKey = map[object.Key][]*inDoubtEntry{}
+		for d := u.first; d != nil; d = d.next {
+			u.index(d)
+		}
+	}
 	now := u.now()
-	for d := u.first; d != nil && d.before <= now; d = d.next {
-		for key := range keys {
-			if slices.Contains(d.keys, key) {
-				return d
-			}
+	for _, d := range u.byKey[key] {
+		if d.before <= now {
+			return d
 		}
 	}
 	return nil
@@ -153,11 +187,13 @@ func (u *inDoubtSet) wait(commands []*Command, longest time.Duration, resume fun
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, command := range commands {
-		if d := u.find(command.Keys); d != nil {
-			var first sync.Once
-			d.waiting = append(d.waiting, func() { first.Do(func() { resume(true) }) })
-			time.AfterFunc(longest, func() { first.Do(func() { resume(false) }) })
-			return true
+		for key := range command.Keys {
+			if d := u.find(key); d != nil {
+				var first sync.Once
+				d.waiting = append(d.waiting, func() { first.Do(func() { resume(true) }) })
+				time.AfterFunc(longest, func() { first.Do(func() { resume(false) }) })
+				return true
+			}
 		}
 	}
 	return false
@@ -170,6 +206,9 @@ func (u *inDoubtSet) contains(key object.Key) bool {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if u.byKey != nil {
+		return u.byKey[key] != nil
+	}
 	for d := u.first; d != nil; d = d.next {
 		if slices.Contains(d.keys, key) {
 			return true
@@ -185,5 +224,5 @@ func (u *inDoubtSet) blocked(key object.Key) bool {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.find(func(yield func(object.Key) bool) { yield(key) }) != nil
+	return u.find(key) != nil
 }
