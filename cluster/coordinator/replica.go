@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -36,9 +38,10 @@ type replica struct {
 	superseded   supersededKeys      // keys for which the store has made promises
 	orphans      orphans             // keys that may have orphaned writes of an earlier run
 
-	refusals refusals
-	batchLog batchLog  // the batch log, kept for other nodes
-	works    sync.Pool // of *replicaWork
+	rollbacks singleflight.Group // by key name
+	refusals  refusals
+	batchLog  batchLog  // the batch log, kept for other nodes
+	works     sync.Pool // of *replicaWork
 	// merging counts, per peer, the batches of its changes that are not yet in the store. A later digest request from
 	// that peer must see them.
 	merging sync.Map      // string → *atomic.Int64

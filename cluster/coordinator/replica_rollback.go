@@ -89,24 +89,36 @@ func (rep *replica) rollBack(r *rollback) error {
 		if r.until != 0 && rep.replicated(r) {
 			return nil
 		}
-		theirs, err := rep.fetchOthers(r)
-		if err == nil {
-			t := &rollbackTask{key: r.key, reqID: r.reqID, theirs: theirs, until: r.until, rep: rep}
-			t.Slot, t.Func = r.key.Slot(), t
-			rep.apply(&t.Task)
-			if t.unreplicated {
-				return errUnreplicated
-			}
-			err = t.Err
-			if err == nil && !t.taken {
-				err = errBehind
-			}
+		if rep.unshared.WasRolledBack(r.key, r.reqID) {
+			return nil
 		}
-		if err == nil || time.Now().After(end) || rep.running.closed() {
+		// The rollbacks of a key take turns: each transfers the whole object, and the first usually serves them all.
+		ranFor, err, _ := rep.rollbacks.Do(r.key.Name, func() (any, error) { return r, rep.tryRollBack(r) })
+		if ranFor != r {
+			continue
+		}
+		if err == nil || errors.Is(err, errUnreplicated) || time.Now().After(end) || rep.running.closed() {
 			return err
 		}
 		time.Sleep(rep.Settings().HedgeDelay / 4)
 	}
+}
+
+func (rep *replica) tryRollBack(r *rollback) error {
+	theirs, err := rep.fetchOthers(r)
+	if err != nil {
+		return err
+	}
+	t := &rollbackTask{key: r.key, reqID: r.reqID, theirs: theirs, until: r.until, rep: rep}
+	t.Slot, t.Func = r.key.Slot(), t
+	rep.apply(&t.Task)
+	switch {
+	case t.unreplicated:
+		return errUnreplicated
+	case t.Err == nil && !t.taken:
+		return errBehind
+	}
+	return t.Err
 }
 
 // errBehind means that the other replicas still miss changes by other nodes that this store has.

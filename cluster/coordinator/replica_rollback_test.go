@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -226,6 +227,46 @@ func TestRollbackKeepsWritesOfEarlierRuns(t *testing.T) {
 				t.Fatalf("the rollback of a %s write ended with %v", name, err)
 			}
 			wantTwo(t, c.Store, key)
+		}
+	})
+}
+
+// countingPeers count the objects that are fetched, each of which takes a moment.
+type countingPeers struct {
+	refusingPeers
+	fetches *atomic.Int32
+}
+
+func (p countingPeers) CallParts(
+	id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply),
+) {
+	if kind == KindFetch {
+		p.fetches.Add(1)
+		time.Sleep(time.Millisecond) // fake time
+	}
+	p.refusingPeers.CallParts(id, kind, ring, parts, timeout, done)
+}
+
+func TestOneRollbackServesAllCommandsOfAKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := standalone(t)
+		table := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 2)
+		c.Ring = func() *ring.Table { return table }
+		key, theirs, _ := sampleChange()
+		var fetches atomic.Int32
+		c.Peers = countingPeers{refusingPeers{supersedingPeers{latePeers{object: theirs}}}, &fetches}
+		for i := range uint64(20) {
+			c.Execute([]*Command{{
+				RequestID: dedup.RequestID{Origin: 1, Number: 1 + i},
+				Args:      [][]byte{[]byte("set"), []byte(key.Name), []byte("new")},
+				FirstKey:  1, LastKey: 1, KeyStep: 1, Slot: key.Slot(), DB: key.DB,
+				Mode: Write, Quorum: ring.Quorum{R: 1, W: 2, Strict: ring.Strict},
+			}}, func() {})
+		}
+		time.Sleep(time.Minute) // fake time, for the rollbacks
+		wantTwo(t, c.Store, key)
+		if n := fetches.Load(); n != 1 {
+			t.Errorf("the key was fetched %d times", n)
 		}
 	})
 }

@@ -155,6 +155,13 @@ func (u *Unshared) RollBack(key object.Key, had, kept causal.Context) (rolledBac
 	return rolledBack
 }
 
+// WasRolledBack reports whether a RollBack has returned a command, and it has not expired.
+func (u *Unshared) WasRolledBack(key object.Key, m RequestID) bool {
+	s, p := u.lock(key)
+	defer s.mu.Unlock()
+	return p != nil && slices.ContainsFunc(p.rolledBack, func(c change) bool { return c.ID == m })
+}
+
 // Expire forgets commands that were rolled back or settled.
 func (u *Unshared) Expire(key object.Key, ids ...RequestID) {
 	gone := make(map[RequestID]bool, len(ids))
