@@ -56,10 +56,11 @@ func (s *Store) ScanExpired(
 		}
 		return counts
 	})
+	const preloadKeys = 256 // the smallest cache has room for them
 	var extended []expiryTask
 	for i := 0; i < len(keys) && err == nil; i++ {
-		if i%PreloadKeys == 0 {
-			s.Preload(keys[i:min(i+PreloadKeys, len(keys))])
+		if i%preloadKeys == 0 {
+			s.db.Preload(keys[i:min(i+preloadKeys, len(keys))])
 		}
 		err = s.readWithin(keys[i], math.MaxInt64, func(o *object.Object) {
 			if !isDue(o, now) {

@@ -175,11 +175,18 @@ func (s *Store) EachContext(keys iter.Seq[object.Key], visit func(causal.Context
 		return false
 	}
 	v.LookUp()
-	return v.EachContext(visit)
+	all := true
+	err := v.Each(func(_ int, o *object.Object) { all = all && visit(cmp.Or(o, &object.Object{}).Context) })
+	return all && err == nil
 }
 
-// PreloadKeys is the number of keys for one Preload that the smallest cache has room for.
-const PreloadKeys = 256
-
-// Preload reads records from disk concurrently, for a caller that is about to read them one by one.
-func (s *Store) Preload(keys []object.Key) { s.db.Preload(keys) }
+// PeekEach is Peek for n keys, which it looks up together. An object is valid during its visit.
+func (s *Store) PeekEach(n int, key func(i int) object.Key, visit func(i int, o *object.Object)) error {
+	v := s.OpenView()
+	defer v.Close()
+	for i := range n {
+		v.Prefetch(key(i))
+	}
+	v.LookUp()
+	return v.Each(visit)
+}

@@ -2,9 +2,9 @@ package antientropy
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
@@ -20,23 +20,12 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 	if table.Version() != version || table.Changing() {
 		return nil, ErrNotShared
 	}
-	o := &vote{oldest: min(r.o.Settings().Oldest, maxOldest)}
-	for i := range r.preloaded(items) {
-		slot := i.key.Slot()
-		changed := r.o.Store.Changed(slot)
-		own, err := r.o.Store.Peek(i.key)
-		s := state{state: agreeDiffers}
-		switch {
-		case err != nil:
+	o := &vote{oldest: min(r.o.Settings().Oldest, maxOldest), states: make([]state, len(items))}
+	for from := 0; from < len(items); from += keysAtOnce {
+		to := min(from+keysAtOnce, len(items))
+		if err := r.readStates(table, items[from:to], o.states[from:to]); err != nil {
 			return nil, err
-		case r.o.Hints(i.key):
-			s.state = agreeHints
-		case i.isTombstone(own):
-			s.state = agreeHolds
-		case own == nil && !slices.Contains(table.Primaries(slot), r.o.Self):
-			s = state{agreeNothing, changed}
 		}
-		o.states = append(o.states, s)
 	}
 	mark := r.o.Store.SyncMark()
 	if !r.o.Store.Synced(mark) && r.o.Without&RuleSynced == 0 {
@@ -47,23 +36,28 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 	return o.append(nil), nil
 }
 
-// preloaded yields items whose records have just been read from disk together.
-func (r *Repairer) preloaded(items []item) iter.Seq[item] {
-	return func(yield func(item) bool) {
-		var keys []object.Key
-		for some := range slices.Chunk(items, engine.PreloadKeys) {
-			keys = keys[:0]
-			for _, i := range some {
-				keys = append(keys, i.key)
-			}
-			r.o.Store.Preload(keys)
-			for _, i := range some {
-				if !yield(i) {
-					return
-				}
-			}
+// keysAtOnce is how many keys of a batch are read or erased together. Commands get their turn in between.
+const keysAtOnce = 256
+
+// readStates sets this node's state of each tombstone.
+func (r *Repairer) readStates(table *ring.Table, items []item, states []state) error {
+	for i := range items {
+		states[i] = state{state: agreeDiffers}
+		if slot := items[i].key.Slot(); !slices.Contains(table.Primaries(slot), r.o.Self) {
+			states[i] = state{agreeNothing, r.o.Store.Changed(slot)} // before the key is read
 		}
 	}
+	key := func(i int) object.Key { return items[i].key }
+	return r.o.Store.PeekEach(len(items), key, func(i int, own *object.Object) {
+		switch {
+		case r.o.Hints(key(i)):
+			states[i] = state{state: agreeHints}
+		case items[i].isTombstone(own):
+			states[i] = state{state: agreeHolds}
+		case own != nil:
+			states[i] = state{state: agreeDiffers}
+		}
+	})
 }
 
 // serveForget erases tombstones on which all nodes have agreed.
@@ -89,19 +83,25 @@ func (r *Repairer) forget(items []item) (forgot int, err error) {
 
 // forgetAll runs for each item a txn function that may erase its key, and returns the number of erased keys.
 func forgetAll(store *engine.Store, items []item, fn func(item) engine.Func) (forgot int, err error) {
-	tasks := make([]*engine.Task, len(items))
-	for i := range items {
-		tasks[i] = &engine.Task{Slot: items[i].key.Slot(), Func: fn(items[i])}
+	tasks := make([]*engine.Task, min(len(items), keysAtOnce))
+	for i := range tasks {
+		tasks[i] = &engine.Task{}
 	}
-	done := make(chan struct{})
-	if !store.Do(tasks, func() { close(done) }) {
-		<-done
-	}
-	for _, t := range tasks {
-		if t.Err != nil {
-			return forgot, t.Err
+	for some := range slices.Chunk(items, keysAtOnce) {
+		tasks = tasks[:len(some)]
+		for i, t := range tasks {
+			*t = engine.Task{Slot: some[i].key.Slot(), Func: fn(some[i])}
 		}
-		forgot += len(t.Changes)
+		done := make(chan struct{})
+		if !store.Do(tasks, func() { close(done) }) {
+			<-done
+		}
+		for _, t := range tasks {
+			if t.Err != nil {
+				return forgot, t.Err
+			}
+			forgot += len(t.Changes)
+		}
 	}
 	if forgot > 0 {
 		mutant.Reach(mutant.AfterForget, uint64(store.Node()))

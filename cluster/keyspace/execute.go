@@ -18,14 +18,7 @@ func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator
 // ExecuteHere runs commands on one key each with this node as their coordinator, and waits for them. Those on serial
 // keys go to their leaders instead.
 func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
-	var ordinary, serial []*coordinator.Command
-	for _, c := range batch {
-		if !k.store.Standalone() && k.storesSerial(c.Key(1)) {
-			serial = append(serial, c)
-		} else {
-			ordinary = append(ordinary, c)
-		}
-	}
+	ordinary, serial := k.divide(batch)
 	ended := make(chan struct{}, 1)
 	done := func() { ended <- struct{}{} }
 	if len(ordinary) > 0 {
@@ -44,8 +37,21 @@ func (k *Keyspace) isSerial(key object.Key, o *object.Object) bool {
 	return k.serial.Matches(key) || engine.WrittenSerially(o)
 }
 
-// storesSerial is isSerial for the stored object.
-func (k *Keyspace) storesSerial(key object.Key) bool {
-	o, _ := k.store.Peek(key) // if the store has failed, so will what follows
-	return k.isSerial(key, o)
+// divide separates the commands on serial keys.
+func (k *Keyspace) divide(batch []*coordinator.Command) (ordinary, serial []*coordinator.Command) {
+	if k.store.Standalone() {
+		return batch, nil
+	}
+	key := func(i int) object.Key { return batch[i].Key(1) }
+	err := k.store.PeekEach(len(batch), key, func(i int, o *object.Object) {
+		if k.isSerial(key(i), o) {
+			serial = append(serial, batch[i])
+		} else {
+			ordinary = append(ordinary, batch[i])
+		}
+	})
+	for _, c := range batch[len(ordinary)+len(serial):] {
+		c.Err = err
+	}
+	return ordinary, serial
 }

@@ -108,22 +108,17 @@ func (v *View) Digest(i int) causal.Digest {
 	return digest
 }
 
-// EachContext visits the contexts of the keys that were looked up, and reports whether it got through all. Each is
-// valid during its visit.
-func (v *View) EachContext(visit func(causal.Context) bool) bool {
-	defer v.objects.Clear()
+// Each visits the objects that were looked up, without trees, and nil if absent. They are valid during visit.
+func (v *View) Each(visit func(i int, o *object.Object)) error {
 	for i := range v.Prefetched() {
-		var context causal.Context
 		o, err := v.peek(i, &v.objects)
-		if o != nil {
-			context = o.Context
+		if err != nil {
+			return err
 		}
-		if err != nil || !visit(context) {
-			return false
-		}
+		visit(i, o)
 		v.objects.Clear()
 	}
-	return true
+	return nil
 }
 
 // Object returns the object of the i-th key that was looked up, which is empty for an absent key. It is valid until the
