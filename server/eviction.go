@@ -44,13 +44,18 @@ func boundOf(c *config.Config) memoryBound {
 // Besides its data, an idle node has about idleOther bytes, and a usage table of one byte in usageShare.
 const idleOther, usageShare = 9 << 20, 30
 
+// minYieldStep is about what a cluster evicts of small keys in 20 ms.
+const minYieldStep = 64 << 10
+
 // yield returns how far below the limit to evict while the heap holds so many other bytes, such as request ids and
-// buffers. It moves in small steps from its previous result, so that a short peak costs few keys and delays no write.
-func (b memoryBound) yield(before, other int64) int64 {
+// buffers. It moves in small steps from its previous result, so that a short peak costs few keys. Writers would wait
+// for a step beyond what is free and half of the slack, so that is at most minYieldStep.
+func (b memoryBound) yield(before, other, free int64) int64 {
 	if !b.eviction.Evicts {
 		return 0
 	}
-	excess, step := other-idleOther-b.bytes/usageShare, min(b.slack/4, minSlack)
+	excess := other - idleOther - b.bytes/usageShare
+	step := min(b.slack/4, minSlack, max(free+b.slack/2, minYieldStep))
 	return min(max(min(excess, before+step), before-step, 0), b.bytes/4)
 }
 
@@ -100,7 +105,7 @@ func (n *Node) fitBeside(other int64) {
 		n.store.SetCacheBytes(cacheBeside(s.config, other))
 	}
 	b := n.bound.Load()
-	s.yielded = b.yield(s.yielded, other)
+	s.yielded = b.yield(s.yielded, other, n.store.FreeMemory())
 	n.store.SetMemoryBound(b.bytes - s.yielded)
 }
 

@@ -96,18 +96,21 @@ func TestAnEvictingStoreYieldsToOtherMemory(t *testing.T) {
 		{"idle again", 100, 16, 0},
 	} {
 		for range step.samples {
-			yielded = bound.yield(yielded, step.other<<20)
+			yielded = bound.yield(yielded, step.other<<20, 0)
 		}
 		if yielded>>20 != step.want {
 			t.Errorf("%s: %d MiB, want %d", step.name, yielded>>20, step.want)
 		}
+	}
+	if got := bound.yield(0, 500<<20, -bound.slack/2); got != minYieldStep {
+		t.Errorf("while writers wait for eviction, the store yields %d bytes at once", got)
 	}
 	for _, c := range []config.Config{
 		{MaxMemory: 256 << 20, MaxMemoryPolicy: "noeviction"},
 		{MaxMemoryPolicy: "allkeys-lru"},
 		{MaxMemory: 256 << 20, MaxMemoryPolicy: "allkeys-lru", Dir: "data"},
 	} {
-		if got := boundOf(&c).yield(20<<20, 500<<20); got != 0 {
+		if got := boundOf(&c).yield(20<<20, 500<<20, 0); got != 0 {
 			t.Errorf("maxmemory %d, %s, dir %q: yields %d bytes", c.MaxMemory, c.MaxMemoryPolicy, c.Dir, got)
 		}
 	}

@@ -82,13 +82,16 @@ func (p *pipeline) mustAwaitEviction() bool {
 	return spec != nil && spec.Flags&command.DenyOOM != 0
 }
 
-// waitEviction resumes when eviction has caught up or evictionTimeout has passed.
+// waitEviction resumes when eviction has caught up or evictionTimeout has passed. One client polls for all.
 func (p *pipeline) waitEviction() {
-	ticker := time.NewTicker(evictionPollInterval)
-	defer ticker.Stop()
-	for deadline := time.Now().Add(evictionTimeout); p.h.Evicting() && time.Now().Before(deadline); {
-		<-ticker.C
-	}
+	_, _, _ = p.owner.eviction.Do("", func() (any, error) {
+		ticker := time.NewTicker(evictionPollInterval)
+		defer ticker.Stop()
+		for deadline := time.Now().Add(evictionTimeout); p.h.Evicting() && time.Now().Before(deadline); {
+			<-ticker.C
+		}
+		return nil, nil
+	})
 	p.waited = true
 	p.resume()
 }

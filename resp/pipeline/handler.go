@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
@@ -20,8 +22,9 @@ type Handler struct {
 
 	replyCost [classes]atomic.Int64 // per command, in the latest segment
 	windows   [classes]*throttle.Window
-	unread    atomic.Int64 // reply bytes for which pipelines are in waitReader
-	pipelines sync.Pool    // of *pipeline
+	unread    atomic.Int64       // reply bytes for which pipelines are in waitReader
+	eviction  singleflight.Group // see waitEviction
+	pipelines sync.Pool          // of *pipeline
 }
 
 var _ frontend.Handler = (*Handler)(nil)
