@@ -44,6 +44,13 @@ func (n *Node) batchRouteOf(c *Command) batchRoute {
 	return batchRoute{home, c.Quorum.Regions, err}
 }
 
+// LeavesRegion reports whether a batch will wait for another region.
+func (n *Node) LeavesRegion(batch []*Command) bool {
+	return n.regions.Routes() && slices.ContainsFunc(batch, func(c *Command) bool {
+		return (c.Quorum.Regions > 1 && c.Mode&Write != 0) || n.batchRouteOf(c).home != ""
+	})
+}
+
 // executeRouted is Execute in a region. Runs of commands with the same route take turns.
 func (n *Node) executeRouted(batch []*Command, done func()) bool {
 	if !slices.ContainsFunc(batch, func(c *Command) bool { return n.batchRouteOf(c) != batchRoute{} }) {

@@ -53,7 +53,7 @@ func (c *clients) crowd(n int, pipeline string) (failures func() int64) {
 
 // More transactions want one lock than can have it within a timeout.
 func TestOverloadQueuesInsteadOfFailing(t *testing.T) {
-	for limit, fails := range map[int32]bool{0: true, 128: false} {
+	for limit, fails := range map[int32]bool{0: true, 128: false, 1024: false} {
 		withLimit(t, limit, func(t *testing.T, c *clients) {
 			if failed := c.crowd(400, "MSET hot 1 key# 1")(); (failed > 0) != fails {
 				t.Errorf("with a limit of %d, %d commands fail", limit, failed)

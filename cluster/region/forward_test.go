@@ -3,7 +3,9 @@ package region_test
 import (
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
@@ -83,5 +85,25 @@ func TestForwardedScriptIsCached(t *testing.T) {
 	simulate(t, func(w *world) {
 		_, far := w.homeAndFar(1)
 		far.expect("EVAL return(7) 1 h:a; EVALSHA "+far.do("EVAL return(redis.sha1hex('return(7)')) 0")+" 0", "7")
+	})
+}
+
+func TestLocalCommandsDoNotQueueBehindOtherRegions(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.maxInFlight = 8
+		_, far := w.homeAndFar(3)
+		for _, distant := range []string{"INCR h:n", "QUORUM REGIONS 2 -- INCR n"} {
+			var all sync.WaitGroup
+			for range 40 {
+				all.Go(func() { far.do(distant) })
+			}
+			synctest.Wait()
+			began := time.Now() // of fake time
+			far.expect("SET near 1", "OK")
+			waited := time.Since(began)
+			if all.Wait(); waited >= delays[1] || time.Since(began) < 10*delays[1] {
+				w.t.Errorf("%s took %s, and a local command %s", distant, time.Since(began), waited)
+			}
+		}
 	})
 }

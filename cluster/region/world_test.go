@@ -43,9 +43,10 @@ const secret = "the secret that all regions have"
 
 // world is regions of whole nodes, on fake time and a simulated network.
 type world struct {
-	t     *testing.T
-	net   *memnet.Network
-	sites []*site
+	t           *testing.T
+	net         *memnet.Network
+	sites       []*site
+	maxInFlight int // of the nodes that start later
 
 	cutting sync.Mutex
 }
@@ -149,7 +150,8 @@ func (s *site) hosts() (all []string) {
 
 func (s *site) runner(n *clustertest.Node) cluster.Runner {
 	settings := &command.Settings{
-		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: 3, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1,
+		MaxInFlight: s.w.maxInFlight,
+		Databases:   16, ProtoMaxBulkLen: 512 << 20, Replicas: 3, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1,
 	}
 	h := pipeline.New(command.Options{
 		Table: redis.Table(), Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,

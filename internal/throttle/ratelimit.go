@@ -40,12 +40,17 @@ func (p *RateLimiter) Spend(n int) {
 	p.free = p.free.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
 }
 
+// Owed returns the time until the bytes spent are paid for. It is negative afterwards.
+func (p *RateLimiter) Owed() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Until(p.free)
+}
+
 // Wait blocks until the bytes spent are paid for and the rate is not 0. It returns ctx's error if ctx ends first.
 func (p *RateLimiter) Wait(ctx context.Context) error {
 	for {
-		p.mu.Lock()
-		owed := time.Until(p.free)
-		p.mu.Unlock()
+		owed := p.Owed()
 		if p.Rate() <= 0 {
 			owed = pausedPoll
 		}

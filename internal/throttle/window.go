@@ -7,23 +7,26 @@ import (
 
 // Window limits the total cost of the work in flight. Further work waits in order of arrival, without a goroutine.
 //
-// Work is admitted while the total is below the limit, and counts for at most half of it, so one large item neither
+// Work is admitted while the total is below the size, and counts for at most half of it, so one large item neither
 // starves nor shuts out the rest. Work that is stuck stops counting once others have waited for one to two leases.
 type Window struct {
 	limit func() int
 	lease time.Duration
 
 	mu       sync.Mutex // guards the fields below
-	epoch    uint64     // advances once per lease while anybody waits
-	used     [2]int     // by the work of this epoch and the one before, indexed by parity
+	control  congestion
+	peak     int    // of the total in this epoch
+	epoch    uint64 // advances once per lease while anybody waits, or the size is not the initial one
+	used     [2]int // by the work of this epoch and the one before, indexed by parity
 	waiting  []*Ticket
 	draining bool // somebody is starting the waiting work
 	ticking  bool // a call of tick is scheduled
 }
 
-// NewWindow returns a Window whose limit may change at any time.
-func NewWindow(limit func() int, lease time.Duration) *Window {
-	return &Window{limit: limit, lease: lease}
+// NewWindow returns a Window whose limit may change at any time. With a target latency its size adapts up to that
+// limit; with 0 it equals the limit.
+func NewWindow(limit func() int, lease, target time.Duration) *Window {
+	return &Window{limit: limit, lease: lease, control: newCongestion(target)}
 }
 
 // Ticket is one item's place in a Window. It can be used again after Leave.
@@ -31,16 +34,17 @@ type Ticket struct {
 	// Admitted is called when a wait has ended. It must not block.
 	Admitted func()
 
-	window *Window
-	cost   int
-	epoch  uint64
+	window  *Window
+	cost    int
+	epoch   uint64
+	started time.Time // zero if it did not wait
 }
 
 // Enter reports whether the work may start now. Otherwise t.Admitted is called later.
 func (w *Window) Enter(t *Ticket, cost int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	t.window, t.cost = w, w.capped(cost)
+	t.window, t.cost, t.started = w, cost, time.Time{}
 	if len(w.waiting) == 0 && w.hasRoom() {
 		w.admit(t)
 		return true
@@ -65,6 +69,10 @@ func (t *Ticket) Leave() {
 		t.window = nil
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		if !t.started.IsZero() {
+			w.control.observe(time.Since(t.started), t.cost, w.limit())
+			w.schedule()
+		}
 		w.recount(t, 0)
 		w.drain()
 	}
@@ -73,20 +81,25 @@ func (t *Ticket) Leave() {
 func (w *Window) tick() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if len(w.waiting) == 0 {
+		w.control.relax(w.peak, w.limit())
+	}
 	w.epoch++
-	w.used[w.epoch%2], w.ticking = 0, false
+	w.used[w.epoch%2], w.peak, w.ticking = 0, 0, false
 	w.drain()
 	w.schedule()
 }
 
 // The remaining methods need mu.
 
-func (w *Window) hasRoom() bool       { return w.used[0]+w.used[1] < w.limit() }
-func (w *Window) capped(cost int) int { return min(cost, max(1, w.limit()/2)) }
+func (w *Window) size() int           { return w.control.size(w.limit()) }
+func (w *Window) hasRoom() bool       { return w.used[0]+w.used[1] < w.size() }
+func (w *Window) capped(cost int) int { return min(cost, max(1, w.size()/2)) }
 
 func (w *Window) admit(t *Ticket) {
-	t.epoch = w.epoch
+	t.epoch, t.cost = w.epoch, w.capped(t.cost)
 	w.used[t.epoch%2] += t.cost
+	w.peak = max(w.peak, w.used[0]+w.used[1])
 }
 
 func (w *Window) recount(t *Ticket, cost int) {
@@ -97,7 +110,7 @@ func (w *Window) recount(t *Ticket, cost int) {
 }
 
 func (w *Window) schedule() {
-	if len(w.waiting) > 0 && !w.ticking {
+	if !w.ticking && (len(w.waiting) > 0 || !w.control.relaxed()) {
 		w.ticking = true
 		time.AfterFunc(w.lease, w.tick)
 	}
@@ -120,7 +133,7 @@ func (w *Window) drain() {
 		t := w.waiting[0]
 		w.waiting[0], w.waiting = nil, w.waiting[1:]
 		w.admit(t)
-		w.draining = true
+		w.draining, t.started = true, time.Now()
 		w.mu.Unlock()
 		t.Admitted()
 		w.mu.Lock()

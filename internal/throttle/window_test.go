@@ -21,7 +21,7 @@ type queue struct {
 
 func withQueue(t *testing.T, test func(queue)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(queue{NewWindow(func() int { return 10 }, testLease), t, make(chan string, 10)})
+		test(queue{NewWindow(func() int { return 10 }, testLease, 0), t, make(chan string, 10)})
 	})
 }
 

@@ -31,6 +31,8 @@ type Cluster interface {
 	// node that has all keys, which Standalone reports.
 	ViewLocal(funcs iter.Seq[engine.Func]) bool
 	Standalone() bool
+	// LeavesRegion reports whether a batch will wait for another region.
+	LeavesRegion(batch []*cluster.Command) bool
 	// StandaloneStore returns the store if commands may run on it in place, and otherwise nil.
 	StandaloneStore(choice ring.Quorum) *engine.Store
 	// EvictInPlace makes up for what they have written, if the store is full.

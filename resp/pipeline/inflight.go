@@ -24,6 +24,7 @@ const (
 	bulk                      // longer pipelines, and reads of several slots
 	transactions              // which may wait for locks
 	keyless                   // commands that need a goroutine, such as INFO and SCAN
+	remote                    // commands that wait for another region
 	large                     // from largeBatch on, which are copied several times
 	classes
 )
@@ -36,15 +37,20 @@ const (
 	costBytes = segmentOutput / MaxSegment
 	// The leases of the windows. Large values have no deadline while they make progress.
 	lease, largeLease = 500 * time.Millisecond, 30 * time.Second
+	// targetLatency is where the first three windows begin to shrink. The others' work is also slow without load.
+	targetLatency = 50 * time.Millisecond
 )
 
-func newWindows(h *command.Handler) (windows [classes]*throttle.Window) {
-	limit := func() int { return cmp.Or(h.Settings().MaxInFlight, math.MaxInt) }
-	for c := range large {
-		windows[c] = throttle.NewWindow(limit, lease)
+func newWindows(h *command.Handler) [classes]*throttle.Window {
+	limit := func() int { return cmp.Or(h.Settings().MaxInFlight, math.MaxInt32) }
+	return [classes]*throttle.Window{
+		small:        throttle.NewWindow(limit, lease, targetLatency),
+		bulk:         throttle.NewWindow(limit, lease, targetLatency),
+		transactions: throttle.NewWindow(limit, lease, targetLatency),
+		keyless:      throttle.NewWindow(limit, lease, 0),
+		remote:       throttle.NewWindow(limit, lease, 0),
+		large:        throttle.NewWindow(limit, largeLease, 0),
 	}
-	windows[large] = throttle.NewWindow(limit, largeLease)
-	return windows
 }
 
 // costOf estimates the work of a command, in small commands. Most arguments come in pairs, such as a field and a value.
@@ -76,7 +82,10 @@ func (p *pipeline) admitSegment() flow {
 	for _, c := range p.commands[:p.used] {
 		cost += costOf(c.Args)
 	}
-	if cost <= maxSmallCost {
+	switch {
+	case p.h.Cluster.LeavesRegion(p.commands[:p.used]):
+		return p.admit(remote, cost, (*pipeline).execute)
+	case cost <= maxSmallCost:
 		return p.admit(small, cost, (*pipeline).execute)
 	}
 	return p.admit(bulk, cost, (*pipeline).execute)
@@ -101,6 +110,9 @@ func (p *pipeline) admitRequest() flow {
 	cost := transactionCost + costOf(p.request.Args)
 	for _, args := range p.s.Transaction.Commands {
 		cost += costOf(args)
+	}
+	if p.request.Quorum.Regions > 1 {
+		return p.admit(remote, cost, (*pipeline).dispatch)
 	}
 	return p.admit(transactions, cost, (*pipeline).dispatch)
 }

@@ -98,6 +98,8 @@ func (c *fakeCluster) SerialStatus() cluster.SerialStatus  { return cluster.Seri
 
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 
+func (c *fakeCluster) LeavesRegion([]*cluster.Command) bool { return false }
+
 func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 	return c.Standalone() && c.store.ViewAtOnce(funcs)
 }

@@ -83,7 +83,7 @@ type Config struct {
 	// AutoRemove says which in-memory nodes are removed once they have been down for AutoRemoveAfter.
 	AutoRemove      AutoRemove
 	AutoRemoveAfter time.Duration
-	// ReplBacklogSize bounds the memory for the latest changes of large collections.
+	// ReplBacklogSize bounds the memory for the latest changes of large collections and strings.
 	ReplBacklogSize int64
 	// HintMaxBytes limits the total size of hints.
 	HintMaxBytes int64

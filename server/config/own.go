@@ -80,8 +80,9 @@ func ownRows() []Directive {
 				"coordinates no slots until it recovers. 0: this node reports no other as slow.")),
 		mutable(row("max-inflight-commands", "4096", integer[int](0, math.MaxInt32),
 			func(c *Config) *int { return &c.MaxInFlightCommands },
-			"How many commands of each class this node's clients may have in the cluster at once. Further ones wait, "+
-				"before their request-timeout starts. Large commands count as several. 0: no limit.")),
+			"The most commands of each class that this node's clients may have in the cluster at once; fewer while "+
+				"they are slow. Further ones wait, before their request-timeout starts. "+
+				"Large commands count as several. 0: no limit.")),
 		mutable(row("request-timeout", "2s", duration(time.Millisecond, time.Hour),
 			func(c *Config) *time.Duration { return &c.RequestTimeout },
 			"How long a command may wait for its quorum before it fails with NOQUORUM.")),
