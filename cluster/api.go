@@ -170,5 +170,5 @@ func (n *Node) Quiet() bool { return n.coordinator.Quiet() && n.serial.Quiet() &
 // Joining reports whether this node has yet to become a member.
 func (n *Node) Joining() bool { return n.peers.Joining() }
 
-// SetBacklog limits the memory for recent deltas of large collections, in bytes.
+// SetBacklog limits the memory for recent deltas of large objects, in bytes.
 func (n *Node) SetBacklog(bytes int64) { n.peers.SetBacklog(bytes) }

@@ -46,7 +46,7 @@ type Options struct {
 	// HandoffRate limits the data that this node sends or receives in a ring change, in bytes per second; 0 pauses the
 	// transfer. If nil, there is no limit.
 	HandoffRate func() int64
-	// Backlog is the initial memory limit for recent deltas of large collections, in bytes.
+	// Backlog is the initial memory limit for recent deltas of large objects, in bytes.
 	Backlog int64
 	// ReapPause is the mean interval between attempts to reap tombstones; 0 means 5 s.
 	ReapPause time.Duration

@@ -44,7 +44,7 @@ type Config struct {
 	MaxWhole int64
 	// RepairRate is the anti-entropy rate in bytes per second. 0 pauses it, for tests of what must work without it.
 	RepairRate int64
-	// Backlog is the memory for recent deltas of large collections, in bytes.
+	// Backlog is the memory for recent deltas of large objects, in bytes.
 	Backlog int64
 	// ReapPause is the interval between attempts to reap tombstones; 0 keeps the default.
 	ReapPause time.Duration

@@ -38,6 +38,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Peers carries requests to other nodes.
@@ -60,6 +61,8 @@ type Peers interface {
 	SpeaksV20(id string) bool
 	// Speaks is the same for any version.
 	Speaks(id string, version uint8) bool
+	// SpeaksOnlyBelow reports whether the node is connected with an earlier version.
+	SpeaksOnlyBelow(id string, version uint8) bool
 	// Sending reports whether a long request to the node is being sent and is making progress.
 	Sending(id string) bool
 }
@@ -125,6 +128,7 @@ type Coordinator struct {
 	latestLoss atomic.Pointer[time.Time] // the latest of those times
 	remainders remainders
 	gaps       gaps
+	hintBudget throttle.RateLimiter // see hintOf
 	locks      LockTable
 	drains     drains
 	gate       gate
@@ -182,6 +186,7 @@ func New(o Options) *Coordinator {
 		c.CopyTo = c.CopyFrom
 	}
 	c.outbox.c = c
+	c.hintBudget.Rate = func() int64 { return hintedPerSecond }
 	c.contacts.pending = map[ring.NodeID]chan struct{}{}
 	c.gaps.at = map[peerKey]*gap{}
 	c.batches.New = func() any {

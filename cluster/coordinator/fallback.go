@@ -7,7 +7,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -16,7 +15,7 @@ import (
 // at once. While a command waits for its quorum, slow or lost nodes are replaced too. A fallback counts as one store
 // however many primaries it replaces, and only once it has stored the hint.
 
-// sampleHintRequest asks one fallback to keep hints for some of the batch's commands.
+// hintRequest asks one fallback to keep hints for some of the batch's commands.
 type hintRequest struct {
 	b       *batch
 	peer    ring.NodeID
@@ -56,7 +55,11 @@ func (o *op) hintForDown(hintRequests []*hintRequest) []*hintRequest {
 		}
 	}
 	for i, id := range chosen {
-		hintRequests = o.addHint(hintRequests, id, owed[i])
+		need := hintSpare
+		if o.tally.State() == ring.TallyMissed || o.pendingTally.State() == ring.TallyMissed {
+			need = hintRequired
+		}
+		hintRequests = o.addHint(hintRequests, id, owed[i], need)
 	}
 	return hintRequests
 }
@@ -64,7 +67,7 @@ func (o *op) hintForDown(hintRequests []*hintRequest) []*hintRequest {
 // replace sends an op's changes to the next fallback, as a hint for owners. mu must be held.
 func (o *op) replace(hintRequests []*hintRequest, owners []ring.NodeID) []*hintRequest {
 	if id := o.nextFallback(); id != "" {
-		return o.addHint(hintRequests, id, owners)
+		return o.addHint(hintRequests, id, owners, hintAwaited)
 	}
 	return hintRequests
 }
@@ -83,10 +86,10 @@ func (o *op) nextFallback() ring.NodeID {
 }
 
 // addHint adds the changes of an op to the request to a fallback.
-func (o *op) addHint(hintRequests []*hintRequest, id ring.NodeID, owners []ring.NodeID) []*hintRequest {
+func (o *op) addHint(hintRequests []*hintRequest, id ring.NodeID, owners []ring.NodeID, need hintNeed) []*hintRequest {
 	wholes := make([][]byte, len(o.Changes))
 	for j := range o.Changes {
-		wholes[j] = o.b.c.hintOf(&o.Changes[j])
+		wholes[j] = o.b.c.hintOf(&o.Changes[j], need)
 		if wholes[j] == nil {
 			return hintRequests
 		}
@@ -117,23 +120,6 @@ func (o *op) addHint(hintRequests []*hintRequest, id ring.NodeID, owners []ring.
 		o.pendingTally.Asked()
 	}
 	return hintRequests
-}
-
-// maxHinted bounds the size of a large collection that can be hinted, in bytes of cells. A hint is a whole object, so
-// each write to a large one would transfer all of it.
-const maxHinted = 1 << 20
-
-// hintOf returns the encoded object for a change's hint, or nil if it is too large.
-func (c *Coordinator) hintOf(change *engine.Change) []byte {
-	encoding, ok := change.Encoding()
-	if !ok {
-		var err error
-		encoding, err = c.Store.WholeEncodingWithin(change.Key, maxHinted)
-		if err != nil {
-			return nil
-		}
-	}
-	return encoding
 }
 
 // hint sends hint requests.
@@ -167,7 +153,7 @@ func (h *hintRequest) received(r *wire.Reader, err error) {
 		case kept || !b.mayReplace():
 		case gap && o.hints.rehinted < maxGaps:
 			o.hints.rehinted++
-			hintRequests = o.addHint(hintRequests, h.peer, item.owners)
+			hintRequests = o.addHint(hintRequests, h.peer, item.owners, hintAwaited)
 		case !h.replaced:
 			hintRequests = o.replace(hintRequests, item.owners)
 		}

@@ -210,7 +210,7 @@ func (b *batch) repair() {
 		if err != nil || own == nil || l.seen.CoversAll(own.Context) {
 			continue
 		}
-		if own.Outline != nil || own.Cut > 0 || own.Size() > largeObject {
+		if own.HasTree() || own.Size() > largeObject {
 			b.c.repairLarge(peerKey{l.peer, l.key})
 			continue
 		}

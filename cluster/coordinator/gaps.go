@@ -152,6 +152,9 @@ func (c *Coordinator) closeGap(at peerKey) {
 			c.replica.touch(at.peer, at.key)
 		}
 		c.resume(at, true, err)
+		if err == nil {
+			c.replica.pull(at, func(error) {}) // a sibling of a string causes gaps until a write has seen it
+		}
 	})
 }
 

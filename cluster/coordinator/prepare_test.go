@@ -23,6 +23,7 @@ type answeringPeers struct {
 }
 
 func (answeringPeers) Reach(string) (bool, time.Duration) { return true, 0 }
+func (answeringPeers) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (answeringPeers) SpeaksV20(string) bool              { return true }
 
 func (p answeringPeers) CallParts(

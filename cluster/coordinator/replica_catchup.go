@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -13,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// Catch-up makes two replicas of a large collection equal. The one that is ahead sends the missing deltas from its
+// Catch-up makes two replicas of a large object equal. The one that is ahead sends the missing deltas from its
 // store's backlog, or the whole object if the backlog does not reach back far enough. Redis calls these partial and
 // full resynchronization.
 
@@ -110,9 +111,20 @@ func (rep *replica) push(at peerKey, done func(error)) {
 	})
 }
 
+// deltasSince returns a page of the deltas that a replica misses, if they are in the backlog and it supports them.
+func (rep *replica) deltasSince(at peerKey, seen causal.Context) (deltas [][]byte, ok bool) {
+	deltas, ok = rep.Store.DeltasSince(at.key, seen, deltasBytes)
+	return deltas, ok && (!rep.speaksV4(at.peer) || !slices.ContainsFunc(deltas, isPatch))
+}
+
+func isPatch(delta []byte) bool {
+	d, err := object.DecodeDelta(delta)
+	return err == nil && d.Patch != nil
+}
+
 // pushDeltas sends a replica the deltas after the context seen, or else the whole object.
 func (rep *replica) pushDeltas(at peerKey, seen causal.Context, done func(error)) {
-	deltas, ok := rep.Store.DeltasSince(at.key, seen, deltasBytes)
+	deltas, ok := rep.deltasSince(at, seen)
 	if !ok {
 		rep.pushWhole(at, done)
 		return

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"errors"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -38,7 +39,7 @@ func (d *digestQuery) Run(access *engine.Access) {
 }
 
 func (d *digestQuery) note(o *object.Object) {
-	if o.Outline != nil || o.Cut > 0 || o.Size() > largeObject {
+	if o.HasTree() || o.Size() > largeObject {
 		d.own, d.seen = causal.AppendContext(nil, o.Context), true
 		return
 	}
@@ -157,7 +158,7 @@ func (rep *replica) serveFetch(request *transport.Request) error {
 		var all []exposed
 		for _, i := range items {
 			var err error
-			reply, err = rep.appendFetched(reply, i.key, i.seen)
+			reply, err = rep.appendFetched(reply, peerKey{ring.NodeID(request.From), i.key}, i.seen)
 			if err != nil {
 				rep.Logger.Warn("an object cannot be read for a coordinator", "error", err)
 				request.Respond(StatusRefused)
@@ -173,8 +174,8 @@ func (rep *replica) serveFetch(request *transport.Request) error {
 }
 
 // appendFetched appends the response for one key. An empty context always gets a whole object.
-func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context) ([]byte, error) {
-	own, err := rep.Store.Peek(key)
+func (rep *replica) appendFetched(b []byte, at peerKey, seen causal.Context) ([]byte, error) {
+	own, err := rep.Store.Peek(at.key)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +186,7 @@ func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context)
 		return append(b, digestSame), nil
 	}
 	if len(seen) > 0 {
-		if deltas, ok := rep.Store.DeltasSince(key, seen, deltasBytes); ok {
+		if deltas, ok := rep.deltasSince(at, seen); ok {
 			size := 0
 			for _, d := range deltas {
 				size += len(d)
@@ -196,14 +197,14 @@ func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context)
 	}
 	rep.wholes <- struct{}{}
 	defer func() { <-rep.wholes }()
-	encoding, err := rep.Store.WholeEncoding(key)
+	encoding, err := rep.Store.WholeEncoding(at.key)
 	if errors.Is(err, engine.ErrTooLarge) {
 		return append(b, digestLarge), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if own.Outline != nil {
+	if own.HasTree() {
 		rep.stats.Refills.Add(1)
 	}
 	return wire.AppendBytes(append(b, digestDiffer), encoding), nil

@@ -37,7 +37,7 @@ func (rep *replica) settleUnshared(keys map[dedup.RequestID][]object.Key) {
 // piggyback returns the ids to send with an object for the command own, or nil.
 func (rep *replica) piggyback(at peerKey, encoding []byte, own dedup.RequestID) *dedup.Piggyback {
 	r := rep.unshared.Piggyback(at.key, encoding, own, string(at.peer))
-	if r == nil || !rep.Peers.SpeaksV20(string(at.peer)) || mutant.OmitsPiggybackedIDs {
+	if r == nil || rep.speaksV4(at.peer) || mutant.OmitsPiggybackedIDs {
 		return nil
 	}
 	return r
@@ -45,7 +45,7 @@ func (rep *replica) piggyback(at peerKey, encoding []byte, own dedup.RequestID) 
 
 // effectOfDelta returns the metadata to send with a delta from the backlog.
 func (rep *replica) effectOfDelta(at peerKey, delta []byte) effect {
-	if !rep.unshared.Has(at.key) || !rep.Peers.SpeaksV20(string(at.peer)) {
+	if !rep.unshared.Has(at.key) || rep.speaksV4(at.peer) {
 		return effect{}
 	}
 	d, err := object.DecodeDelta(delta)

@@ -400,7 +400,7 @@ func (b *batch) readdress(before []*hintRequest) (deliveries []*delivery, hintRe
 
 // effect returns the exactly-once metadata to send to a peer with the op's changes.
 func (o *op) effect(peer ring.NodeID, piggyback *dedup.Piggyback) effect {
-	if !o.reqID.IsSet() || !o.b.c.Peers.SpeaksV20(string(peer)) {
+	if !o.reqID.IsSet() || o.b.c.speaksV4(peer) {
 		return effect{piggyback: piggyback}
 	}
 	return effect{o.reqID, o.dedup.reply, piggyback}

@@ -7,9 +7,11 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -157,11 +159,16 @@ func (m *message) changeOf(c *engine.Change, by effect) {
 	m.change(c.Key, by, formObject, encoding)
 }
 
+// speaksV4 reports whether a peer is known to support neither request ids nor patches. One that has just disconnected
+// gets the current encoding, which it refuses if it returns with that version.
+func (o *Options) speaksV4(id ring.NodeID) bool {
+	return o.Peers.SpeaksOnlyBelow(string(id), transport.Version20)
+}
+
 // addChange appends a change for the given replicas. A string patch is replaced by the whole string if one of them does
 // not support patches.
 func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to ...ring.NodeID) {
-	takes := func(id ring.NodeID) bool { return id == c.Self || c.Peers.SpeaksV20(string(id)) }
-	if change.Patched && slices.ContainsFunc(to, func(id ring.NodeID) bool { return !takes(id) }) {
+	if change.Patched && slices.ContainsFunc(to, c.speaksV4) {
 		if whole, err := c.Store.WholeEncoding(change.Key); err == nil {
 			m.change(change.Key, by, formObject, whole)
 			return
@@ -255,7 +262,8 @@ func appendOutcome(b []byte, c *Command, keep func(Remainder) uint64) []byte {
 func readOutcome(r *wire.Reader, c *Command, remote func(uint64) Remainder) {
 	switch code := r.Byte(); code {
 	case outcomeReply:
-		c.Reply = append(c.Reply, r.Bytes()...)
+		reply := r.Bytes()
+		c.Reply = append(mem.GrowShared(c.Reply, len(reply)), reply...)
 	case outcomeBegun:
 		c.Reply = append(c.Reply, r.Bytes()...)
 		if id := r.Uint64(); !r.Failed() {

@@ -9,13 +9,14 @@ import (
 	"reflect"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 	"github.com/kindredkv/kindred/internal/wire"
-	"pgregory.net/rapid"
 )
 
 // binaryText draws bytes of which some lengths take more than one byte to say.

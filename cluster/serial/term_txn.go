@@ -104,7 +104,7 @@ func (s *Service) versionOf(key object.Key, forReplica bool) (version, error) {
 	switch {
 	case o == nil:
 		return version{}, err
-	case o.Outline == nil && o.Cut == 0 && o.Size() <= smallObject:
+	case !o.HasTree() && o.Size() <= smallObject:
 		return version{whole: object.Append(nil, o)}, nil
 	case forReplica:
 		return version{context: o.Context}, nil

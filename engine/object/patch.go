@@ -76,6 +76,11 @@ func (o *Object) Text() *mem.Text {
 	return nil
 }
 
+// HasTree reports whether o, which may be nil, is a large collection or a string in blocks.
+func (o *Object) HasTree() bool {
+	return o != nil && (o.Outline != nil || o.Cut > 0 || o.Text() != nil)
+}
+
 // WithText is o with its string as a text, if it has one without siblings.
 func (o *Object) WithText() *Object {
 	c := o.Cell(ValueCell)
@@ -120,14 +125,15 @@ func (d *Delta) withValue(version causal.Version) []Cell {
 }
 
 // patched returns the touched cells with the patch applied to o's value, or nil if o lacks the patch's base version.
+// It also returns nil for a string with siblings, which a store would rewrite whole for every patch.
 func (d *Delta) patched(o *Object) []Cell {
 	var v causal.Version
 	if d.Patch.From != (causal.Dot{}) {
 		c := o.Cell(ValueCell)
-		if c == nil || !c.has(d.Patch.From) {
+		if c == nil || len(c.Versions) != 1 || c.Versions[0].Dot != d.Patch.From {
 			return nil
 		}
-		v = c.Versions[slices.IndexFunc(c.Versions, func(v causal.Version) bool { return v.Dot == d.Patch.From })]
+		v = c.Versions[0]
 	}
 	for _, p := range d.Patch.Parts {
 		v = overwritten(v, p.At, p.Bytes)

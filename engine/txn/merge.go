@@ -60,9 +60,6 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 		return true
 	}
 	access.addMerged(key, access.pruned(key, o))
-	if d.Patch != nil {
-		encoded = nil // the backlog is for collections
-	}
 	access.deltas = append(access.deltas, BacklogEntry{Key: key, Dot: d.Dot, Delta: encoded})
 	return true
 }

@@ -134,7 +134,7 @@ func (access *Access) encode(e *entry) {
 	case base.sendsDelta(o):
 		c.Delta, c.Patched = e.edit.AppendDelta(nil, o), e.edit.Patched()
 		c.Recreated = e.current != nil && e.current.Tombstone()
-		if o.Outline != nil && backlog {
+		if backlog && o.HasTree() {
 			access.deltas = append(access.deltas, BacklogEntry{Key: c.Key, Dot: e.edit.Dot(), Delta: c.Delta})
 		}
 	default:

@@ -59,7 +59,7 @@ func redisRows() []Directive {
 		mutable(row("repl-backlog-size", "32mb", memory(0, math.MaxInt64),
 			func(c *Config) *int64 { return &c.ReplBacklogSize },
 			"Memory for recent deltas of large keys. A replica that missed some gets these instead of the "+
-				"whole collection. A standalone node keeps none. The default shrinks to a sixteenth of maxmemory.")),
+				"whole key. A standalone node keeps none. The default shrinks to a sixteenth of maxmemory.")),
 		mutable(row("maxclients", "10000", integer[int](1, math.MaxUint32),
 			func(c *Config) *int { return &c.MaxClients },
 			"Maximum number of client connections. It is lowered at startup, with a warning, to fit the open file "+
