@@ -1,7 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"math"
+
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -15,6 +20,8 @@ type (
 	Proposed = txn.Proposed
 	// Forgotten counts the keys that a store has dropped without a tombstone.
 	Forgotten = txn.Forgotten
+	// PageID names a page of an exported tree. That of the root is 0.
+	PageID = btree.PageID
 	// LongPatchError refuses to propose a change of a part of a long string.
 	LongPatchError = txn.LongPatchError
 )
@@ -71,6 +78,19 @@ func (s *Store) propose(fn Proposer, mayStop bool) (Proposed, error) {
 		return Proposed{}, ErrFailed
 	}
 	return p, nil
+}
+
+// Export returns a key's record for Access.Import, and visits pages of its tree: see btree.Tree.Export.
+func (s *Store) Export(key object.Key, id PageID, n int, visit func(PageID, []byte)) ([]byte, error) {
+	r, err := s.db.Get(new(storage.Objects.Key(key)), nil)
+	defer r.Release()
+	if r.Tree != nil {
+		r.Tree.Export(id, n, visit)
+	}
+	if s.db.Failed() { // a page may have been unreadable
+		err = ErrFailed
+	}
+	return record.CodecOf(s.db).Export(r.Value), cmp.Or(err, s.db.Flush())
 }
 
 // Forgotten returns the store's counts.

@@ -17,13 +17,14 @@ const (
 	kindReopen                         // to an acceptor: an operator has accepted the loss of stores
 	kindRequest                        // origin to leader: a request
 	kindVote                           // leader to acceptor: a voteRequest
+	kindPages                          // origin to leader: a pagesRequest
 
 	// ordinaryKinds is added to the kinds of the Service for ordinary keys.
 	ordinaryKinds uint8 = 10
 )
 
 // Handles reports whether a kind of request is for Service.Serve.
-func Handles(kind uint8) bool { return kind >= kindSlotRequest && kind <= kindVote+ordinaryKinds }
+func Handles(kind uint8) bool { return kind >= kindSlotRequest && kind <= kindPages+ordinaryKinds }
 
 // IsOrdinary reports whether such a kind is for the Service for ordinary keys.
 func IsOrdinary(kind uint8) bool { return kind >= kindSlotRequest+ordinaryKinds }
@@ -136,10 +137,10 @@ type grant struct {
 	versions []version   // of the request's keys
 }
 
-// version is a key at the leader.
+// version is a key at the leader, and empty if it has none. With only a context, the origin is to fetch what it misses.
 type version struct {
 	context causal.Context
-	whole   []byte // the encoded object; empty if there is none, or the origin is to fetch what it misses
+	content []byte // the encoded object; with a context, its pages from the root
 }
 
 // phase is what a leader asks of an acceptor.

@@ -101,6 +101,7 @@ type Store interface {
 	Peek(object.Key) (*object.Object, error)
 	EachContext(keys iter.Seq[object.Key], visit func(causal.Context) bool) bool
 	WholeEncoding(object.Key) ([]byte, error)
+	Export(key object.Key, id engine.PageID, n int, visit func(engine.PageID, []byte)) ([]byte, error)
 	Tree(object.Slot) object.MerkleTree
 
 	EachMeta(prefix string, visit func(name string, value []byte) error) error

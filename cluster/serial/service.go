@@ -104,6 +104,8 @@ func (s *Service) dispatch(kind uint8, r *transport.Request, deadline time.Time,
 		return s.serveRunning(r.Payload, respond)
 	case kindReopen:
 		s.start(func() { respond(response{status: okIf(s.reopen() == nil)}) })
+	case kindPages:
+		return s.servePages(r.Payload, respond)
 	case kindCopy:
 		return s.serveCopy(r.Payload, respond)
 	case kindSlotRequest, kindSlotVote:

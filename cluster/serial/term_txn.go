@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
@@ -78,7 +79,7 @@ func (t *term) grantLock(p *pending) {
 	answer := func() {
 		var err error
 		for i := 0; i < len(p.keys) && err == nil && !p.local; i++ {
-			g.versions[i], err = t.s.versionOf(p.keys[i], isReplica)
+			g.versions[i], err = t.s.versionOf(p.keys[i], isReplica, p.relayed)
 		}
 		switch {
 		case errors.Is(err, engine.ErrTooLarge):
@@ -99,18 +100,22 @@ func (t *term) grantLock(p *pending) {
 // smallObject is the size up to which a grant has the whole object even for a replica, which saves it a fetch.
 const smallObject = 4 << 10
 
-func (s *Service) versionOf(key object.Key, forReplica bool) (version, error) {
+// versionOf returns a key for an origin. One whose request was relayed may be unable to ask for pages.
+func (s *Service) versionOf(key object.Key, forReplica, relayed bool) (version, error) {
 	o, err := s.Store.Peek(key)
 	switch {
 	case o == nil:
 		return version{}, err
 	case !o.HasTree() && o.Size() <= smallObject:
-		return version{whole: object.Append(nil, o)}, nil
+		return version{content: object.Append(nil, o)}, nil
 	case forReplica:
 		return version{context: o.Context}, nil
+	case o.HasTree() && o.Size() > pagedObject && !relayed && s.Peers.AllSpeak(transport.VersionPages):
+		root, err := s.exportPages(pagesRequest{key: key})
+		return version{o.Context, root}, err
 	}
 	whole, err := s.Store.WholeEncoding(key)
-	return version{whole: whole}, err
+	return version{content: whole}, err
 }
 
 // transition adds a step of two-phase commit to the batch, and returns its outcome. Every step may be repeated.

@@ -80,6 +80,7 @@ type part struct {
 	read  bool      // the leader has returned the versions of all keys, and the fields below
 
 	overlay        []engine.Proposal // the versions that the local store may miss
+	paged          []*pagedKey
 	node           causal.Node
 	atFirstPrimary bool
 }
@@ -169,6 +170,9 @@ func (a *attempt) execute() (err error) {
 			return err
 		}
 		a.Proposed, err = a.s.Store.Propose(a)
+		if a.missedPage() {
+			return errConflict
+		}
 		if key, found := a.s.oversized(a.Changes, err); found {
 			uses := func(txn *transaction.Txn) bool { return slices.Contains(txn.Keys, key) }
 			a.refused, err = a.txns[max(0, slices.IndexFunc(a.txns, uses))], errTooLarge
@@ -235,6 +239,9 @@ func (a *attempt) Run(access *engine.Access) {
 		first = first && (p.atFirstPrimary || !a.s.Ordinary)
 		for i := range p.overlay {
 			mergeWhole(access, &p.overlay[i], nil)
+		}
+		for _, k := range p.paged {
+			access.Import(k.key, k.record, k.read)
 		}
 	}
 	for _, txn := range a.txns {

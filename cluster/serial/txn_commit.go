@@ -67,13 +67,23 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 	if err != nil || len(g.versions) != len(p.keys) {
 		return coordinator.ErrMalformed
 	}
-	p.token, p.node, p.overlay = g.token, g.node, nil
-	p.atFirstPrimary = d.group.view.nodes[g.token.ballot.store] == d.group.Primaries[0]
+	p.token, p.node, p.overlay, p.paged = g.token, g.node, nil, nil
+	leader := d.group.view.nodes[g.token.ballot.store]
+	p.atFirstPrimary = leader == d.group.Primaries[0]
 	for k, v := range g.versions {
-		if len(v.whole) > 0 {
-			p.overlay = append(p.overlay, engine.Proposal{Key: p.keys[k], Encoding: v.whole})
-		} else if err := a.s.catchUp(d.leader, p.keys[k], v.context); err != nil {
-			return errConflict
+		switch key := p.keys[k]; {
+		case len(v.content) == 0:
+			if err := a.s.catchUp(d.leader, key, v.context); err != nil {
+				return errConflict
+			}
+		case len(v.context) == 0:
+			p.overlay = append(p.overlay, engine.Proposal{Key: key, Encoding: v.content})
+		default:
+			paged := &pagedKey{s: a.s, leader: leader, key: key}
+			if ok := paged.add(v.content); !ok {
+				return coordinator.ErrMalformed
+			}
+			p.paged = append(p.paged, paged)
 		}
 	}
 	p.read = true

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -144,7 +145,7 @@ func readOriginRead(r *wire.Reader) originRead {
 }
 
 func appendVersion(b []byte, v version) []byte {
-	return wire.AppendBytes(appendContext(b, v.context), v.whole)
+	return wire.AppendBytes(appendContext(b, v.context), v.content)
 }
 
 func readVersion(r *wire.Reader) version { return version{readContext(r), r.Bytes()} }
@@ -196,4 +197,23 @@ func readVote(r *wire.Reader) vote {
 		voter: voter{incomplete: r.Bool()}, granted: r.Bool(), full: r.Bool(), promised: readBallot(r),
 		rows: readRows(r), missing: readList(r, readSlot), roots: readList(r, readNumber[uint64]),
 	}
+}
+
+func appendPagesRequest(b []byte, q pagesRequest) []byte {
+	return append(appendNumber(appendKey(b, q.key), q.id), q.count)
+}
+
+func readPagesRequest(r *wire.Reader) pagesRequest {
+	return pagesRequest{r.Key(), engine.PageID(r.Uint64()), r.Byte()}
+}
+
+func appendPages(b []byte, p pages) []byte {
+	return appendList(wire.AppendBytes(b, p.record), p.list, func(b []byte, p page) []byte {
+		return wire.AppendBytes(appendNumber(b, p.id), p.content)
+	})
+}
+
+func readPages(r *wire.Reader) pages {
+	readPage := func(r *wire.Reader) page { return page{engine.PageID(r.Uint64()), r.Bytes()} }
+	return pages{r.Bytes(), readList(r, readPage)}
 }

@@ -63,7 +63,11 @@ func FuzzDecode(f *testing.F) {
 	f.Add((&voteRequest{phase: phaseAccept, entry: sampleEntry.snapshot(), compare: slotA}).encode())
 	f.Add(appendVote(nil, vote{rows: []row{sampleRow}, missing: slotA, roots: []uint64{1}}))
 	f.Add(appendGrant(nil, grant{versions: []version{{context, []byte("o")}}}))
+	f.Add(appendPagesRequest(nil, pagesRequest{keyA, 1, 2}))
+	f.Add(appendPages(nil, pages{[]byte("record"), []page{{1, []byte("page")}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		roundTrip(t, b, readPagesRequest, appendPagesRequest)
+		roundTrip(t, b, readPages, appendPages)
 		roundTrip(t, b, readRow, appendRow)
 		roundTrip(t, b, readRequest, appendRequest)
 		roundTrip(t, b, readVoteRequest, func(_ []byte, q voteRequest) []byte { return q.encode() })

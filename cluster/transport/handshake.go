@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionReadIntents
+	maxVersion       = VersionPages
 )
 
 const (
@@ -55,6 +55,8 @@ const (
 	VersionSlowNodes uint8 = 28
 	// VersionReadIntents keeps the slots that an ordered transaction has read blocked until it commits.
 	VersionReadIntents uint8 = 29
+	// VersionPages lets a transaction read single pages of another node's keys, as store format 8 has them.
+	VersionPages uint8 = 30
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

@@ -3,6 +3,8 @@ package txn
 import (
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/engine/btree"
+
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
@@ -24,6 +26,16 @@ func (access *Access) Merge(key object.Key, o *object.Object) {
 		joined = &object.Object{Context: joined.Context, Cells: o.Cells, Birth: joined.Birth}
 	}
 	access.addMerged(key, access.pruned(key, joined))
+}
+
+// Import gives a key another store's object, whose pages are read on demand. It is only for a function that proposes.
+func (access *Access) Import(key object.Key, exported []byte, read func(btree.PageID) ([]byte, error)) {
+	o, err := record.Import(exported, btree.Import(read, access.fail), &access.objects, (*limit)(access))
+	if err == nil {
+		err = access.base.Observe(o.Context.Newest())
+		access.addMerged(key, o)
+	}
+	access.fail(err)
 }
 
 // Apply applies another replica's delta to the key. It reports false and changes nothing if this store misses a change
