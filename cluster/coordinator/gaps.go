@@ -145,16 +145,19 @@ func (c *Coordinator) repairLarge(at peerKey) {
 // closeGap sends a replica the changes that it misses, and then the deliveries that waited.
 func (c *Coordinator) closeGap(at peerKey) {
 	c.replica.push(at, func(err error) {
-		if errors.Is(err, engine.ErrTooLarge) {
+		switch {
+		case err == nil:
+			defer c.replica.pull(at, func(error) {}) // a sibling of a string causes gaps until a write has seen it
+		case errors.Is(err, errOtherRing):
+			c.replica.touch(at.peer, at.key)
+			err = nil // the deliveries are replanned, and meet the gap again
+		case errors.Is(err, engine.ErrTooLarge):
 			c.replica.copyLater(at, c.CopyTo) // the waiting deliveries count as unacknowledged
-		} else if err != nil {
+		default:
 			c.Logger.Warn("a replica could not be caught up", "peer", at.peer, "error", err)
 			c.replica.touch(at.peer, at.key)
 		}
 		c.resume(at, true, err)
-		if err == nil {
-			c.replica.pull(at, func(error) {}) // a sibling of a string causes gaps until a write has seen it
-		}
 	})
 }
 

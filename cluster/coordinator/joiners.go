@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// While a cluster has fewer than W nodes, a join raises the write quorum, which then needs the joining node. Gossip
+// The quorum of future primaries needs a joining node if another is down, or the cluster has fewer than W nodes. Gossip
 // announces that node a little before it is connected. Writes wait for its first connection rather than fail.
 
 // firstContacts tracks the first connection to each peer.
@@ -45,9 +45,6 @@ func (c *Coordinator) awaitJoiner(table *ring.Table, command *Command) <-chan st
 	}
 	settings, future := c.Settings(), table.Next(command.Slot)
 	need := int(command.Quorum.Or(settings.Quorum).Within(len(future)).W)
-	if need <= len(table.Primaries(command.Slot)) {
-		return nil
-	}
 	var awaited <-chan struct{}
 	for _, id := range future {
 		// A peer that connects after this check is either awaited, or reachable when the caller goes on.
@@ -61,6 +58,20 @@ func (c *Coordinator) awaitJoiner(table *ring.Table, command *Command) <-chan st
 		return nil
 	}
 	return awaited
+}
+
+// afterJoiners calls resume once the joining nodes have connected, or are no longer awaited.
+func (c *Coordinator) afterJoiners(resume func()) {
+	for _, n := range c.Ring().Nodes() {
+		if n.State != ring.Joining || n.ID == c.Self {
+			continue
+		}
+		contact := c.contacts.await(n.ID, c.Settings().Timeout/4)
+		if contact != nil && c.running.start(func() { <-contact; c.afterJoiners(resume) }) {
+			return
+		}
+	}
+	resume()
 }
 
 // waitForJoiner calls resume on another goroutine after awaitJoiner. It returns false if the command need not wait.

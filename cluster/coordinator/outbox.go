@@ -258,7 +258,7 @@ func (p *envelope) answered(reply transport.Reply) {
 			if c := p.box.c; same && p.ring == c.Ring().Version() && c.replica.mayRepeat(p.sent) {
 				p.send()
 			} else {
-				p.dispatch(transport.Reply{Err: errOtherRing})
+				c.afterJoiners(func() { p.dispatch(transport.Reply{Err: errOtherRing}) })
 			}
 		})
 		return

@@ -159,6 +159,8 @@ func (rep *replica) call(at peerKey, kind uint8, payload *message, timeout time.
 			case err != nil:
 			case reply.Status == StatusRefused:
 				err = errRefused
+			case reply.Status == StatusOtherRing:
+				err = errOtherRing
 			case reply.Status != StatusOK:
 				err = errNotTaken
 			}
