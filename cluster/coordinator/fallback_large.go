@@ -40,6 +40,8 @@ func (c *Coordinator) hintOf(change *engine.Change, need hintNeed) []byte {
 		return nil
 	}
 	encoding, _ := c.Store.WholeEncodingWithin(change.Key, maxHinted) // nil after an error
-	c.hintBudget.Spend(max(0, len(encoding)-len(change.Delta)))
+	if affordable {                                                   // more debt would block spare hints long after a fault
+		c.hintBudget.Spend(max(0, len(encoding)-len(change.Delta)))
+	}
 	return encoding
 }
