@@ -40,7 +40,8 @@ func (c *Coordinator) hintOf(change *engine.Change, need hintNeed) []byte {
 		return nil
 	}
 	encoding, _ := c.Store.WholeEncodingWithin(change.Key, maxHinted) // nil after an error
-	if affordable {                                                   // more debt would block spare hints long after a fault
+	// More debt would block spare hints long after a fault.
+	if affordable {
 		c.hintBudget.Spend(max(0, len(encoding)-len(change.Delta)))
 	}
 	return encoding
