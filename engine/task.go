@@ -43,6 +43,9 @@ var (
 // another goroutine.
 func (s *Store) Do(tasks []*Task, done func()) bool { return s.shards.Do(tasks, done) }
 
+// Run is Do, but waits for the tasks.
+func (s *Store) Run(tasks ...*Task) { s.shards.Run(tasks...) }
+
 // InPlace returns the means to run commands in place, which must be closed, or nil if that is not possible now.
 func (s *Store) InPlace() *InPlace { return s.shards.InPlace() }
 

@@ -92,10 +92,7 @@ func forgetAll(store *engine.Store, items []item, fn func(item) engine.Func) (fo
 		for i, t := range tasks {
 			*t = engine.Task{Slot: some[i].key.Slot(), Func: fn(some[i])}
 		}
-		done := make(chan struct{})
-		if !store.Do(tasks, func() { close(done) }) {
-			<-done
-		}
+		store.Run(tasks...)
 		for _, t := range tasks {
 			if t.Err != nil {
 				return forgot, t.Err

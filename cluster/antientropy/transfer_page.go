@@ -96,10 +96,7 @@ func MergePage(store *engine.Store, items []*PageItem) error {
 		item.Slot, item.Func = item.Key.Slot(), item
 		tasks[i] = &item.Task
 	}
-	done := make(chan struct{})
-	if !store.Do(tasks, func() { close(done) }) {
-		<-done
-	}
+	store.Run(tasks...)
 	for _, item := range items {
 		if item.Err != nil {
 			return item.Err

@@ -30,7 +30,7 @@ func (l *prepare) adopt(item *prepareItem) error {
 		if holders == 1 && !c.stillHolds(item.held[0], command) {
 			return errPrepareAgain
 		}
-		c.replica.apply(&engine.Task{Slot: command.Slot, Func: adopted{item}, Barrier: true})
+		c.Store.Run(&engine.Task{Slot: command.Slot, Func: adopted{item}, Barrier: true})
 	}
 	if slices.Contains(primaries, c.Self) {
 		holders++
@@ -94,7 +94,7 @@ func (l *prepare) fetch(item *prepareItem, key object.Key, replicas []ring.NodeI
 	}
 	m := &merge{key: key, theirs: hint}
 	m.Slot, m.Func = key.Slot(), m
-	c.replica.apply(&m.Task)
+	c.Store.Run(&m.Task)
 	return m.Err == nil
 }
 

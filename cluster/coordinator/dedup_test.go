@@ -163,7 +163,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 	}
 	item := &prepareItem{command: sampleCommand(), c: c, reply: []byte(":1\r\n")}
 	item.command.RequestID = sampleID.Next()
-	c.replica.apply(&engine.Task{Slot: item.command.Slot, Func: adopted{item}})
+	c.Store.Run(&engine.Task{Slot: item.command.Slot, Func: adopted{item}})
 	if command := settle(false); command.Err != nil || string(command.Reply) != ":1\r\n" {
 		t.Errorf("with the effect here it is answered %q, %v", command.Reply, command.Err)
 	}

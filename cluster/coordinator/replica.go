@@ -168,14 +168,6 @@ func (rep *replica) call(at peerKey, kind uint8, payload *message, timeout time.
 		})
 }
 
-// apply runs tasks on the local store and waits for them.
-func (rep *replica) apply(tasks ...*engine.Task) {
-	done := make(chan struct{})
-	if finished := rep.Store.Do(tasks, func() { close(done) }); !finished {
-		<-done
-	}
-}
-
 // touch reports to anti-entropy that a replica may miss changes of a key.
 func (rep *replica) touch(peer ring.NodeID, key object.Key) {
 	if rep.Missed == nil {

@@ -254,7 +254,7 @@ func (rep *replica) applyLocally(items []*replayItem) []byte {
 		in.Slot, in.Func = in.key.Slot(), in
 		tasks[i] = &in.Task
 	}
-	rep.apply(tasks...)
+	rep.Store.Run(tasks...)
 	out := make([]byte, len(changes))
 	for i := range changes {
 		out[i] = changes[i].status()

@@ -111,7 +111,7 @@ func (rep *replica) tryRollBack(r *rollback) error {
 	}
 	t := &rollbackTask{key: r.key, reqID: r.reqID, theirs: theirs, until: r.until, rep: rep}
 	t.Slot, t.Func = r.key.Slot(), t
-	rep.apply(&t.Task)
+	rep.Store.Run(&t.Task)
 	switch {
 	case t.unreplicated:
 		return errUnreplicated

@@ -263,10 +263,7 @@ func (r *Replayer) run(n int, fn func(i int) (object.Slot, engine.Func)) []*engi
 		tasks[i] = &engine.Task{}
 		tasks[i].Slot, tasks[i].Func = fn(i)
 	}
-	done := make(chan struct{})
-	if !r.o.Store.Do(tasks, func() { close(done) }) {
-		<-done
-	}
+	r.o.Store.Run(tasks...)
 	return tasks
 }
 

@@ -320,10 +320,7 @@ func (w *Sweeper) purge(s *sample, keys []object.Key) (gone []object.Key) {
 		f.key, f.Slot, f.Func = key, key.Slot(), f
 		tasks[i] = &f.Task
 	}
-	done := make(chan struct{})
-	if !w.store.Do(tasks, func() { close(done) }) {
-		<-done
-	}
+	w.store.Run(tasks...)
 	for i, t := range tasks {
 		if len(t.Changes) > 0 {
 			gone = append(gone, keys[i])

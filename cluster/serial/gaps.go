@@ -92,10 +92,7 @@ func (s *Service) fill(m missed) {
 	if time.Since(m.at) <= s.timeout()/2 { // reaping relies on a bound on the age of changes
 		c := &slotChanges{a: &application{s: s}, changes: m.changes}
 		c.Slot, c.Func = m.changes[0].Slot, c
-		ended := make(chan struct{})
-		if finished := s.Store.Do([]*engine.Task{&c.Task}, func() { close(ended) }); !finished {
-			<-ended
-		}
+		s.Store.Run(&c.Task)
 	}
 }
 

@@ -96,6 +96,7 @@ type Store interface {
 	Forgotten() *engine.Forgotten
 	LogProposed(engine.Proposed)
 	Do(tasks []*engine.Task, done func()) bool
+	Run(tasks ...*engine.Task)
 	After(slot object.Slot, done func(error))
 	DiskNearlyFull() bool
 	Peek(object.Key) (*object.Object, error)

@@ -59,10 +59,7 @@ func (f funcOf) Run(access *engine.Access)   { f(access) }
 func (funcOf) NodeOf(object.Key) causal.Node { return engine.SerialNode }
 
 func (m *machine) do(key object.Key, f funcOf) {
-	done := make(chan struct{})
-	if finished := m.store.Do([]*engine.Task{{Slot: key.Slot(), Func: f}}, func() { close(done) }); !finished {
-		<-done
-	}
+	m.store.Run(&engine.Task{Slot: key.Slot(), Func: f})
 }
 
 func (m *machine) erase() {

@@ -88,10 +88,8 @@ func (p *changedKeys) apply(c journal.Change) error {
 }
 
 func (p *changedKeys) merge(c journal.Change) (applied bool, err error) {
-	m, ended := journal.NewMerge(c), make(chan struct{})
-	if finished := p.store.Do([]*engine.Task{&m.Task}, func() { close(ended) }); !finished {
-		<-ended
-	}
+	m := journal.NewMerge(c)
+	p.store.Run(&m.Task)
 	return !m.Gap, m.Err
 }
 
