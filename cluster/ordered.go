@@ -33,10 +33,10 @@ func needsOrder(c *Command) bool {
 	return c.Mode&(Read|Write|Replay) == Read|Write || c.Mode&Isolated != 0
 }
 
-// isBulky reports whether a command's change is known to be too large for a vote. A vote on a part of a string has the
-// whole string.
+// isBulky reports whether a command's change is known to be too large for a vote. One on a part of a string that
+// regions share has the whole string.
 func (n *Node) isBulky(c *Command) bool {
-	if c.Mode&Patches != 0 && n.store.HasLongString(c.Key(c.FirstKey)) {
+	if c.Mode&Patches != 0 && n.store.SharesLongString(c.Key(c.FirstKey)) {
 		return true
 	}
 	return c.Large()

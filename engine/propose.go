@@ -22,7 +22,7 @@ type (
 	Forgotten = txn.Forgotten
 	// PageID names a page of an exported tree. That of the root is 0.
 	PageID = btree.PageID
-	// LongPatchError refuses to propose a change of a part of a long string.
+	// LongPatchError refuses to propose all of a long string for a change of a part.
 	LongPatchError = txn.LongPatchError
 )
 
@@ -42,6 +42,8 @@ type Proposer interface {
 	Func
 	// NodeOf returns what stands in for the store in the dots of a key, or 0 if the key must not change.
 	NodeOf(object.Key) causal.Node
+	// Exclusive returns txn.Part.Exclusive for a key.
+	Exclusive(object.Key) bool
 }
 
 // Propose runs a function on the caller's goroutine, and returns its changes instead of applying them.
@@ -112,7 +114,7 @@ type proposalScope struct {
 // PartOf implements txn.Scope.
 func (p *proposalScope) PartOf(key object.Key) txn.Part {
 	if node := p.NodeOf(key); node != 0 {
-		return txn.Part{Changes: &p.changes, Node: node}
+		return txn.Part{Changes: &p.changes, Node: node, Exclusive: p.Exclusive(key)}
 	}
 	return txn.Part{}
 }

@@ -157,8 +157,11 @@ func (s *Store) sample(
 	return nil
 }
 
-// HasLongString reports whether a key holds a string that is long enough for changes of its parts to be sent as such.
-func (s *Store) HasLongString(key object.Key) bool {
+// SharesLongString reports whether a key that other regions write too holds a string that is long enough for patches.
+func (s *Store) SharesLongString(key object.Key) bool {
+	if !s.base.IsShared(key) {
+		return false
+	}
 	o, _ := s.Peek(key)
 	return o != nil && o.Outline == nil && (o.Cut > 0 || o.Size() > object.LongString)
 }

@@ -166,11 +166,8 @@ func (i *incoming) Run(access *engine.Access) {
 }
 
 func (i *incoming) applyDelta(access *engine.Access) {
-	var base *object.Object
-	if i.journal.On() {
-		base = access.Raw(i.key)
-	}
-	i.gap = !access.Apply(i.key, i.delta, i.encoded)
+	base := access.Raw(i.key)
+	i.gap = i.delta.PatchesSibling(base) || !access.Apply(i.key, i.delta, i.encoded)
 	if !i.gap {
 		i.journal.AddDelta(i.key, base, i.delta, i.encoded)
 	}

@@ -100,6 +100,9 @@ type slotChanges struct {
 	a       *application
 	changes []engine.Proposal
 	rooms   []object.Room // one for each change, or none
+	// background means that no vote waits for the task.
+	background bool
+	behind     object.Key // the cause of errBehind
 }
 
 // Keys implements engine.Keyed.
@@ -146,7 +149,12 @@ func (c *slotChanges) applyDelta(access *engine.Access, change *engine.Proposal)
 		access.Refuse(err)
 		return
 	}
-	if applied := access.Apply(change.Key, delta, encoded); !applied && !c.a.s.gaps.isLost(change.Key, delta.Dot.Time) {
+	if delta.CreatesString() && len(delta.Base) > 0 {
+		access.Merge(change.Key, &object.Object{Context: delta.Base}) // the tombstone, which may have been reaped
+	}
+	deferred := !c.background && delta.PatchesSibling(access.Raw(change.Key))
+	if deferred || !access.Apply(change.Key, delta, encoded) {
+		c.behind = change.Key
 		access.Refuse(errBehind)
 	}
 }

@@ -240,6 +240,7 @@ func (t *term) carry(changes []engine.Proposal, offered bool, stuck []object.Slo
 		return
 	}
 	t.state.previous = append(changesIn(t.state.previous, t.stuck.Has), changes...)
+	t.abandonLost()
 	t.offers++
 	seq := t.state.seq
 	time.AfterFunc(t.s.backoff(t.offers), func() {

@@ -16,6 +16,9 @@ func (s *Service) Possible(choice ring.Quorum) bool {
 // Matches reports whether a key is under a pattern.
 func (s *Service) Matches(key object.Key) bool { return s.view.Load().matches(key) }
 
+// excludesOthers reports whether the gate or a pattern keeps leaderless writes of a key apart from this Service's.
+func (s *Service) excludesOthers(key object.Key) bool { return s.Ordinary || s.Matches(key) }
+
 // Quiet reports whether this node is the origin of no running command or transaction that may write.
 func (s *Service) Quiet() bool { return s.writing.Load() == 0 }
 

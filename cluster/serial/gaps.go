@@ -18,17 +18,15 @@ import (
 var (
 	// errBehind means that the store misses a version of a key, and could not fetch it now.
 	errBehind = errors.New("a version of the key could not be fetched")
-	// errLost means that no acceptor has that version.
+	// errLost means that enough acceptors have answered, and none has that version.
 	errLost = errors.New("no replica has a version of the key")
 )
 
 // gaps holds the changes that wait for a fetch.
 type gaps struct {
-	mu      sync.Mutex               // guards the fields below
-	waiting map[object.Slot][]missed // has a slot while its worker runs
-	// lost has the times of recent deltas that build on a version which no replica has. They must not block their slots
-	// forever, so they count as applied.
-	lost map[object.Key]causal.Time
+	mu      sync.Mutex                 // guards the fields below
+	waiting map[object.Slot][]missed   // has a slot while its worker runs
+	lost    map[object.Key]causal.Time // of the latest delta that has recently ended in errLost
 }
 
 // missed is changes of one slot that the store could not apply.
@@ -72,45 +70,63 @@ func (g *gaps) take(slot object.Slot) []missed {
 	return list
 }
 
+// fill fetches what changes build on, and applies them. If a concurrent write has replaced the string of a patch, only
+// its result will do.
 func (s *Service) fill(m missed) {
-	for i, change := range m.changes {
-		base, _, err := contextsOf(change)
-		if err != nil || time.Since(m.at) > s.timeout()/2 {
-			return
+	if fetched := s.fetchEach(m, false); !fetched {
+		return
+	}
+	c := &slotChanges{a: &application{s: s}, changes: m.changes, background: true}
+	c.Slot, c.Func = m.changes[0].Slot, c
+	s.Store.Run(&c.Task)
+	if errors.Is(c.Err, errBehind) {
+		m.changes = slices.DeleteFunc(slices.Clone(m.changes), func(p engine.Proposal) bool { return p.Key != c.behind })
+		s.fetchEach(m, true)
+	}
+}
+
+// fetchEach makes the store cover the bases of changes, or their results. It reports whether it does, and they are
+// still recent: reaping relies on a bound on the age of changes.
+func (s *Service) fetchEach(m missed, results bool) bool {
+	recent := func() bool { return time.Since(m.at) <= s.timeout()/2 }
+	for i := 0; i < len(m.changes) && recent(); i++ {
+		key := m.changes[i].Key
+		needed, result, err := contextsOf(m.changes[i])
+		if results {
+			needed = result
+		} else if slices.ContainsFunc(m.changes[:i], func(p engine.Proposal) bool { return p.Key == key }) {
+			continue
 		}
-		follows := slices.ContainsFunc(m.changes[:i], func(p engine.Proposal) bool { return p.Key == change.Key })
-		if !follows {
-			err = s.catchUp(m.leader, change.Key, base)
+		if err == nil {
+			err = s.catchUp(m.leader, key, needed)
 		}
 		if errors.Is(err, errLost) {
-			s.Logger.Error("a committed change cannot be applied", "slot", change.Slot, "error", err)
-			s.gaps.markLost(change.Key, newestOf(m.changes), s.timeout())
-		} else if err != nil {
-			return
+			s.gaps.markLost(key, result.Newest(), s.timeout())
+		}
+		if err != nil {
+			return false
 		}
 	}
-	if time.Since(m.at) <= s.timeout()/2 { // reaping relies on a bound on the age of changes
-		c := &slotChanges{a: &application{s: s}, changes: m.changes}
-		c.Slot, c.Func = m.changes[0].Slot, c
-		s.Store.Run(&c.Task)
+	return recent()
+}
+
+// fetchSiblings fetches the strings whose patches an acceptor has not applied. If that is because of a sibling, the
+// next write resolves it.
+func (s *Service) fetchSiblings(from ring.NodeID, e *entry, missing []object.Slot) {
+	for _, change := range changesIn(slices.Concat(e.previous, e.changes), setOf(missing).Has) {
+		if d := deltaOf(change); d != nil && d.Patch != nil {
+			s.Fetch(from, change.Key, func(error) {})
+		}
 	}
 }
 
-func (g *gaps) markLost(key object.Key, upTo causal.Time, keep time.Duration) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.lost[key] = max(g.lost[key], upTo)
-	time.AfterFunc(keep, func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		delete(g.lost, key)
-	})
-}
-
-func (g *gaps) isLost(key object.Key, at causal.Time) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return at <= g.lost[key]
+// deltaOf returns nil for a whole object.
+func deltaOf(change engine.Proposal) *object.Delta {
+	if !change.IsDelta {
+		return nil
+	}
+	d, _ := object.DecodeDelta(change.Encoding) // applying it reports the error
+	return d
 }
 
 func (s *Service) covers(key object.Key, context causal.Context) bool {
@@ -127,20 +143,24 @@ func (s *Service) catchUp(likely ring.NodeID, key object.Key, context causal.Con
 	if s.covers(key, context) {
 		return nil
 	}
-	failure, acceptors := errLost, s.view.Load().groupOf(key.Slot()).Replicas
+	g := s.view.Load().groupOf(key.Slot())
+	acceptors, silent := g.Replicas, []ring.NodeID(nil)
 	// Each is asked twice, because the first fetch may join one that began before it had the version.
 	for _, id := range slices.Concat([]ring.NodeID{likely}, acceptors, acceptors) {
 		if id == s.Self {
 			continue
 		}
 		if err := s.fetch(id, key); err != nil {
-			failure = errBehind
+			silent = append(silent, id)
 		}
 		if s.covers(key, context) {
 			return nil
 		}
 	}
-	return failure
+	if s.isLostWithout(g, silent) {
+		return errLost
+	}
+	return errBehind
 }
 
 // fetch waits for Options.Fetch, which continues if it takes longer than a request.
@@ -166,6 +186,9 @@ func contextsOf(change engine.Proposal) (base, result causal.Context, err error)
 	delta, err := object.DecodeDelta(change.Encoding)
 	if err != nil {
 		return nil, nil, err
+	}
+	if delta.CreatesString() {
+		return nil, delta.Context(), nil
 	}
 	return delta.Base, delta.Context(), nil
 }

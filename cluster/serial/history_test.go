@@ -73,6 +73,10 @@ func (s step) run(access *engine.Access) (old string) {
 		return old
 	}
 	e := access.Edit(s.key)
+	if s.key == padded && strings.ContainsAny(s.value, "135") { // some of the values are written as patches
+		e.Overwrite(0, []byte(s.value+strings.Repeat(" ", paddedBytes)), func() { kind.Clear(e) })
+		return old
+	}
 	kind.Clear(e)
 	switch {
 	case s.value == "":

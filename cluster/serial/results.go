@@ -66,6 +66,20 @@ func (r result) only(has func(object.Slot) bool) result {
 	return part
 }
 
+// voidResults makes the outcomes of a slot's commands unknown.
+func (e *entry) voidResults(void object.Slot) {
+	for i, r := range e.results {
+		var b []byte
+		for slot, outcome := range r.all {
+			if slot == void && !mutant.Breaks("acknowledges-abandoned") {
+				outcome = coordinator.AppendOutcome(nil, replyNotKept)
+			}
+			b = append(appendSlot(b, slot), outcome...)
+		}
+		e.results[i].outcomes = b
+	}
+}
+
 func (e *entry) hasResult(id requestID) bool {
 	for i := range e.results {
 		if e.results[i].id == id {

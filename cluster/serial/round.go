@@ -101,6 +101,9 @@ func (r *round) voteOf(id ring.NodeID, answer response) vote {
 	if e := r.own.entry; (!v.granted || v.incomplete) && e != nil && e.hasChanges() && r.t.s.connected(id) {
 		r.t.s.Missed(id, setOf(append(slotsOf(e.previous), slotsOf(e.changes)...)))
 	}
+	if len(v.missing) > 0 && r.own.entry != nil {
+		r.t.s.fetchSiblings(id, r.own.entry, v.missing)
+	}
 	return v
 }
 

@@ -99,12 +99,17 @@ func TestOrdinaryScenarios(t *testing.T) {
 		table *ring.Table
 		run   func(script)
 	}{
-		"three replicas store a write in one round":    {three, storedOnReply(1)},
-		"five replicas take two":                       {five, storedOnReply(2)},
-		"a write that a power failure hides is merged": {three, forgottenWrite},
-		"an origin's read saves the leader's":          {three, originReads},
-		"a read from before the term does not count":   {three, earlyRead},
-		"a large write is left to the coordinator":     {three, unorderedWrite},
+		"three replicas store a write in one round":       {three, storedOnReply(1)},
+		"five replicas take two":                          {five, storedOnReply(2)},
+		"a write that a power failure hides is merged":    {three, forgottenWrite},
+		"an origin's read saves the leader's":             {three, originReads},
+		"a read from before the term does not count":      {three, earlyRead},
+		"a large write is left to the coordinator":        {three, unorderedWrite},
+		"a delta on a failed leader's write is abandoned": {three, baseAtFailedLeader},
+		"a patch of a replaced string is abandoned":       {three, patchOfReplacedString},
+		"a patch that one store can apply reaches all":    {three, patchAtOneStore},
+		"a patch applies beside a sibling":                {three, patchOfSibling},
+		"a patch needs no tombstone":                      {three, patchAfterReaping},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onFakeTime(t, func(t *testing.T, all [machines]*machine) {

@@ -181,6 +181,9 @@ func isLocal(err error) bool {
 // NodeOf implements engine.Proposer.
 func (r *commandRun) NodeOf(object.Key) causal.Node { return r.node }
 
+// Exclusive implements engine.Proposer.
+func (r *commandRun) Exclusive(key object.Key) bool { return r.t.s.excludesOthers(key) }
+
 // Keys implements engine.Keyed.
 func (r *commandRun) Keys(yield func(object.Key) bool) {
 	(&request{commands: r.commands}).allKeys(yield)

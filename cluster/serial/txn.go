@@ -224,6 +224,9 @@ func (a *attempt) NodeOf(key object.Key) causal.Node {
 	return 0
 }
 
+// Exclusive implements engine.Proposer.
+func (a *attempt) Exclusive(key object.Key) bool { return a.s.excludesOthers(key) }
+
 // DryRuns implements engine.DryRunner.
 func (a *attempt) DryRuns(to *engine.DryRuns) {
 	for key := range a.keys {

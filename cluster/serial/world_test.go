@@ -57,6 +57,7 @@ type funcOf func(*engine.Access)
 
 func (f funcOf) Run(access *engine.Access)   { f(access) }
 func (funcOf) NodeOf(object.Key) causal.Node { return engine.SerialNode }
+func (funcOf) Exclusive(object.Key) bool     { return true }
 
 func (m *machine) do(key object.Key, f funcOf) {
 	m.store.Run(&engine.Task{Slot: key.Slot(), Func: f})
@@ -356,7 +357,9 @@ func (p *process) CallBy(
 func (p *process) fetch(from ring.NodeID, key object.Key, done func(error)) {
 	p.service.start(func() {
 		p.Sleep(p.w.upTo(2 * time.Millisecond))
-		if p.w.chance(&p.w.odds.lost) || p.w.noFetches.Load() {
+		var cut bool
+		p.w.locked(func() { cut = p.w.cut[p.n.index][indexOf(from)] })
+		if cut || p.w.chance(&p.w.odds.lost) || p.w.noFetches.Load() {
 			done(transport.ErrLost)
 			return
 		}

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -124,16 +125,32 @@ func (d *Delta) withValue(version causal.Version) []Cell {
 	return touched
 }
 
+// values returns the versions of a string. o may be nil.
+func (o *Object) values() []causal.Version {
+	if c := cmp.Or(o, &Object{}).Cell(ValueCell); c != nil {
+		return c.Versions
+	}
+	return nil
+}
+
+// CreatesString reports whether the delta is a patch of the empty string.
+func (d *Delta) CreatesString() bool { return d.Patch != nil && d.Patch.From == causal.Dot{} }
+
+// PatchesSibling reports whether applying the delta to o rewrites a whole string, because it has siblings.
+func (d *Delta) PatchesSibling(o *Object) bool {
+	return d.Patch != nil && !d.CreatesString() && len(o.values()) > 1 && !o.Context.Covers(d.Dot)
+}
+
 // patched returns the touched cells with the patch applied to o's value, or nil if o lacks the patch's base version.
-// It also returns nil for a string with siblings, which a store would rewrite whole for every patch.
 func (d *Delta) patched(o *Object) []Cell {
 	var v causal.Version
-	if d.Patch.From != (causal.Dot{}) {
-		c := o.Cell(ValueCell)
-		if c == nil || len(c.Versions) != 1 || c.Versions[0].Dot != d.Patch.From {
+	if !d.CreatesString() {
+		all := o.values()
+		i := slices.IndexFunc(all, func(v causal.Version) bool { return v.Dot == d.Patch.From })
+		if i < 0 {
 			return nil
 		}
-		v = c.Versions[0]
+		v = all[i]
 	}
 	for _, p := range d.Patch.Parts {
 		v = overwritten(v, p.At, p.Bytes)

@@ -104,8 +104,11 @@ func (access *Access) addMerged(key object.Key, o *object.Object) {
 }
 
 // Shared reports whether other regions write a key too.
-func (access *Access) Shared(key object.Key) bool {
-	shared := access.base.Shared.Load()
+func (access *Access) Shared(key object.Key) bool { return access.base.IsShared(key) }
+
+// IsShared reports whether other regions write a key too.
+func (b *Base) IsShared(key object.Key) bool {
+	shared := b.Shared.Load()
 	return shared != nil && (*shared)(key)
 }
 

@@ -104,26 +104,30 @@ func (r *Runner) proposals() []Proposal {
 // usualProposal is the memory that is reserved for the encoding of a proposal.
 const usualProposal = 128
 
-// proposesDelta reports whether a change is a delta. A committed proposal must stay applicable, which rules out a delta
-// of a tombstone, since that may be reaped, a patch, since a concurrent write may replace its string, and one that
-// needs writes which only a client has seen.
+// proposesDelta reports whether a change is a delta. A committed proposal should stay applicable, which rules out a
+// delta that needs a tombstone, since that may be reaped, or writes that only a client has seen. It also rules out a
+// patch if concurrent writes, which replace its string, are usual.
 func (access *Access) proposesDelta(e *entry) bool {
+	if e.edit.Patched() {
+		return e.part.Exclusive && !access.Shared(e.Key.Key) && e.edit.BuildsOnBase()
+	}
 	large := access.base.sendsDelta(e.result) || e.result.Size() > access.base.InlineBytes
-	return large && e.current != nil && !e.current.Tombstone() && !e.edit.Patched() && e.edit.BuildsOnBase()
+	return large && e.current != nil && !e.current.Tombstone() && e.edit.BuildsOnBase()
 }
 
 // maxPatched is the length up to which a string is proposed whole after a change of a part. Serial writes have no other
 // way, and so no such limit.
 const maxPatched = 64 << 10
 
-// LongPatchError refuses to propose a change of a part of a long string.
+// LongPatchError refuses to propose all of a long string for a change of a part.
 type LongPatchError struct{ Key object.Key }
 
 func (LongPatchError) Error() string { return "a part of a long string cannot be proposed" }
 
 func (access *Access) refuseLongPatches() {
 	for _, e := range access.writes {
-		if e.edit != nil && e.edit.Patched() && e.part.Node != SerialNode && e.result.Size() > maxPatched {
+		whole := e.edit != nil && e.edit.Patched() && !access.proposesDelta(e)
+		if whole && e.part.Node != SerialNode && e.result.Size() > maxPatched {
 			access.fail(LongPatchError{e.Key.Key})
 		}
 	}

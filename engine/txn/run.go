@@ -45,6 +45,8 @@ type Part struct {
 	Origin uint64
 	// Node stands in for the store in the dots of a proposal.
 	Node causal.Node
+	// Exclusive means that, barring faults, no other write of this cluster is concurrent with the proposal.
+	Exclusive bool
 }
 
 // Options describe how a txn function runs.
