@@ -128,6 +128,7 @@ type vote struct {
 	table   *dedup.Table      // nil if the change has no request ids
 	verdict byte              // why the change was rejected; replicaHas if it was not
 	added   []dedup.RequestID // piggybacked ids that were new to the table
+	noted   bool
 }
 
 // begin attaches the table if the change has request ids.
@@ -139,6 +140,9 @@ func (v *vote) begin(table *dedup.Table) {
 
 // admits reports whether the store may accept the change.
 func (v *vote) admits() bool {
+	if v.noted { // by a run that the store has stopped
+		v.forget()
+	}
 	v.verdict = replicaHas
 	switch {
 	case v.table == nil:
@@ -163,6 +167,7 @@ func (v *vote) note(access *engine.Access) {
 	if v.table == nil || access.Refused() != nil {
 		return
 	}
+	v.noted = true
 	if v.by.reqID.IsSet() {
 		v.table.Record(v.by.reqID, known(v.by.reply), access.Now())
 	}
@@ -177,7 +182,7 @@ func (v *vote) note(access *engine.Access) {
 	}
 }
 
-// forget undoes note after a failed commit.
+// forget undoes note for a run that was not committed.
 func (v *vote) forget() {
 	if v.by.reqID.IsSet() && v.table != nil {
 		v.table.Forget(v.by.reqID)
@@ -185,4 +190,5 @@ func (v *vote) forget() {
 	for _, reqID := range v.added {
 		v.table.Forget(reqID)
 	}
+	v.added, v.noted = nil, false
 }

@@ -59,8 +59,7 @@ func (b *batch) ran() {
 		switch o := &b.ops[i]; {
 		case o.finished():
 		case o.Err != nil:
-			b.c.replica.requestIDs.Forget(o.reqID)
-			o.dropUnshared()
+			o.forgetEffect()
 			o.fail(errorOf(o.Err))
 		case o.state == opLate:
 			o.fail(ErrLate)
@@ -95,11 +94,11 @@ func errorOf(err error) error {
 
 // Run runs the command on its shard, or on a view if the whole batch is read-only.
 //
-// The store may stop a run and repeat it, in which case the earlier reply is discarded.
+// The store may stop a run and repeat it, even after it has returned. Nothing of the earlier run may then remain.
 func (o *op) Run(access *engine.Access) {
 	if o.state != opPlanned {
 		o.command.Reply = o.command.Reply[:o.replied]
-		o.dropUnshared()
+		o.forgetEffect()
 	}
 	o.state, o.replied = opRan, len(o.command.Reply)
 	if !o.mayBegin() ||
@@ -229,6 +228,14 @@ func (o *op) recordEffect(access *engine.Access) {
 		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, access.Now())
 		o.recordUnshared(access)
 	}
+}
+
+// forgetEffect undoes recordEffect for a run that was not committed. A retry would otherwise take it for done.
+func (o *op) forgetEffect() {
+	if o.reqID.IsSet() {
+		o.b.c.replica.requestIDs.Forget(o.reqID)
+	}
+	o.dropUnshared()
 }
 
 func (o *op) shortReply() []byte {

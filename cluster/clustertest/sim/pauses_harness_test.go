@@ -49,6 +49,9 @@ func newPauseHarness(t testing.TB, p *pausePlan) *pauseHarness {
 	config.Nodes, config.Seed, config.Sync, config.RepairRate = p.nodes, p.seed, engine.SyncAlways, p.repair
 	config.Settings.HedgeDelay, config.Settings.Unordered = p.hedge, unordered(p.seed)
 	config.Runner = w.runner
+	if p.seed%5 < 2 {
+		config.LongBytes = 1 // the store stops nearly every write after its first run, and repeats it
+	}
 	w.c = clustertest.New(t, config)
 	for _, a := range w.c.Nodes {
 		for _, b := range w.c.Nodes {
