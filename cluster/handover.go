@@ -47,7 +47,7 @@ const maxTakeoverDelays = 3
 func (n *Node) coordinates(slot object.Slot) bool { return n.writeCoordinator(slot) == n.peers.Self }
 
 // settling reports whether a restart, of this node or a peer, is not over: the node does not coordinate its slots yet,
-// or this one is rolling back writes of its last run. Stopping another node now could stall clients.
+// or this one is catching up or rolling back writes. Stopping another node now could stall clients.
 func (n *Node) settling() bool {
 	self := n.peers.Self
 	for _, node := range n.peers.Ring().Nodes() {
@@ -56,7 +56,7 @@ func (n *Node) settling() bool {
 			return true
 		}
 	}
-	return n.coordinator.RollingBack()
+	return n.coordinator.RollingBack() || n.coordinator.LagsSinceStart()
 }
 
 // coordinatorsInterval is the polling interval of AwaitCoordinators.

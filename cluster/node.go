@@ -29,6 +29,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Options are the dependencies and settings of a cluster node.
@@ -202,19 +203,21 @@ func (n *Node) build(o *Options) (err error) {
 	}
 	n.copies = antientropy.NewTransfers(n.peers.Context(), antientropy.TransferOptions{
 		Store: o.Store, Peers: n.peers, Kind: peers.KindCopies, Owns: n.peers.Holds, Go: n.peers.Go, Logger: o.Logger,
+		PullChanges: func(peer ring.NodeID, key object.Key, done func(error)) { n.coordinator.Pull(peer, key, done) },
 	})
 	n.coordinator = coordinator.New(coordinator.Options{
 		Self: n.peers.Self, Store: o.Store, Peers: n.peers, Ring: n.peers.Ring, Runner: o.Runner,
 		Settings: o.Settings, Logger: o.Logger,
 		Journal: &n.journal, ReplicaJournal: &n.replicaJournal,
-		Incomplete:  n.peers.NeedsBootstrap,
-		Events:      pubsub.NewEventOrder(n.events.PublishEvents),
-		Coordinates: n.coordinates,
-		Slow:        n.peers.IsSlow,
-		Agree:       n.peers.Agree,
-		CopyFrom:    n.copies.FetchAsync,
-		CopyTo:      n.copies.PushAsync,
-		Missed:      func(peer ring.NodeID, slots *engine.SlotSet) { n.repair.Touch(slots, peer) },
+		Incomplete:   n.peers.NeedsBootstrap,
+		Events:       pubsub.NewEventOrder(n.events.PublishEvents),
+		Coordinates:  n.coordinates,
+		Slow:         n.peers.IsSlow,
+		BeganLagging: func() { n.outliers.Wake() },
+		Agree:        n.peers.Agree,
+		CopyFrom:     n.copies.FetchAsync,
+		CopyTo:       n.copies.PushAsync,
+		Missed:       func(peer ring.NodeID, slots *engine.SlotSet) { n.repair.Touch(slots, peer) },
 	})
 	n.router = route.New(route.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator})
 	n.txns = n.newTxnRunner()

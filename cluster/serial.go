@@ -9,7 +9,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/serial"
-	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -21,15 +20,6 @@ func (n *Node) newSerial(o *Options, ordinary bool) (*serial.Service, error) {
 		ReplicaJournal: &n.replicaJournal, Coordinator: n.coordinator, InFlight: &n.coordinator.InFlight,
 		Ordinary: ordinary, Missed: n.coordinator.Missed, Routed: n.router.Routed,
 		KeepsExpired: func() bool { return n.sweeper.KeepsExpired() },
-		Fetch: func(peer ring.NodeID, key object.Key, done func(error)) {
-			n.coordinator.Pull(peer, key, func(err error) {
-				if errors.Is(err, engine.ErrTooLarge) {
-					n.copies.FetchAsync(peer, key, done)
-				} else {
-					done(err)
-				}
-			})
-		},
 	})
 	if err == nil {
 		s.Update(n.peers.Ring(), n.peers.Records())

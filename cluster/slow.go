@@ -27,6 +27,7 @@ func (n *Node) newOutliers() *outlier.Detector {
 			}
 			return n.peers.Settings().SlowThreshold
 		},
+		Lagging:  func() bool { return n.coordinator.Lagging() && n.peers.AllSpeak(transport.VersionLagging) },
 		DiskWait: n.DiskWait,
 		Call: func(id ring.NodeID, request []byte, done func(transport.Reply)) {
 			if !n.peers.Speaks(string(id), transport.VersionSlowNodes) {
@@ -54,9 +55,17 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	n.coordinator.PeersChanged()
 	n.handover.Move(id, func() { n.peers.SetSlow(id, slow) })
 	n.waiting.Kick()
-	if slow {
+	if slow && id == n.peers.Self && n.coordinator.Lagging() {
+		n.logger.Info("this node is catching up on large keys, so others coordinate its slots")
+	} else if slow {
 		n.logger.Warn("a node is slow, so others coordinate its slots", "node", string(id), "self", id == n.peers.Self)
 	} else {
 		n.logger.Info("a node no longer counts as slow", "node", string(id), "self", id == n.peers.Self)
 	}
+}
+
+// LagsForTxns reports whether transactions with a quorum should run elsewhere, because this node is catching up.
+// Ordered ones read what it misses from the leader.
+func (n *Node) LagsForTxns(choice ring.Quorum) bool {
+	return n.peers.IsSlow(n.peers.Self) && n.coordinator.Lagging() && !n.ordersWrites(choice)
 }

@@ -49,6 +49,8 @@ type TransferOptions struct {
 	Kind uint8
 	// Owns reports whether this node should hold a slot.
 	Owns func(object.Slot) bool
+	// PullChanges, if set, is as in LargeObject.
+	PullChanges func(peer ring.NodeID, key object.Key, done func(error))
 	// Go starts a background goroutine.
 	Go     func(func())
 	Logger *slog.Logger
@@ -102,7 +104,7 @@ func (c *Transfers) Fetching(slot object.Slot) bool {
 func (c *Transfers) Fetch(
 	ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error,
 ) error {
-	f, err := c.begin(ctx, key)
+	f, waited, err := c.begin(ctx, key)
 	if err != nil {
 		return err
 	}
@@ -112,6 +114,9 @@ func (c *Transfers) Fetch(
 		c.mu.Unlock()
 		close(f.done)
 	}()
+	if waited && c.PullChanges != nil && await(ctx, c.PullChanges, peer, key) == nil {
+		return nil // the earlier fetch has brought the rest
+	}
 	select {
 	case c.fetchSem <- struct{}{}:
 		defer func() { <-c.fetchSem }()
@@ -122,21 +127,21 @@ func (c *Transfers) Fetch(
 }
 
 // begin waits until no other fetch of the key is running, and registers a new one.
-func (c *Transfers) begin(ctx context.Context, key object.Key) (*largeFetch, error) {
-	for {
+func (c *Transfers) begin(ctx context.Context, key object.Key) (_ *largeFetch, waited bool, _ error) {
+	for ; ; waited = true {
 		c.mu.Lock()
 		before := c.fetching[key]
 		if before == nil {
 			f := &largeFetch{done: make(chan struct{})}
 			c.fetching[key] = f
 			c.mu.Unlock()
-			return f, nil
+			return f, waited, nil
 		}
 		c.mu.Unlock()
 		select {
 		case <-before.done:
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, waited, ctx.Err()
 		}
 	}
 }

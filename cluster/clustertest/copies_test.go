@@ -128,12 +128,12 @@ func TestLargeCollectionsReachStaleReplicas(t *testing.T) {
 			t.Errorf("it was copied %d times", n)
 		}
 
-		// A coordinator that was down fetches it before serving it.
+		// A coordinator that was down leaves it to the next one meanwhile.
 		c.part(primaries[0], primaries[1:]...)
 		c.push(t, 20, primaries[1])
 		c.Net.HealAll()
 		c.AwaitConnected()
-		c.Await("an answer", func() bool { return c.do(primaries[0], []string{"LLEN", "l"})[0] == "(integer) 1480" })
+		c.wantWords(t, primaries[0], "LLEN l", "(integer) 1480")
 		c.awaitSame("l", 1480)
 	})
 }
@@ -179,6 +179,8 @@ func TestLargeCollectionsReachFutureOwners(t *testing.T) {
 		s.run(strings.Split(`
 			standby
 			connected
+			# Without a delay the change may end before the crash, which then takes the only copy.
+			delay @0 5ms
 			together @1 leave @0 join @4
 			settling @0
 			handoffrate 0

@@ -99,6 +99,8 @@ type Options struct {
 	Coordinates func(object.Slot) bool
 	// Slow, if set, reports whether a node, possibly this one, is bypassed as slow.
 	Slow func(ring.NodeID) bool
+	// BeganLagging, if set, is called when Lagging becomes true. It must neither block nor call that.
+	BeganLagging func()
 	// Agree, if set, exchanges member records with a peer. It must not block; done is called once, from any goroutine,
 	// with whether both now have the same ring.
 	Agree func(peer ring.NodeID, done func(same bool))
@@ -128,6 +130,7 @@ type Coordinator struct {
 	latestLoss atomic.Pointer[time.Time] // the latest of those times
 	remainders remainders
 	gaps       gaps
+	lag        lag
 	hintBudget throttle.RateLimiter // see hintOf
 	locks      LockTable
 	drains     drains
@@ -175,6 +178,9 @@ func New(o Options) *Coordinator {
 	if c.Slow == nil {
 		c.Slow = func(ring.NodeID) bool { return false }
 	}
+	if c.BeganLagging == nil {
+		c.BeganLagging = func() {}
+	}
 	if c.Votes == nil {
 		c.Votes = noVotes{}
 	}
@@ -189,6 +195,7 @@ func New(o Options) *Coordinator {
 	c.hintBudget.Rate = func() int64 { return hintedPerSecond }
 	c.contacts.pending = map[ring.NodeID]chan struct{}{}
 	c.gaps.at = map[peerKey]*gap{}
+	c.lag.keys, c.lag.copies = map[object.Key]int{}, map[object.Key]chan struct{}{}
 	c.batches.New = func() any {
 		b := &batch{c: c}
 		b.resume, b.lookedUp = b.ran, b.lookedUpLater

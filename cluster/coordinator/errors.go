@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/kindredkv/kindred/engine"
 )
@@ -25,6 +26,8 @@ var (
 	ErrUnordered = errors.New("the command cannot be ordered")
 	// ErrClosed says that the node is stopping.
 	ErrClosed = errors.New("the node is shutting down")
+	// ErrLagging says that nothing was done because this node is catching up on a large key. Another node is tried.
+	ErrLagging = fmt.Errorf("%w: a replica is catching up on the key", ErrClusterDown)
 	// ErrNoRoom says that nothing was done because the coordinator's disk is nearly full. It matches ErrClusterDown and
 	// is sent to peers as that, so that another node is tried.
 	ErrNoRoom error = noRoom{}

@@ -152,7 +152,7 @@ func (c *Coordinator) closeGap(at peerKey) {
 			c.replica.touch(at.peer, at.key)
 			err = nil // the deliveries are replanned, and meet the gap again
 		case errors.Is(err, engine.ErrTooLarge):
-			c.replica.copyLater(at, c.CopyTo) // the waiting deliveries count as unacknowledged
+			c.replica.copyLater(at) // the waiting deliveries count as unacknowledged
 		default:
 			c.Logger.Warn("a replica could not be caught up", "peer", at.peer, "error", err)
 			c.replica.touch(at.peer, at.key)

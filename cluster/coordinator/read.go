@@ -32,6 +32,7 @@ type readItem struct {
 	seen    causal.Context // the replica's context, if its object differs and is large
 	none    bool           // the fallback has no hint
 	overdue bool           // see digestOverdue
+	urgent  bool           // see Fetch
 }
 
 func (q *readRequest) clear() {
@@ -315,21 +316,25 @@ func (o *op) needsRead() bool { return !o.finished() && o.read.consults }
 
 // readFailed fails a command that has missed its read quorum, unless the read is optional.
 func (o *op) readFailed() {
-	if o.read.rule != readRequired {
-		return
-	}
-	if !o.read.degraded {
+	switch {
+	case o.read.rule != readRequired:
+	case o.read.lagging:
+		o.b.lagging = true
+		o.fail(ErrLagging)
+	case o.read.degraded:
+		o.refuse()
+	default:
 		o.missed()
-		return
 	}
-	o.refuse()
 }
 
 // noteReadError records why a replica gave no answer. If it was unreachable, an awaited read must succeed elsewhere.
 func (o *op) noteReadError(err error) {
 	unreachable := errors.Is(err, transport.ErrTimeout) || errors.Is(err, transport.ErrLost) ||
 		errors.Is(err, transport.ErrNotSent)
-	if unreachable && o.read.rule == readAwaited {
+	lagging := errors.Is(err, ErrLagging) && o.replaceable()
+	o.read.lagging = o.read.lagging || lagging
+	if (unreachable || lagging) && o.read.rule == readAwaited {
 		o.read.rule = readRequired
 	}
 }

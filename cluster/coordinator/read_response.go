@@ -162,7 +162,9 @@ func (q *readRequest) pullOf(pull *readRequest, item *readItem) *readRequest {
 		pull = q.b.requests.next()
 		pull.b, pull.peer, pull.ring, pull.pulls = q.b, q.peer, q.ring, true
 	}
-	pull.items = append(pull.items, readItem{op: item.op, key: item.key, seen: item.seen, overdue: item.overdue})
+	pull.items = append(pull.items, readItem{
+		op: item.op, key: item.key, seen: item.seen, overdue: item.overdue, urgent: item.op.replaceable(),
+	})
 	return pull
 }
 
@@ -174,11 +176,8 @@ func (q *readRequest) pull() {
 	left.Store(int32(len(q.items)))
 	c := q.b.c // completing may recycle the batch
 	for i := range q.items {
-		at := peerKey{q.peer, q.items[i].key}
-		c.pullUnseen(at, q.items[i].seen, func(err error) {
-			if errors.Is(err, engine.ErrTooLarge) {
-				c.replica.copyLater(at, c.CopyFrom)
-			}
+		item := &q.items[i]
+		c.pullUnseen(Fetch{q.peer, item.key, item.seen, item.urgent}, func(err error) {
 			if err != nil {
 				failed.Store(&err)
 			}
@@ -197,12 +196,12 @@ func (q *readRequest) pull() {
 
 // pullUnseen pulls a key, unless the writes that are queued in the local store make it cover a context. They usually do
 // after an ordered write, which replicas apply just before its leader.
-func (c *Coordinator) pullUnseen(at peerKey, seen causal.Context, done func(error)) {
-	c.Store.After(at.key.Slot(), func(error) {
-		if own, _ := c.Store.Peek(at.key); own != nil && own.Context.CoversAll(seen) {
+func (c *Coordinator) pullUnseen(f Fetch, done func(error)) {
+	c.Store.After(f.Key.Slot(), func(error) {
+		if c.covers(f.Key, f.Needed) {
 			done(nil)
 		} else {
-			c.replica.pull(at, done)
+			c.Fetch(f, done)
 		}
 	})
 }

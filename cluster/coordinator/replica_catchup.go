@@ -45,9 +45,9 @@ func inPages(copied func(ring.NodeID, object.Key, func(error)), at peerKey, done
 	}
 }
 
-// copyLater copies an object to or from a replica in the background, since that may take longer than any command.
+// copyLater copies an object to a replica in the background, since that may take longer than any command.
 // Concurrent calls share one copy.
-func (rep *replica) copyLater(at peerKey, copied func(ring.NodeID, object.Key, func(error))) {
+func (rep *replica) copyLater(at peerKey) {
 	rep.pullsMu.Lock()
 	begun := rep.copying[at]
 	rep.copying[at] = true
@@ -55,14 +55,14 @@ func (rep *replica) copyLater(at peerKey, copied func(ring.NodeID, object.Key, f
 	if begun {
 		return
 	}
-	copied(at.peer, at.key, func(err error) {
+	rep.CopyTo(at.peer, at.key, func(err error) {
 		rep.pullsMu.Lock()
 		delete(rep.copying, at)
 		rep.pullsMu.Unlock()
 		if err != nil {
 			rep.Logger.Warn("a large object could not be copied", "peer", at.peer, "error", err)
 		}
-		rep.touch(at.peer, at.key) // one of the two misses what was written during the copy
+		rep.touch(at.peer, at.key) // it misses what was written during the copy
 	})
 }
 

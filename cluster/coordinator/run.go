@@ -17,6 +17,9 @@ func (b *batch) run() {
 		b.runTxn()
 		return
 	}
+	if b.lagging {
+		b.refuseBehindLagging()
+	}
 	b.viewStale = b.viewStale || (b.view != nil && b.votedMeanwhile())
 	if b.unconfirmed || b.viewStale || len(b.merges) > 0 {
 		b.failFollowerReads() // they would not see exactly what was confirmed

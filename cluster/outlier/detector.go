@@ -13,7 +13,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Options are the dependencies of a Detector.
@@ -26,6 +25,8 @@ type Options struct {
 	Threshold func() time.Duration
 	// DiskWait returns for how long this node's writes have been waiting for its disk.
 	DiskWait func() time.Duration
+	// Lagging reports whether this node asks to be bypassed. Wake must be called when that becomes true.
+	Lagging func() bool
 	// Call passes a request to another node's Serve.
 	Call func(id ring.NodeID, request []byte, done func(transport.Reply))
 	// Changed is called with each change of the verdict, in order. It must not block.
@@ -37,7 +38,8 @@ type Options struct {
 //
 // There is one kind of request. It has the sender's report, and its response the receiver's DiskWait.
 type Detector struct {
-	o Options
+	o    Options
+	wake chan struct{}
 
 	// Only Run uses these.
 	subjects map[ring.NodeID]*subject
@@ -56,7 +58,7 @@ type Detector struct {
 
 // New returns a Detector that finds no node slow.
 func New(o Options) *Detector {
-	return &Detector{o: o, subjects: map[ring.NodeID]*subject{}, reports: reports{}}
+	return &Detector{o: o, wake: make(chan struct{}, 1), subjects: map[ring.NodeID]*subject{}, reports: reports{}}
 }
 
 // idleTicks is the number of ticks between probes while no node has a score.
@@ -65,7 +67,7 @@ const idleTicks = 5
 // Run observes until ctx ends.
 func (d *Detector) Run(ctx context.Context) {
 	// The pauses vary, so that probes do not keep step with a periodic fault such as a CPU quota.
-	for pause := tick; throttle.Sleep(ctx, pause*3/4+rand.N(pause/2)) == nil; {
+	for pause := tick; d.sleep(ctx, pause*3/4+rand.N(pause/2)); {
 		members, threshold := d.o.Members(), d.o.Threshold()
 		observed := observedBy(d.o.Self, members)
 		if threshold == 0 {
@@ -74,7 +76,11 @@ func (d *Detector) Run(ctx context.Context) {
 		d.observed.Store(len(observed) > 0)
 		d.logHang()
 		maps.DeleteFunc(d.subjects, func(id ring.NodeID, _ *subject) bool { return !slices.Contains(observed, id) })
-		d.publish(d.sample(observed, threshold), members)
+		slow := d.sample(observed, threshold)
+		if d.o.Lagging() {
+			slow = append(slow, d.o.Self)
+		}
+		d.publish(slow, members)
 
 		pause = idleTicks * tick
 		for id, s := range d.subjects {
@@ -86,6 +92,23 @@ func (d *Detector) Run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// Wake has this node's report updated at once. It does not block.
+func (d *Detector) Wake() {
+	select {
+	case d.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (d *Detector) sleep(ctx context.Context, pause time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-d.wake:
+	case <-time.After(pause):
+	}
+	return ctx.Err() == nil
 }
 
 // sample scores the latest probes, and returns the nodes that this one finds slow. A score outlasts a lost connection,

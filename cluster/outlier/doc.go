@@ -11,7 +11,7 @@
 // Invariants:
 //
 //   - A verdict changes only which nodes are preferred. A slow node stays a replica, and counts towards quorums.
-//   - One node's report is never enough, so a slow node cannot demote the others.
+//   - One report can demote only its sender, which does that while it catches up after an outage.
 //   - If all nodes are equally slow, none is an outlier.
 //   - Reports expire, so nodes that can exchange messages come to agree.
 //

@@ -67,6 +67,7 @@ func TestScoreHasHysteresis(t *testing.T) {
 func TestVerdict(t *testing.T) {
 	for text, want := range map[string]string{ // the reports of nodes a, b and so on
 		"b,": "", "c,,": "", "c,c,ab": "c", "d,d,,": "d", "e,e,,,": "", "de,de,de,,": "de", "e,e,e,,,,,,": "e",
+		"a,": "a", "abc,,": "a", "a,a,a": "a",
 	} {
 		all := reports{}
 		for i, slow := range strings.Split(text, ",") {
@@ -87,7 +88,7 @@ func FuzzReport(f *testing.F) {
 		if again, ok := decodeReport(encodeReport(slow)); !ok || !slices.Equal(again, slow) {
 			t.Errorf("%q becomes %q", slow, again)
 		}
-		if got := (reports{"a": {slow: slow}}).verdict(3); got != nil {
+		if got := (reports{"a": {slow: slow}}).verdict(3); got != nil && !slices.Equal(got, ids("a")) {
 			t.Errorf("one report makes %q slow", got)
 		}
 	})
@@ -110,6 +111,7 @@ func onCluster(t *testing.T, test func(*testing.T, *testCluster)) {
 				Self: self, Logger: slog.New(slog.DiscardHandler),
 				Members:   func() []ring.NodeID { return ids("abc") },
 				Connected: func(ring.NodeID) bool { return true },
+				Lagging:   func() bool { return false },
 				Threshold: func() time.Duration { return 20 * time.Millisecond },
 				DiskWait:  func() time.Duration { return time.Duration(c.diskWaits[i].Load()) * time.Second },
 				Call: func(id ring.NodeID, request []byte, done func(transport.Reply)) {

@@ -37,18 +37,19 @@ func (all reports) expire(now time.Time) {
 	maps.DeleteFunc(all, func(_ ring.NodeID, r report) bool { return now.Sub(r.received) > reportLease })
 }
 
-// verdict returns the nodes that a majority of their observers, and at least two, find slow. It is sorted.
+// verdict returns the nodes that report themselves, or that a majority of their observers, and at least two, find slow.
+// It is sorted.
 func (all reports) verdict(members int) (slow []ring.NodeID) {
 	needed, votes := max(2, min(maxObservers, members-1)/2+1), map[ring.NodeID]int{}
-	for _, r := range all {
+	for from, r := range all {
 		for _, id := range r.slow {
-			if votes[id]++; votes[id] == needed {
+			if votes[id]++; votes[id] == needed || id == from {
 				slow = append(slow, id)
 			}
 		}
 	}
 	slices.Sort(slow)
-	return slow
+	return slices.Compact(slow)
 }
 
 func encodeReport(slow []ring.NodeID) (b []byte) {
@@ -62,7 +63,7 @@ func decodeReport(b []byte) (slow []ring.NodeID, ok bool) {
 	r := wire.NewReader(b)
 	for r.Len() > 0 {
 		id := ring.NodeID(r.Bytes())
-		if r.Failed() || len(slow) == maxObservers || slices.Contains(slow, id) {
+		if r.Failed() || len(slow) > maxObservers || slices.Contains(slow, id) {
 			return nil, false
 		}
 		slow = append(slow, id)

@@ -38,29 +38,3 @@ func (r *Router) canFollowerRead(table *ring.Table, c *coordinator.Command, id r
 		settings.HedgeDelay > 0 && slices.Contains(primaries, r.peers.Self) && id == primaries[0] &&
 		!r.coordinator.Incomplete() && r.peers.SpeaksV20(string(id))
 }
-
-// executeFollowerReads is Execute for a batch that chooseFollowerReads accepted.
-func (r *Router) executeFollowerReads(batch []*coordinator.Command, done func()) bool {
-	return r.coordinator.Execute(batch, func() {
-		if r.finishFollowerReads(batch, done) && done != nil {
-			done()
-		}
-	}) && r.finishFollowerReads(batch, done)
-}
-
-// finishFollowerReads forwards the unconfirmed follower reads to their coordinators. It reports whether the batch is
-// done.
-func (r *Router) finishFollowerReads(batch []*coordinator.Command, done func()) bool {
-	var unconfirmed []*coordinator.Command
-	for _, c := range batch {
-		if c.FollowerRead && c.Err != nil {
-			c.Err, unconfirmed = nil, append(unconfirmed, c)
-		}
-		c.FollowerRead = false
-	}
-	if len(unconfirmed) == 0 {
-		return true
-	}
-	r.backoff.Store(followerReadBackoff)
-	return r.dispatch(r.peers.Ring(), unconfirmed, 0, done)
-}

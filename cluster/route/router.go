@@ -6,6 +6,7 @@
 package route
 
 import (
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -60,7 +61,7 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 		if id, _ := r.CoordinatorOf(table, c, nil, maxSilence); id != r.peers.Self || others {
 			if !others && !slices.ContainsFunc(batch, writes) {
 				if chosen := r.chooseFollowerReads(table, batch); chosen {
-					return r.executeFollowerReads(batch, done)
+					return r.executeHere(batch, done)
 				}
 			}
 			return r.dispatch(table, batch, maxSilence, done)
@@ -70,7 +71,33 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 			break // all slots have the same coordinator
 		}
 	}
-	return r.coordinator.Execute(batch, done)
+	return r.executeHere(batch, done)
+}
+
+// executeHere is Execute for a batch that this node can most likely run.
+func (r *Router) executeHere(batch []*coordinator.Command, done func()) bool {
+	return r.coordinator.Execute(batch, func() {
+		if r.dispatchRest(batch, done) && done != nil {
+			done()
+		}
+	}) && r.dispatchRest(batch, done)
+}
+
+// dispatchRest routes the unconfirmed follower reads, and the commands for which this node is too far behind. It
+// reports whether the batch is done.
+func (r *Router) dispatchRest(batch []*coordinator.Command, done func()) bool {
+	var rest []*coordinator.Command
+	for _, c := range batch {
+		if c.Err != nil && (c.FollowerRead || errors.Is(c.Err, coordinator.ErrLagging)) {
+			c.Err, rest = nil, append(rest, c)
+		}
+		c.FollowerRead = false
+	}
+	if len(rest) == 0 {
+		return true
+	}
+	r.backoff.Store(followerReadBackoff)
+	return r.dispatch(r.peers.Ring(), rest, r.MaxSilence(rest), done)
 }
 
 // dispatch is Execute for commands that other nodes may have to run.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -98,7 +99,7 @@ func (s *Service) fetchEach(m missed, results bool) bool {
 			continue
 		}
 		if err == nil {
-			err = s.catchUp(m.leader, key, needed)
+			err = s.catchUp(coordinator.Fetch{From: m.leader, Key: key, Needed: needed})
 		}
 		if errors.Is(err, errLost) {
 			s.gaps.markLost(key, result.Newest(), s.timeout())
@@ -115,7 +116,7 @@ func (s *Service) fetchEach(m missed, results bool) bool {
 func (s *Service) fetchSiblings(from ring.NodeID, e *entry, missing []object.Slot) {
 	for _, change := range changesIn(slices.Concat(e.previous, e.changes), setOf(missing).Has) {
 		if d := deltaOf(change); d != nil && d.Patch != nil {
-			s.Fetch(from, change.Key, func(error) {})
+			s.Coordinator.Fetch(coordinator.Fetch{From: from, Key: change.Key}, func(error) {})
 		}
 	}
 }
@@ -139,21 +140,20 @@ func (s *Service) covers(key object.Key, context causal.Context) bool {
 
 // catchUp makes the store cover a context of a key. It fetches from the node that is likely to have it, and then from
 // all acceptors.
-func (s *Service) catchUp(likely ring.NodeID, key object.Key, context causal.Context) error {
-	if s.covers(key, context) {
+func (s *Service) catchUp(f coordinator.Fetch) error {
+	if s.covers(f.Key, f.Needed) {
 		return nil
 	}
-	g := s.view.Load().groupOf(key.Slot())
-	acceptors, silent := g.Replicas, []ring.NodeID(nil)
+	g, silent := s.view.Load().groupOf(f.Key.Slot()), []ring.NodeID(nil)
 	// Each is asked twice, because the first fetch may join one that began before it had the version.
-	for _, id := range slices.Concat([]ring.NodeID{likely}, acceptors, acceptors) {
-		if id == s.Self {
+	for _, f.From = range slices.Concat([]ring.NodeID{f.From}, g.Replicas, g.Replicas) {
+		if f.From == s.Self {
 			continue
 		}
-		if err := s.fetch(id, key); err != nil {
-			silent = append(silent, id)
+		if fetched := s.fetch(f); !fetched {
+			silent = append(silent, f.From)
 		}
-		if s.covers(key, context) {
+		if s.covers(f.Key, f.Needed) {
 			return nil
 		}
 	}
@@ -163,19 +163,16 @@ func (s *Service) catchUp(likely ring.NodeID, key object.Key, context causal.Con
 	return errBehind
 }
 
-// fetch waits for Options.Fetch, which continues if it takes longer than a request.
-func (s *Service) fetch(from ring.NodeID, key object.Key) error {
-	if !s.responsive(from) {
-		return errBehind
+// fetch waits for Coordinator.Fetch, which continues if it takes longer than a request.
+func (s *Service) fetch(f coordinator.Fetch) bool {
+	if !s.responsive(f.From) {
+		return false
 	}
 	ended := make(chan response, 1)
-	end := s.expect(from, nil, time.Now(), func(r response) { ended <- r })
+	end := s.expect(f.From, nil, time.Now(), func(r response) { ended <- r })
 	defer time.AfterFunc(s.timeout(), func() { end(response{status: statusUnknown}) }).Stop()
-	s.Fetch(from, key, func(err error) { end(response{status: okIf(err == nil)}) })
-	if r := <-ended; r.status != statusOK {
-		return errBehind
-	}
-	return nil
+	s.Coordinator.Fetch(f, func(err error) { end(response{status: okIf(err == nil)}) })
+	return (<-ended).status == statusOK
 }
 
 // contextsOf returns the context that a change needs, which is empty for a whole object, and the one that it leaves.

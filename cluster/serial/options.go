@@ -32,8 +32,6 @@ type Options struct {
 	Missed func(peer ring.NodeID, slots *engine.SlotSet)
 	// Routed is told of each attempt to have a node run commands.
 	Routed func(commands []*coordinator.Command, to ring.NodeID, retry bool)
-	// Fetch merges a peer's copy of a key into the store.
-	Fetch func(peer ring.NodeID, key object.Key, done func(error))
 	// PublishEvents publishes the keyspace events of committed commands.
 	PublishEvents func([]pubsub.Event)
 	// ExpireCommand returns the command that removes an expired key, or some of its expired fields.
@@ -53,6 +51,8 @@ type Coordinator interface {
 	AtRelease(func())
 	CountsForReads() bool
 	Refresh(commands []*coordinator.Command, done func())
+	Lagging() bool
+	Fetch(request coordinator.Fetch, done func(error))
 	Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool))
 	Merging(peer ring.NodeID, by int64)
 	TryEnter(slots []object.Slot) bool

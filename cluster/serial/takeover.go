@@ -2,6 +2,7 @@ package serial
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
@@ -97,5 +98,12 @@ func (t *term) outbid() bool { return t.rival.Load() >= t.ballot.counter }
 func (t *term) valid() bool {
 	s := t.s
 	return !t.stopped && t.view == s.view.Load() && t.ballot.compare(s.registers.promised(t.Slots[0])) >= 0 &&
-		(!t.outbid() || (len(t.locks) > 0 && time.Since(t.began) < s.timeout()/4))
+		!t.yields() && (!t.outbid() || (len(t.locks) > 0 && time.Since(t.began) < s.timeout()/4))
+}
+
+// yields reports whether slots wait for this node to catch up, while another could lead.
+func (t *term) yields() bool {
+	s := t.s
+	return t.behind && s.Coordinator.Lagging() && !s.Peers.IsSlow(s.Peers.FirstOf(t.Primaries, nil, math.MaxInt64)) &&
+		s.Peers.IsSlow(s.Self)
 }

@@ -172,7 +172,7 @@ func (t *term) refresh(p *pending) {
 		switch i := slices.IndexFunc(reads, func(c *coordinator.Command) bool { return c.Err != nil }); {
 		case i < 0:
 			t.resume(p, (*term).enqueue)
-		case errors.Is(reads[i].Err, coordinator.ErrClusterDown):
+		case errors.Is(reads[i].Err, coordinator.ErrClusterDown) && !errors.Is(reads[i].Err, coordinator.ErrLagging):
 			t.refuseLater(p, statusDown)
 		default:
 			t.refuseLater(p, statusNotDone)

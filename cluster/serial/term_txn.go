@@ -152,7 +152,7 @@ func (t *term) requireBases(p *pending, held *lock) {
 	for _, change := range p.changes {
 		if base, _, _ := contextsOf(change); !t.s.covers(change.Key, base) {
 			t.revoke(held.txn, held.slots)
-			t.s.Fetch(t.view.nodes[p.txn.store], change.Key, func(error) {})
+			t.s.Coordinator.Fetch(coordinator.Fetch{From: t.view.nodes[p.txn.store], Key: change.Key}, func(error) {})
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
@@ -73,9 +74,14 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 	for k, v := range g.versions {
 		switch key := p.keys[k]; {
 		case len(v.content) == 0:
-			if err := a.s.catchUp(d.leader, key, v.context); err != nil {
+			if a.s.catchUp(coordinator.Fetch{From: d.leader, Key: key, Needed: v.context, Urgent: true}) == nil {
+				continue
+			}
+			paged := &pagedKey{s: a.s, leader: leader, key: key}
+			if !a.s.Peers.AllSpeak(transport.VersionPages) || !paged.fetch(0) {
 				return errConflict
 			}
+			p.paged = append(p.paged, paged)
 		case len(v.context) == 0:
 			p.overlay = append(p.overlay, engine.Proposal{Key: key, Encoding: v.content})
 		default:

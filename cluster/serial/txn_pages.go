@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// An origin that has no replica of a large key reads the pages that it needs from the leader, as if from a disk. The
-// leader keeps no state for that: every response has the key's record, and the attempt is void if that has changed.
+// An origin without a current replica of a large key reads the pages that it needs from the leader, as if from a disk.
+// The leader keeps no state for that: every response has the key's record, and the attempt is void if that has changed.
 
 const (
 	// pagedObject is the size above which reading pages is cheaper than a copy.

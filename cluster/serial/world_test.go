@@ -184,7 +184,7 @@ func (w *world) start(n *node) {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	s, err := New(Options{
 		Self: idOf(n.index), Settings: func() coordinator.Settings { return settings }, Peers: p, Store: p,
-		Runner: toyRunner{}, Fetch: p.fetch, Coordinator: p, Ordinary: w.ordinary,
+		Runner: toyRunner{}, Coordinator: p, Ordinary: w.ordinary,
 		InFlight: &coordinator.InFlight{}, Missed: func(ring.NodeID, *engine.SlotSet) {},
 		Routed:        func([]*coordinator.Command, ring.NodeID, bool) {},
 		PublishEvents: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
@@ -354,7 +354,10 @@ func (p *process) CallBy(
 	}, lost)
 }
 
-func (p *process) fetch(from ring.NodeID, key object.Key, done func(error)) {
+func (p *process) Lagging() bool { return false }
+
+func (p *process) Fetch(f coordinator.Fetch, done func(error)) {
+	from, key := f.From, f.Key
 	p.service.start(func() {
 		p.Sleep(p.w.upTo(2 * time.Millisecond))
 		var cut bool

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionPages
+	maxVersion       = VersionLagging
 )
 
 const (
@@ -57,6 +57,8 @@ const (
 	VersionReadIntents uint8 = 29
 	// VersionPages lets a transaction read single pages of another node's keys, as store format 8 has them.
 	VersionPages uint8 = 30
+	// VersionLagging lets a node that is catching up report itself as slow, and adds Request.KeepAlive.
+	VersionLagging uint8 = 31
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

@@ -125,9 +125,10 @@ func errSubscribed(spec *Spec) string {
 const PeerAddress = "peer"
 
 // ForwardsTransactions reports whether a session's transactions should run on another node, because the disk is nearly
-// full.
+// full or they would wait for this one to catch up.
 func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
-	return h.DiskFull() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
+	unfit := h.DiskFull() || h.Cluster.LagsForTxns(s.Quorum)
+	return unfit && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
 }
 
 // EndMulti clears the session's MULTI and WATCH state.

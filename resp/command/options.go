@@ -42,6 +42,8 @@ type Cluster interface {
 	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool
 	// SupportsTxns reports whether the coordinator of a slot supports transactions. Older versions do not.
 	SupportsTxns(slot object.Slot) bool
+	// LagsForTxns reports whether transactions should run on another node, while this one catches up.
+	LagsForTxns(ring.Quorum) bool
 	// IsSerial reports whether a command on the named keys is ordered by consensus. SerialLeader returns the node that
 	// orders a slot, or "" without a majority.
 	IsSerial(choice ring.Quorum, names [][]byte) bool

@@ -90,6 +90,7 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 }
 
 func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }
+func (c *fakeCluster) LagsForTxns(ring.Quorum) bool  { return false }
 
 func (c *fakeCluster) IsSerial(ring.Quorum, [][]byte) bool { return false }
 func (c *fakeCluster) AcceptLoss() error                   { return nil }

@@ -178,7 +178,8 @@ func (a *statusResult) write(out io.Writer) error {
 		}
 		if err == nil && n.Slow {
 			_, err = fmt.Fprintf(out,
-				"%s is slow, so others coordinate its slots. Check its disk, processors and network.\n", short(n.ID))
+				"%s is slow, so others coordinate its slots. Unless it is catching up after an outage, "+
+					"check its disk, processors and network.\n", short(n.ID))
 		}
 		if err != nil {
 			return err

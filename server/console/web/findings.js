@@ -85,7 +85,7 @@ export function findings(c) {
         level: "warn",
         what: `${m.address} is slow`,
         means: "Other nodes coordinate its slots until it recovers. Its own clients still wait for it.",
-        todo: "Check its disk, processors and network.",
+        todo: "Unless it is catching up after an outage, check its disk, processors and network.",
       });
     }
     if (m.alive && /version is older/.test(m.error)) {

@@ -1,0 +1,65 @@
+package clustertest
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster"
+)
+
+// bypassed counts the pairs of a node and one that it bypasses.
+func (c *clients) bypassed() (n int) {
+	for _, node := range c.Nodes {
+		n += len(slices.DeleteFunc(node.Status().Nodes, func(s cluster.NodeStatus) bool { return !s.Slow }))
+	}
+	return n
+}
+
+// A node that returns takes 60 round trips or more to catch up on a list. No command waits for that.
+func TestAReturningNodeDelaysNoCommand(t *testing.T) {
+	const link = 5 * time.Millisecond
+	for name, test := range map[string]struct {
+		down      int // in the preference list
+		backlog   int64
+		unordered bool
+	}{
+		"the coordinator copies":    {0, 1 << 20, false},
+		"the coordinator pulls":     {0, 32 << 20, false},
+		"a replica copies":          {2, 1 << 20, false},
+		"the writes are leaderless": {0, 1 << 20, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := largeConfig()
+				config.Backlog, config.Settings.Unordered = test.backlog, test.unordered
+				c, primaries := collection(t, config)
+				defer c.Close()
+				down, other := primaries[test.down], primaries[1]
+				c.Crash(down)
+				for range 75 {
+					c.fillList(other, "l", 200)
+				}
+				c.slowLinks(link)
+				c.Start(down)
+				c.AwaitConnected()
+				time.Sleep(20 * link) // of fake time, until it coordinates its slots
+
+				c.wantWords(t, other, "RPUSH l x; SET {l}k 1; LLEN l", "(integer) 16001", "OK", "(integer) 16001")
+				c.wantWords(t, down, "MULTI; LPUSH l y; INCR n; EXEC",
+					"OK", "QUEUED", "QUEUED", "(integer) 16002", "(integer) 1")
+				c.wantWords(t, down, "LINDEX l 0", "y")
+				if c.raw(down, "l").Size() > 15<<20 {
+					t.Fatal("the commands have waited until the node had the list")
+				}
+				if n, err := c.bypassed(), c.Nodes[down].Ready(); n != 3 || err == nil {
+					t.Errorf("%d nodes bypass it, and it is not ready because of %v", n, err)
+				}
+
+				c.Await("recovered", func() bool { return c.bypassed() == 0 && c.Nodes[down].Ready() == nil })
+				c.awaitSame("l", 16002)
+			})
+		})
+	}
+}
