@@ -158,7 +158,6 @@ func TestLongScansOnLists(t *testing.T) {
 		}
 		far := func(run func(*Access)) Func {
 			return onKey{func(access *Access) {
-				access.AllowLongScan()
 				if run(access); access.Edited(f.key) != nil {
 					kind.End(access.Edit(f.key))
 				}
@@ -196,7 +195,6 @@ func TestLongScansOnLists(t *testing.T) {
 				}
 				for _, c := range task.Changes {
 					sent = append(sent, &Task{Slot: f.key.Slot(), Func: onKey{func(access *Access) {
-						access.AllowLongScan()
 						if d, err := object.DecodeDelta(c.Delta); err != nil || !access.Apply(f.key, d, c.Delta) {
 							access.Refuse(fmt.Errorf("a gap, or %w", err))
 						}
@@ -246,7 +244,6 @@ func TestRanksDuringRangeDeletes(t *testing.T) {
 		var reader sync.WaitGroup
 		reader.Go(func() { middle() })
 		do(t, s, key, func(access *Access) {
-			access.AllowLongScan()
 			kind.Trim(access.Edit(key), access.Object(key).Count(object.List)-stay, stay)
 		})
 		reader.Wait()

@@ -29,8 +29,7 @@ type Options struct {
 	WholeCells int
 	// InlineBytes and LongBytes say when a collection or a string gets a tree: see record.Layout.
 	InlineBytes, LongBytes int
-	// MaxShardScan is how many cells a command that allows long scans may read in its shard before it restarts on the
-	// slow path.
+	// MaxShardScan is how many cells a task may scan in its shard before it restarts on the slow path.
 	MaxShardScan int
 	// MaxWhole is the maximum bytes of cells of an object that is sent in one message. A larger object is streamed with
 	// a Copy.

@@ -22,8 +22,8 @@ type (
 	Forgotten = txn.Forgotten
 	// PageID names a page of an exported tree. That of the root is 0.
 	PageID = btree.PageID
-	// LongPatchError refuses to propose all of a long string for a change of a part.
-	LongPatchError = txn.LongPatchError
+	// OversizedError refuses a proposal that is too large for a vote, before it is encoded.
+	OversizedError = txn.OversizedError
 )
 
 // SerialNode stands in for a store in the dots of serial writes.

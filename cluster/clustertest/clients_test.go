@@ -20,7 +20,20 @@ import (
 type clients struct {
 	*Cluster
 	maxInFlight atomic.Int32
-	handlers    sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
+	afterRun    atomic.Pointer[func(*engine.Access)] // is called after each run of a write
+	handlers    sync.Map                             // *Node → *pipeline.Handler; nodes start while clients of others work
+}
+
+type hookedRunner struct {
+	StallingRunner
+	c *clients
+}
+
+func (r hookedRunner) Run(access *engine.Access, command *cluster.Command) {
+	r.StallingRunner.Run(access, command)
+	if hook := r.c.afterRun.Load(); hook != nil && command.Mode&cluster.Write != 0 {
+		(*hook)(access)
+	}
 }
 
 func newClients(t testing.TB, config Config) *clients {
@@ -42,7 +55,7 @@ func newClients(t testing.TB, config Config) *clients {
 			Now:      n.now, Logger: slog.New(slog.DiscardHandler),
 		})
 		c.handlers.Store(n, h)
-		return StallingRunner{n, h}
+		return hookedRunner{StallingRunner{n, h}, c}
 	}
 	config.Forwarded = func(n *Node, commands []byte) ([]byte, error) {
 		s := c.sessionOf(n)

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
@@ -96,8 +97,9 @@ type Command struct {
 	// promised lists, for a retry, the replicas that have promised to reject earlier attempts.
 	promised []ring.NodeID
 
-	pages *pages // receives the reply while the command runs; nil if it is not paged
-	first string // cached name of the first key
+	request *transport.Request // that has forwarded the command, or nil
+	pages   *pages             // receives the reply while the command runs; nil if it is not paged
+	first   string             // cached name of the first key
 }
 
 // Forwarded is consecutive transactions of a client whose keys have their home in another region.

@@ -65,6 +65,9 @@ func (w *replicaWork) submit() {
 	}
 	for i := range w.requests {
 		r := &w.requests[i]
+		if len(r.request.Payload) > transport.MaxShort {
+			r.request.KeepAlive()
+		}
 		for j := r.from; j < r.to; j++ {
 			if r.isReplicate() {
 				in := &w.changes[j]

@@ -114,6 +114,9 @@ func (o *op) Run(access *engine.Access) {
 		o.b.nearExpiry.Store(true)
 		return
 	}
+	if request := o.command.request; request != nil && access.OnSlowPath() {
+		request.KeepAlive()
+	}
 	if access.InBackground() && o.command.Mode&Paged != 0 {
 		runPaged(o.b.c.Runner, access, o.command, o.read.overlay)
 		return

@@ -56,6 +56,7 @@ func (s *servedRun) decode(payload []byte, before time.Time) error {
 		if command.RequestID.IsSet() {
 			command.Before = before
 		}
+		command.request = s.request
 		s.retried = s.retried || command.isRetry()
 		if !c.Incomplete() && (command.Mode&Fallback != 0 || slices.Contains(table.Primaries(command.Slot), c.Self)) {
 			s.mine = append(s.mine, command)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 )
 
@@ -39,6 +40,7 @@ type pending struct {
 	arrived  time.Time
 	deadline time.Time // it is not started afterwards
 	respond  func(response)
+	call     *transport.Request // nil if the request is local
 
 	entered   bool   // the request has entered the coordinator's gate
 	waited    bool   // it has since found its slots blocked

@@ -23,8 +23,8 @@ var errTooLarge = errors.New("a serial write may change at most 32 MiB")
 
 // oversized returns the key that makes the outcome of Store.Propose too large for an entry, if there is one.
 func (s *Service) oversized(changes []engine.Proposal, err error) (key object.Key, found bool) {
-	if long, is := errors.AsType[engine.LongPatchError](err); is {
-		return long.Key, true
+	if large, is := errors.AsType[engine.OversizedError](err); is {
+		return large.Key, true
 	}
 	if sizeOf(changes) <= s.maxChanges() {
 		return key, false

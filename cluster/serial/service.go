@@ -84,13 +84,16 @@ func (s *Service) serve(r *transport.Request, deadline time.Time, respond func(r
 }
 
 func (s *Service) dispatch(kind uint8, r *transport.Request, deadline time.Time, respond func(response)) error {
+	if len(r.Payload) > largeEntry {
+		r.KeepAlive()
+	}
 	switch kind {
 	case kindRequest:
 		q, err := decode(r.Payload, readRequest)
 		if err != nil {
 			return err
 		}
-		s.submit(&pending{request: q, respond: respond}, deadline)
+		s.submit(&pending{request: q, respond: respond, call: r}, deadline)
 	case kindVote:
 		q, err := decode(r.Payload, readVoteRequest)
 		if err != nil {

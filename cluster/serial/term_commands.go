@@ -71,6 +71,9 @@ func (t *term) runAlone(p *pending) {
 		t.fail(statusUnknown, p)
 		return
 	}
+	if p.call != nil && p.alone {
+		p.call.KeepAlive()
+	}
 	run := t.newRun()
 	p.waited = false
 	resetOutcomes(p.commands)

@@ -188,22 +188,25 @@ func (r *Runner) runWith(s *Txn, members []*waiting, until time.Time) {
 		all = append(all, w.txn.Func)
 	}
 	over := make(chan struct{})
-	if !r.run(s, withDeadline{all, until}, func() { close(over) }) {
+	if !r.run(s, &withDeadline{Func: all, until: until}, func() { close(over) }) {
 		<-over
 	}
 }
 
-// withDeadline aborts a transaction function whose locks may have expired.
+// withDeadline aborts a transaction function whose locks may have expired before its first run. A long one could never
+// commit if that also held for its further runs.
 type withDeadline struct {
 	engine.Func
 	until time.Time
+	begun bool
 }
 
 // Run implements engine.Func.
-func (t withDeadline) Run(access *engine.Access) {
-	if time.Now().After(t.until) {
+func (t *withDeadline) Run(access *engine.Access) {
+	if !t.begun && time.Now().After(t.until) {
 		access.Refuse(errLocksExpired)
 		return
 	}
+	t.begun = true
 	t.Func.Run(access)
 }

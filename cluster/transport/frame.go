@@ -22,6 +22,8 @@ import (
 //	cancel     type id:8                  the sender abandons the message
 //	grant      type id:8                  from the receiver: memory is reserved, continue
 //	stop       type id:8                  from the receiver: the message is no longer wanted
+//
+// A grant for a complete request means that it is still being served.
 const (
 	frameRequest uint8 = 1 + iota
 	frameReply

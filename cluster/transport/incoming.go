@@ -12,7 +12,8 @@ type incoming struct {
 	process uint64 // of the peer
 	address string // where it accepts peers
 
-	batch []*Request // owned by the reader
+	batch     []*Request      // owned by the reader
+	keptAlive map[uint64]bool // the ids of requests; guarded by mu
 }
 
 // serve reads requests until the connection breaks, and closes it.

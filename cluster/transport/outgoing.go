@@ -121,8 +121,8 @@ func (o *outgoing) sentPart(s *stream) {
 	}
 }
 
-// receivedPart restarts the timeout after a part of a long reply arrives. It reports whether the call is still in
-// flight.
+// receivedPart restarts the timeout after a grant or a part of a long reply arrives. It reports whether the call is
+// still in flight.
 func (o *outgoing) receivedPart(id uint64) bool {
 	now := o.clock.micros()
 	o.mu.Lock()
@@ -245,6 +245,9 @@ func (o *outgoing) handleReplyPart(body []byte) error {
 			o.assemblies.end(id)
 			o.sendFrame(frameStop, id)
 		}
+	}
+	if len(body) == numberSize && body[0] == frameGrant {
+		o.receivedPart(binary.LittleEndian.Uint64(body[1:]))
 	}
 	whole, _, err := o.handleLong(body, o.receivedPart)
 	if whole == nil || err != nil {

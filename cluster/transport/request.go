@@ -54,6 +54,7 @@ func (r *Request) Respond(status uint8, payload ...[]byte) {
 		return
 	}
 	r.responded = true
+	delete(in.keptAlive, r.id)
 	if !long && in.full(lengthSize+size) {
 		in.closeLocked(errSlowReader)
 		in.mu.Unlock()
@@ -75,4 +76,34 @@ func (r *Request) Respond(status uint8, payload ...[]byte) {
 	if mustWake {
 		in.wakeWriter()
 	}
+}
+
+// KeepAlive keeps the sender's call from timing out until Respond. It is for work that may take long, but is sure to
+// end, and must be called before Respond. Peers below VersionLagging ignore it.
+func (r *Request) KeepAlive() {
+	in := r.conn
+	if in == nil {
+		return
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.keptAlive == nil {
+		in.keptAlive = map[uint64]bool{}
+	}
+	if !r.responded && !in.keptAlive[r.id] {
+		in.keptAlive[r.id] = true
+		in.keepAlive(r.id, max(r.Timeout/4, time.Millisecond))
+	}
+}
+
+func (in *incoming) keepAlive(id uint64, interval time.Duration) {
+	time.AfterFunc(interval, func() {
+		in.mu.Lock()
+		open := in.keptAlive[id] && !in.closed
+		in.mu.Unlock()
+		if open {
+			in.sendFrame(frameGrant, id)
+			in.keepAlive(id, interval)
+		}
+	})
 }

@@ -52,7 +52,6 @@ type state struct {
 
 	standalone   bool // the store was standalone at the start
 	multiCommand bool // see NextCommand
-	longScan     bool // see AllowLongScan
 	replays      bool // see Replay
 	edited       bool // a key has an edit
 	slow         bool // see RunOptimistically

@@ -39,8 +39,8 @@ func (access *Access) mayContinue(expensive bool) bool {
 // declineInPlace stops a function that runs in place, and reports whether it did.
 func (access *Access) declineInPlace() bool { return access.inPlace && !access.mayContinue(true) }
 
-// AllowLongScan declares that a write may scan many cells, and can be restarted if it does.
-func (access *Access) AllowLongScan() { access.longScan = true }
+// OnSlowPath reports whether the function has its own goroutine, because it is expensive.
+func (access *Access) OnSlowPath() bool { return access.opts.Optimistic || access.InBackground() }
 
 // RunOptimistically declares that a transaction is slow, and asks to run it without holding its shards. If it reports
 // false, the function must return, and is restarted that way.
@@ -88,10 +88,10 @@ func (l *limit) Scan() bool {
 	if l.inPlace {
 		return access.mayContinue(l.scanned > maxInPlaceScan)
 	}
-	if l.longScan && !l.opts.ReadOnly {
-		return access.mayTouch(l.scanned)
+	if l.opts.ReadOnly || l.opts.Transaction {
+		return access.mayContinue(l.scanned > ScanLimit)
 	}
-	return access.mayContinue(l.scanned > ScanLimit && (l.opts.ReadOnly || l.opts.Transaction))
+	return access.mayTouch(l.scanned)
 }
 
 // MayRead implements record.Limit.

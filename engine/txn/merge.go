@@ -41,9 +41,6 @@ func (access *Access) Import(key object.Key, exported []byte, read func(btree.Pa
 // Apply applies another replica's delta to the key. It reports false and changes nothing if this store misses a change
 // that the delta depends on, and so needs the whole object. encoded is the delta's encoding.
 func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) bool {
-	if len(d.Touched) > ScanLimit {
-		access.AllowLongScan()
-	}
 	own := access.Raw(key)
 	if access.failed != nil {
 		return true

@@ -115,20 +115,32 @@ func (access *Access) proposesDelta(e *entry) bool {
 	return large && e.current != nil && !e.current.Tombstone() && e.edit.BuildsOnBase()
 }
 
-// maxPatched is the length up to which a string is proposed whole after a change of a part. Serial writes have no other
-// way, and so no such limit.
-const maxPatched = 64 << 10
+// maxPatched is the length up to which a string is proposed whole after a change of a part, and maxProposed the number
+// of cells that a bulk command may change. Serial writes have no other way, and so no such limits.
+const maxPatched, maxProposed = 64 << 10, 100_000
 
-// LongPatchError refuses to propose all of a long string for a change of a part.
-type LongPatchError struct{ Key object.Key }
+// OversizedError refuses a proposal that is too large for a vote, before it is encoded.
+type OversizedError struct{ Key object.Key }
 
-func (LongPatchError) Error() string { return "a part of a long string cannot be proposed" }
+func (OversizedError) Error() string { return "the change is too large for a vote" }
+
+// EditMany is Edit for a change of about so many cells. If it returns nil, the function must return, and runs again in
+// a way that suits its size.
+func (access *Access) EditMany(key object.Key, cells int) *object.Edit {
+	if cells > maxProposed && access.opts.Propose && access.opts.Scope.PartOf(key).Node != SerialNode {
+		access.fail(OversizedError{key})
+	}
+	if ok := access.mayTouch(cells); !ok {
+		return nil
+	}
+	return access.Edit(key)
+}
 
 func (access *Access) refuseLongPatches() {
 	for _, e := range access.writes {
 		whole := e.edit != nil && e.edit.Patched() && !access.proposesDelta(e)
 		if whole && e.part.Node != SerialNode && e.result.Size() > maxPatched {
-			access.fail(LongPatchError{e.Key.Key})
+			access.fail(OversizedError{e.Key.Key})
 		}
 	}
 }

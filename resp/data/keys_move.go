@@ -182,7 +182,11 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 	if done {
 		return copied
 	}
-	kind.Copy(c.Access.Edit(to), o, func() { c.Access.AdvanceDot(to) })
+	target := c.Access.EditMany(to, int(o.Count(o.Kind())))
+	if target == nil {
+		return copied // the reply is discarded
+	}
+	kind.Copy(target, o, func() { c.Access.AdvanceDot(to) })
 	c.Access.Copied(from, to, o)
 	if moves {
 		source := c.Access.Edit(from)

@@ -54,7 +54,6 @@ func popped(side kind.Side) func(*command.Call) {
 				c.Fail(command.ErrPositive)
 				return
 			}
-			c.Access.AllowLongScan()
 		}
 		key := c.Key(1)
 		o, ok := readForUpdate(c, key, object.List)

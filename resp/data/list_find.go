@@ -12,7 +12,6 @@ import (
 
 // LINSERT key BEFORE|AFTER pivot element: the length of the list, 0 when there is none, -1 when the pivot is not in it.
 func lInsert(c *command.Call) {
-	c.Access.AllowLongScan()
 	side := kind.Right
 	switch {
 	case c.Is(2, "after"):
@@ -56,7 +55,6 @@ func lRemMode(args [][]byte) cluster.Mode {
 // LREM key count element: the number of elements that were removed, at most count from the left, or -count from the
 // right.
 func lRem(c *command.Call) {
-	c.Access.AllowLongScan()
 	limit, ok := c.Int(2)
 	if !ok {
 		return

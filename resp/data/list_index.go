@@ -74,7 +74,6 @@ func span(length, start, stop int64) (first, n int64) {
 
 // LSET key index element
 func lSet(c *command.Call) {
-	c.Access.AllowLongScan()
 	key := c.Key(1)
 	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
@@ -99,7 +98,6 @@ func lSet(c *command.Call) {
 
 // LTRIM key start stop
 func lTrim(c *command.Call) {
-	c.Access.AllowLongScan()
 	start, ok := c.Int(2)
 	if !ok {
 		return

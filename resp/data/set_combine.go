@@ -184,8 +184,12 @@ func storeMany(c *command.Call, key object.Key, how combination, sets []members)
 // store sets a key to a set of members, or deletes it if there are none, and replies with their number.
 func store(c *command.Call, key object.Key, result [][]byte) {
 	if len(result) > 0 || c.Access.Object(key) != nil || c.Access.Expired(key) {
-		e := c.Access.Edit(key)
+		e := c.Access.EditMany(key, len(result))
+		if e == nil {
+			return
+		}
 		kind.Clear(e)
+		e.Expect(len(result))
 		for _, member := range result {
 			kind.AddMember(e, member)
 		}

@@ -402,7 +402,10 @@ func storeSorted(r *command.Request, key []byte, values [][]byte) {
 func storeItems(c *command.Call) {
 	key, values := c.Key(1), c.Args[2:]
 	if len(values) > 0 || c.Access.Object(key) != nil || c.Access.Expired(key) {
-		e := c.Access.Edit(key)
+		e := c.Access.EditMany(key, len(values))
+		if e == nil {
+			return
+		}
 		kind.Clear(e)
 		if len(values) > 0 {
 			kind.Push(e, kind.Right, values...)

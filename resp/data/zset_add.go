@@ -235,7 +235,11 @@ func removeScored(c *command.Call, key object.Key, found []kind.SortKey) {
 	if len(found) == 0 {
 		return
 	}
-	e := c.Access.Edit(key)
+	e := c.Access.EditMany(key, len(found))
+	if e == nil {
+		return
+	}
+	e.Expect(len(found))
 	for _, s := range found {
 		kind.RemoveScored(e, []byte(s.Member()))
 	}

@@ -221,6 +221,7 @@ func readScores(reply []byte) (list []scoredMember, ok bool) {
 	if !ok || n%2 != 0 {
 		return nil, false
 	}
+	list = make([]scoredMember, 0, max(0, min(n/2, len(rest))))
 	for range n / 2 {
 		var member, encoded []byte
 		var score float64
@@ -264,8 +265,12 @@ func writeMerged(w *resp.Writer, q *mergeQuery, sets []scores) {
 // storeScored sets a key to a sorted set, or deletes it if that is empty, and replies with the number of members.
 func storeScored(c *command.Call, key object.Key, result []scoredMember) {
 	if len(result) > 0 || c.Access.Object(key) != nil || c.Access.Expired(key) {
-		e := c.Access.Edit(key)
+		e := c.Access.EditMany(key, len(result))
+		if e == nil {
+			return
+		}
 		kind.Clear(e)
+		e.Expect(len(result))
 		for _, m := range result {
 			kind.SetScore(e, []byte(m.member), m.score)
 		}
@@ -275,7 +280,7 @@ func storeScored(c *command.Call, key object.Key, result []scoredMember) {
 
 // sendScored is the same for a key of any slot.
 func sendScored(r *command.Request, key []byte, result []scoredMember) {
-	args := [][]byte{[]byte("kindred.ranked"), key}
+	args := append(make([][]byte, 0, 2+2*len(result)), []byte("kindred.ranked"), key)
 	for _, m := range result {
 		args = append(args, []byte(m.member), encodeScore(m.score))
 	}
@@ -290,7 +295,7 @@ func storeRanked(c *command.Call) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
-	var result []scoredMember
+	result := make([]scoredMember, 0, len(c.Args)/2)
 	for i := 2; i < len(c.Args); i += 2 {
 		score, ok := decodeScore(c.Args[i+1])
 		if !ok {
