@@ -37,7 +37,7 @@ func (a *Arena) Join(own, b *Object) *Object {
 	return o
 }
 
-// replaces reports whether o has seen all writes of an inline object, which has seen none of o's inline versions.
+// replaces reports whether o has seen all writes of an object, which has seen none of o's inline versions.
 func (o *Object) replaces(old *Object) bool {
 	for i := range o.Cells {
 		for j := range o.Cells[i].Versions {
@@ -46,7 +46,7 @@ func (o *Object) replaces(old *Object) bool {
 			}
 		}
 	}
-	return old.Outline == nil && o.Context.CoversAll(old.Context)
+	return o.Context.CoversAll(old.Context)
 }
 
 // joinCells joins two sorted lists of cells name by name. A cell that one side lacks is joined with no versions.
@@ -82,7 +82,7 @@ const replaceFactor = 8
 // join is Join for an object a with outline k, and an object b whose cells are all inline. Only cells of the tree that
 // end up different are recorded as changed.
 func (k *Outline) join(a, b *Object) *Object {
-	if b.Context.CoversAll(a.Context) && int64(len(b.Cells)) <= k.Rest()/replaceFactor {
+	if b.replaces(a) || (b.Context.CoversAll(a.Context) && int64(len(b.Cells)) <= k.Rest()/replaceFactor) {
 		return &Object{Context: b.Context, Cells: b.Cells, Birth: a.Birth}
 	}
 	inline, theirs := Part(b.Cells)
