@@ -93,8 +93,13 @@ func (s *Store) OpenView() *View { return s.views.Open() }
 
 // After calls done, possibly before it returns, when a Hold has ended, the queued tasks of a slot have had their turn,
 // and the log is flushed.
-func (s *Store) After(slot object.Slot, done func(error)) {
-	task := &Task{Slot: slot, Func: noWork{}}
+func (s *Store) After(slot object.Slot, done func(error)) { s.after(slot, false, done) }
+
+// AfterSlow is After, but also waits for the tasks on the slow path.
+func (s *Store) AfterSlow(slot object.Slot, done func(error)) { s.after(slot, true, done) }
+
+func (s *Store) after(slot object.Slot, barrier bool, done func(error)) {
+	task := &Task{Slot: slot, Func: noWork{}, Barrier: barrier}
 	if finished := s.Do([]*Task{task}, func() { done(task.Err) }); finished {
 		done(task.Err)
 	}

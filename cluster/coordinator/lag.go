@@ -182,13 +182,15 @@ func (c *Coordinator) copyFrom(at peerKey) (copied chan struct{}) {
 		close(copied)
 		c.replica.touch(at.peer, at.key)
 	}
-	c.CopyFrom(at.peer, at.key, func(err error) {
+	pullRest := func(err error) {
 		if err != nil {
 			end(err)
 		} else {
 			c.replica.pull(at, end)
 		}
-	})
+	}
+	// What the store misses may be a bulk change that it is still applying.
+	c.Store.AfterSlow(at.key.Slot(), func(error) { c.replica.pull(at, inPages(c.CopyFrom, at, pullRest)) })
 	return copied
 }
 
