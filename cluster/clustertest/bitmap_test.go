@@ -3,6 +3,7 @@ package clustertest
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -102,5 +103,21 @@ func TestSpareHintsOfACollectionAreLimited(t *testing.T) {
 		c.Crash(list[1])        // the quorum now needs the hints
 		time.Sleep(time.Second) // fake time
 		push(30)
+	})
+}
+
+func TestPatchesAreOrderedAndShareVotes(t *testing.T) {
+	withBitmap(t, 3, func(t *testing.T, c *clients, list []int) {
+		const writers = 30
+		before := c.Nodes[list[0]].Stats().Ordered
+		var running sync.WaitGroup
+		for bit := range writers {
+			running.Go(func() { c.setBits(t, list[0], bit, 1) })
+		}
+		running.Wait()
+		after := c.Nodes[list[0]].Stats().Ordered
+		if rounds := after.Rounds - before.Rounds; rounds == 0 || rounds > writers/3 || after.Unordered > 0 {
+			t.Errorf("%d rounds and %d fallbacks", rounds, after.Unordered)
+		}
 	})
 }

@@ -74,7 +74,7 @@ func (access *Access) finish(e *entry) bool {
 		e.result = cmp.Or(e.current, forgotten)
 		access.checkSpace(e)
 	}
-	access.mayContinue(!e.isHint() && access.isLong(e.result))
+	access.mayContinue(!e.isHint() && access.isLong(e))
 	return true
 }
 
@@ -88,16 +88,20 @@ func (access *Access) resultOf(e *object.Edit) *object.Object {
 	return e.ResultIn(access.objects.Objects.Room())
 }
 
-// isLong reports whether writing an object copies so many bytes that others should not wait for it.
-func (access *Access) isLong(o *object.Object) bool {
-	size := 0
+// isLong reports whether writing an entry's result copies so many bytes that others should not wait for it.
+func (access *Access) isLong(e *entry) bool {
+	o, size := e.result, 0
 	for i := range o.Cells {
 		for j := range o.Cells[i].Versions {
 			size += o.Cells[i].Versions[j].Len()
 		}
 	}
 	limit := access.base.LongBytes
-	return size > limit && (o.Text() == nil || access.opts.Propose || o.Text().ToWrite() > limit)
+	if size <= limit || o.Text() == nil {
+		return size > limit
+	}
+	encodesAll := access.opts.Propose && !(e.edit.Patched() && access.proposesDelta(e))
+	return encodesAll || o.Text().ToWrite() > limit
 }
 
 // put adds an entry to the writer's batch, and returns its record.
