@@ -20,8 +20,9 @@ import (
 type clients struct {
 	*Cluster
 	maxInFlight atomic.Int32
-	afterRun    atomic.Pointer[func(*engine.Access)] // is called after each run of a write
-	handlers    sync.Map                             // *Node → *pipeline.Handler; nodes start while clients of others work
+	handlers    sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
+
+	afterRun atomic.Pointer[func(*engine.Access)] // is called after each run of a write
 }
 
 type hookedRunner struct {

@@ -111,6 +111,11 @@ func (f *fetch) checkLate() {
 	if up, silence := c.Peers.Reach(string(f.From)); !up || silence > 0 || c.covers(f.Key, f.Needed) {
 		return // not this store's fault
 	}
+	own, _ := c.Store.Peek(f.Key)
+	_, replays := c.replica.replaying.Load(peerKey{f.From, f.Key})
+	if !replays && own != nil && own.Cell(object.ValueCell) != nil {
+		return // pulling a whole string takes no longer than the write that may still be on its way
+	}
 	c.lag.mu.Lock()
 	late := !f.ended
 	if late {

@@ -47,6 +47,8 @@ type replica struct {
 	merging sync.Map      // string → *atomic.Int64
 	wholes  chan struct{} // limits how many whole objects are read at once
 
+	replaying sync.Map // the peerKeys whose running pull has got several deltas
+
 	pullsMu sync.Mutex // guards the two below
 	pulls   map[peerKey][]func(error)
 	copying map[peerKey]bool // copies that copyLater has in progress

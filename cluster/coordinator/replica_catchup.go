@@ -194,6 +194,7 @@ func (rep *replica) pull(at peerKey, done func(error)) {
 }
 
 func (rep *replica) pulled(at peerKey, err error) {
+	rep.replaying.Delete(at)
 	rep.pullsMu.Lock()
 	waiting := rep.pulls[at]
 	delete(rep.pulls, at)
@@ -239,6 +240,9 @@ func (rep *replica) mergePulled(at peerKey, seen causal.Context, payload []byte)
 	if err != nil {
 		rep.pulled(at, err)
 		return
+	}
+	if len(changes) > 1 {
+		rep.replaying.Store(at, true)
 	}
 	tasks := make([]*engine.Task, len(changes))
 	for i, in := range changes {

@@ -81,7 +81,8 @@ func (s *Service) fill(m missed) {
 	c.Slot, c.Func = m.changes[0].Slot, c
 	s.Store.Run(&c.Task)
 	if errors.Is(c.Err, errBehind) {
-		m.changes = slices.DeleteFunc(slices.Clone(m.changes), func(p engine.Proposal) bool { return p.Key != c.behind })
+		other := func(p engine.Proposal) bool { return p.Key != c.behind }
+		m.changes = slices.DeleteFunc(slices.Clone(m.changes), other)
 		s.fetchEach(m, true)
 	}
 }
