@@ -31,10 +31,12 @@ func TestDrawFromATreeIsFair(t *testing.T) {
 	}
 	for _, size := range []int{100, 513, 700, 3000} {
 		s, key := openSet(t, size)
-		drawn, each := map[string]int{}, 80
+		const each = 80
 		draws := each * size
+		var drawn map[string]int
 		var order []string
 		do(t, s, key, func(access *Access) {
+			order, drawn = nil, map[string]int{} // the store restarts a long task
 			o := access.Object(key)
 			for el := range kind.Elements(o, object.Set, 0) {
 				order = append(order, el.Name)
