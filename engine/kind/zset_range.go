@@ -201,6 +201,8 @@ func (r *MemberRange) runUp(o *object.Object) SortKeyRange {
 				run.Below = ""
 			}
 			return run
+		case r.High.Beyond > 0:
+			return SortKeyRange{s, MaxSortKey}
 		case run.From == "":
 			run.From = s
 		}
@@ -218,6 +220,8 @@ func (r *MemberRange) runDown(o *object.Object) SortKeyRange {
 		case run.Below == "" && !r.stays(member):
 		case !r.reaches(member):
 			return run
+		case r.Low.Beyond < 0:
+			return SortKeyRange{Below: s + "\x00"}
 		default:
 			if run.Below == "" {
 				run.Below = s + "\x00"

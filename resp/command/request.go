@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -102,8 +101,8 @@ func (r *Request) OK() { r.Reply.OK() }
 // FailSubcommand replies that the subcommand or its arguments are invalid.
 func (r *Request) FailSubcommand() { r.Fail(SubcommandError(r.spec.Parent, r.Args)) }
 
-// Command returns a keyed command of the table for the request's database and quorum, replying in RESP2. Its keys must
-// be in one slot.
+// Command returns a keyed command of the table for the request's database and quorum, replying in RESP2. Outside a
+// transaction, its keys must be in one slot.
 func (r *Request) Command(args ...[]byte) *cluster.Command {
 	spec := r.Handler.table.Find(args)
 	if spec == nil || spec.Run == nil || !spec.ArityOK(len(args)) {
@@ -204,12 +203,6 @@ func FailureText(c *cluster.Command) string {
 
 // Failed reports whether the reply of a command is an error.
 func Failed(c *cluster.Command) bool { return c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-') }
-
-// SlotOfAll reports whether keys are all in one slot.
-func SlotOfAll(key []byte, others [][]byte) bool {
-	slot := object.SlotOf(key)
-	return !slices.ContainsFunc(others, func(other []byte) bool { return object.SlotOf(other) != slot })
-}
 
 // SendReply appends the reply of a command that the cluster has run.
 func SendReply(w *resp.Writer, c *cluster.Command) {

@@ -2,7 +2,6 @@ package command
 
 import (
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -111,8 +110,6 @@ type Spec struct {
 	NeedsMayWait func(args [][]byte) bool
 	// Notify emits the keyspace events of a keyed command after Run, if events are enabled: see notifier.go.
 	Notify func(*Notifier)
-	// EventsOf returns the keyspace events of a command that MayWait composes from others, given its reply.
-	EventsOf func(r *Request, reply string) []pubsub.Event
 	// Inner is set for a prefix such as QUORUM. It returns the wrapped command, and may set Request.Quorum for it. If
 	// it returns nil, it has already replied.
 	Inner func(*Request) [][]byte

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -257,19 +258,21 @@ func findBit(c *command.Call, o *object.Object, bit byte, part bitRange, ended b
 	if !ok {
 		return -1
 	}
-	start, bits := first&^7, kind.Substring(o, int(first>>3), int(last>>3)+1)
-	if c.Access.Refused() != nil { // the command is retried on the slow path
-		return -1
+	// The parts double, so the cost follows the distance to the bit.
+	for step := int64(8 * mem.BlockBytes); first <= last; first, step = first+step, 2*step {
+		start, end := first&^7, min(last, first+step-1)
+		bits := kind.Substring(o, int(first>>3), int(end>>3)+1)
+		if c.Access.Refused() != nil { // the command is retried on the slow path
+			return -1
+		}
+		if at := kind.FindBit(bits, bit, first-start, end-start); at >= 0 {
+			return start + at
+		}
 	}
-	at := kind.FindBit(bits, bit, first-start, last-start)
-	switch {
-	case at >= 0:
-		return start + at
-	case bit == 0 && !ended:
+	if bit == 0 && !ended {
 		return size * 8
-	default:
-		return -1
 	}
+	return -1
 }
 
 var bitOperations = map[string]kind.BitOperation{

@@ -9,7 +9,6 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
-	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // Positions are members of sorted sets, with geohashes as scores. If a search with STORE has both keys in one slot, it
@@ -216,25 +215,6 @@ func storeFound(c *command.Call, list []scoredMember) {
 	countChanges(c, c.Key(1), len(list))
 }
 
-// geoStore searches a key in another slot than the one it stores the result in. args begin with the key that is
-// searched.
-func geoStore(r *command.Request, to []byte, args [][]byte) {
-	read := r.Command(append([][]byte{[]byte("kindred.geofind"), args[0], r.Args[0]}, args[1:]...)...)
-	if !r.ExecuteAll([]*cluster.Command{read}) {
-		return
-	}
-	list, ok := readScores(read.Reply)
-	if !ok {
-		r.Fail(command.ErrBadPart)
-		return
-	}
-	sendScored(r, to, list)
-	if txn := transaction.Of(r); txn != nil {
-		key := object.Key{DB: r.StoredDB(), Name: string(to)}
-		txn.Call(r, nil, func(c *command.Call) { countChanges(c, key, len(list)) })
-	}
-}
-
 // geoTarget is the argument that names the key in which GEORADIUS or GEORADIUSBYMEMBER stores what it finds, 0 when it
 // stores nothing.
 func geoTarget(args [][]byte) (at int) {
@@ -255,10 +235,6 @@ func geoStores(args [][]byte) bool { return geoTarget(args) > 0 }
 // GEORADIUS and GEORADIUSBYMEMBER … STORE | STOREDIST key
 func geoRadiusStore(r *command.Request) {
 	to, from := r.Args[geoTarget(r.Args)], r.Args[1]
-	if !command.SlotOfAll(to, [][]byte{from}) {
-		geoStore(r, to, r.Args[1:])
-		return
-	}
 	write := r.Command(append([][]byte{[]byte("kindred.geostore"), to, from, r.Args[0]}, r.Args[2:]...)...)
 	if r.ExecuteAll([]*cluster.Command{write}) {
 		r.Reply.Raw(write.Reply)

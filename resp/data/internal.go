@@ -105,15 +105,14 @@ func InternalSpecs() []command.Spec {
 			Name: "geostore", Arity: -4, Flags: command.WriteFlag | command.DenyOOM, LastKey: 2,
 			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			Complexity: "O(N) with the number of members searched", Mode: changes, Run: storeSearch,
-			Summary: "Used internally by GEORADIUS: stores what a search of a key in the same slot finds.",
+			Summary: "Used internally by GEORADIUS: stores what a search finds.",
 		}),
 		row(command.Spec{
 			Name: "combine", Arity: -5, Flags: command.WriteFlag | command.DenyOOM | command.MovableKeys, NumKeys: 2,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyUpdate},
 			Complexity: "O(N) with the number of members", ModeOf: combineMode, Run: combineScores,
 			NeedsMayWait: command.Misnumbered(2), MayWait: misnumberedKeys(2),
-			Summary: "Used internally by ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE: stores a combination of sorted " +
-				"sets of one slot.",
+			Summary: "Used internally by ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE: stores a combination of sorted sets.",
 		}),
 		row(command.Spec{
 			Name: "xlast", Arity: -2, Flags: command.ReadOnly,
@@ -155,7 +154,7 @@ func InternalSpecs() []command.Spec {
 			Summary: "Used internally by LMOVE: removes the element at a position of a list.",
 		}),
 		row(command.Spec{
-			Name: "elements", Arity: 2, Flags: command.ReadOnly,
+			Name: "elements", Arity: -2, Flags: command.ReadOnly,
 			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Complexity: "O(N) with the number of elements",
 			Mode:       reads, Run: exportElements,

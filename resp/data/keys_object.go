@@ -55,7 +55,7 @@ const embeddedMax = 44
 func objectEncoding(c *command.Call, o *object.Object) {
 	switch o.Kind() {
 	case object.String:
-		c.Reply.BulkString(stringEncoding(kind.Value(o)))
+		c.Reply.BulkString(stringEncoding(kind.Substring(o, 0, embeddedMax+1)))
 	case object.List:
 		c.Reply.BulkString(listEncoding(o))
 	default:
@@ -173,7 +173,7 @@ const sharedIntegers = 10000
 
 // OBJECT REFCOUNT key
 func objectRefCount(c *command.Call, o *object.Object) {
-	if n, ok := wire.ParseInt(kind.Value(o)); ok && n >= 0 && n < sharedIntegers {
+	if n, ok := wire.ParseInt(kind.Substring(o, 0, embeddedMax)); ok && n >= 0 && n < sharedIntegers {
 		c.Reply.Int(1<<31 - 1)
 		return
 	}

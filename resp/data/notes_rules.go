@@ -13,7 +13,6 @@ func WithEvents(specs []command.Spec) []command.Spec {
 	rules := eventRules()
 	for i := range specs {
 		s := &specs[i]
-		s.EventsOf = slowRules[s.Name]
 		if s.Notify == nil { // a spec may have its own rule
 			s.Notify = rules[s.Name]
 		}
@@ -52,7 +51,7 @@ func eventRules() map[string]func(*command.Notifier) {
 		"xadd": noteAddition, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
 		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes,
 		"hpexpireat":     noteFieldTimes,
-		"kindred.ranked": noteInternal, "kindred.items": noteInternal,
+		"kindred.ranked": noteInternal, "kindred.items": noteStored(pubsub.ListEvents, "sortstore"),
 		"kindred.expire": noteExpired,
 	}
 	// These commands always emit the same event.

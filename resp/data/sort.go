@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// SORT reads a collection on its coordinator, reads the keys of BY and GET patterns on theirs in batches, and stores
-// the result on the destination's coordinator. These reads are not one snapshot.
+// SORT is a transaction that reads a collection and then the keys of its BY and GET patterns.
 
 const ErrNotSortable = "ERR One or more scores can't be converted into double"
 
@@ -116,14 +116,13 @@ func parseSort(r *command.Request) (o sortOptions, ok bool) {
 	return o, true
 }
 
-// cut are the elements that LIMIT leaves.
-func (o *sortOptions) cut(elements []sortElement) []sortElement {
-	n := int64(len(elements))
-	first, last := min(max(o.offset, 0), n), n
-	if o.limit >= 0 && o.limit < n-first {
-		last = first + o.limit
+// window returns the half-open range of n elements that LIMIT leaves.
+func (o *sortOptions) window(n int64) (from, to int64) {
+	from = min(max(o.offset, 0), n)
+	if o.limit >= 0 && o.limit < n-from {
+		return from, from + o.limit
 	}
-	return elements[first:last]
+	return from, n
 }
 
 // sortElement is an element with what it is sorted by.
@@ -139,20 +138,24 @@ func sortKey(r *command.Request) {
 	if !ok {
 		return
 	}
-	elements, of, ok := readElements(r, r.Args[1])
+	elements, of, ok := readElements(r, &o)
 	if !ok {
 		return
 	}
 	switch {
 	case o.unsorted && of == object.Set && o.store != nil: // the order must not depend on how a set is kept
 		o.by, o.alpha, o.unsorted = nil, true, false
-	case o.unsorted && of != object.Set && o.desc:
-		slices.Reverse(elements)
+	case o.unsorted && of != object.Set: // only the window was read
+		o.offset = 0
+		if o.desc {
+			slices.Reverse(elements)
+		}
 	}
 	if !o.unsorted && !sortElements(r, elements, &o) {
 		return
 	}
-	values, ok := sortedValues(r, o.cut(elements), o.gets)
+	from, to := o.window(int64(len(elements)))
+	values, ok := sortedValues(r, elements[from:to], o.gets)
 	switch {
 	case !ok:
 	case o.store != nil:
@@ -170,12 +173,17 @@ func sortKey(r *command.Request) {
 }
 
 // readElements reads a collection, which may not exist. On failure it writes the error reply.
-func readElements(r *command.Request, key []byte) (elements []sortElement, of object.Kind, ok bool) {
-	read := r.Command([]byte("kindred.elements"), key)
+func readElements(r *command.Request, o *sortOptions) (elements []sortElement, of object.Kind, ok bool) {
+	args := [][]byte{[]byte("kindred.elements"), r.Args[1]}
+	if o.unsorted {
+		args = append(args, digitsOf(o.offset), digitsOf(o.limit), digitsOf(int64(count01(o.desc))))
+	}
+	read := r.Command(args...)
 	if !r.ExecuteAll([]*cluster.Command{read}) {
 		return nil, 0, false
 	}
 	n, rest, ok := command.Header(read.Reply)
+	elements = make([]sortElement, 0, n)
 	for i := range n {
 		var value []byte
 		value, rest, ok = command.BulkOf(rest)
@@ -194,7 +202,8 @@ func readElements(r *command.Request, key []byte) (elements []sortElement, of ob
 	return elements, of, ok
 }
 
-// kindred.elements key → [type, element ...], in the order of the collection, a sorted set's by score.
+// kindred.elements key [offset count descending] → [type, element ...], in the order of the collection, a sorted set's
+// by score. The options select a window of a list or sorted set.
 func exportElements(c *command.Call) {
 	o := c.Lookup(c.Key(1))
 	if o == nil {
@@ -202,36 +211,52 @@ func exportElements(c *command.Call) {
 		return
 	}
 	of := o.Kind()
-	n, found := 0, []byte(nil)
-	switch of {
-	case object.Set:
-		n, found = gather(c, func(add func()) {
+	if of != object.Set && of != object.ZSet && of != object.List {
+		c.Fail(command.ErrWrongType)
+		return
+	}
+	from, to, ok := parseWindow(c.Args[2:], o.Count(of))
+	if !ok {
+		c.Fail(command.ErrSyntax)
+		return
+	}
+	replyList(c, -1, c.Reply.Array, func(add func()) {
+		c.Reply.BulkString(of.String())
+		add()
+		switch {
+		case of == object.Set:
 			for el := range kind.All(o, of) {
 				c.Reply.BulkString(el.Name)
 				add()
 			}
-		})
-	case object.ZSet:
-		n, found = gather(c, func(add func()) {
-			for spot := range kind.Ascend(o, of, "") {
-				c.Reply.BulkString(spot.Member())
+		case from == to:
+		case of == object.ZSet:
+			for s := range kind.Between(o, of, kind.RangeOfRanks(o, of, from, to-1), false, 0) {
+				c.Reply.BulkString(s.Member())
 				add()
 			}
-		})
-	case object.List:
-		n, found = gather(c, func(add func()) {
-			for it := range kind.ItemsFrom(o, 0) {
-				c.Reply.Bulk(it.Value())
+		default:
+			kind.EachValue(o, from, to-from, func(value []byte) bool {
+				c.Reply.Bulk(value)
 				add()
-			}
-		})
-	default:
-		c.Fail(command.ErrWrongType)
-		return
+				return true
+			})
+		}
+	})
+}
+
+// parseWindow returns the half-open range of n elements that the options of kindred.elements select.
+func parseWindow(args [][]byte, n int64) (from, to int64, ok bool) {
+	if len(args) != 3 {
+		return 0, n, len(args) == 0
 	}
-	c.Reply.Array(1 + n)
-	c.Reply.BulkString(of.String())
-	c.Reply.Raw(found)
+	offset, offsetOK := wire.ParseInt(args[0])
+	limit, limitOK := wire.ParseInt(args[1])
+	from, to = (&sortOptions{offset: offset, limit: limit}).window(n)
+	if string(args[2]) == "1" {
+		from, to = n-to, n-from
+	}
+	return from, to, offsetOK && limitOK
 }
 
 // sortElements sorts elements by value or by their BY keys. On failure it writes the error reply.

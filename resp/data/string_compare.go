@@ -52,7 +52,7 @@ func (k comparison) holds(c *command.Call, o *object.Object, operand []byte) (me
 		return true, true
 	case o == nil:
 	case k == ifEqual || k == ifNotEqual:
-		equal = bytes.Equal(kind.Value(o), operand)
+		equal = kind.Length(o) == len(operand) && bytes.Equal(kind.Value(o), operand)
 	case len(operand) != digestLength:
 		c.Fail("ERR must be exactly 16 hexadecimal characters")
 		return false, false

@@ -16,11 +16,10 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Combining sorted sets of one slot is one keyed command, as with sets. ZUNIONSTORE and the like, whose destination
-// precedes numkeys, are then rewritten to kindred.combine, whose keys are adjacent. Across slots, kindred.scores reads
-// the sets and kindred.ranked stores the result.
+// ZUNIONSTORE and the like, whose destination precedes numkeys, are rewritten to kindred.combine, whose keys are
+// adjacent. Only older nodes use kindred.scores and kindred.ranked.
 
-// readLocal reads keys of the call's slot. On failure it writes the error reply.
+// readLocal reads the sets of a range of arguments. On failure it writes the error reply.
 func readLocal(c *command.Call, from, to int) (sets []scores, ok bool) {
 	for i := from; i <= to; i++ {
 		o := c.Lookup(c.Key(i))
@@ -79,25 +78,12 @@ func mergedInto(how merger) func(*command.Request) {
 			r.Fail(failure)
 			return
 		}
-		if command.SlotOfAll(r.Args[1], r.Args[3:3+keys]) {
-			args := [][]byte{
-				[]byte("kindred.combine"), {'0' + byte(how)}, strconv.AppendInt(nil, int64(keys)+1, 10), r.Args[1],
-			}
-			if write := r.Command(append(args, r.Args[3:]...)...); r.ExecuteAll([]*cluster.Command{write}) {
-				r.Reply.Raw(write.Reply)
-			}
-			return
+		args := [][]byte{
+			[]byte("kindred.combine"), {'0' + byte(how)}, strconv.AppendInt(nil, int64(keys)+1, 10), r.Args[1],
 		}
-		sets, rest, ok := fetchScores(r, 2)
-		if !ok {
-			return
+		if write := r.Command(append(args, r.Args[3:]...)...); r.ExecuteAll([]*cluster.Command{write}) {
+			r.Reply.Raw(write.Reply)
 		}
-		q, failure := parseMerge(rest, how, len(sets), true, false)
-		if failure != "" {
-			r.Fail(failure)
-			return
-		}
-		sendScored(r, r.Args[1], q.of(sets))
 	}
 }
 
@@ -136,32 +122,6 @@ func combineScores(c *command.Call) {
 		return
 	}
 	storeScored(c, c.Key(3), q.of(sets))
-}
-
-// fetchScores reads sorted sets of any slots. Argument i is numkeys, and rest are the arguments after the keys. On
-// failure it writes the error reply.
-func fetchScores(r *command.Request, i int) (sets []scores, rest [][]byte, ok bool) {
-	keys, failure := command.Numbered(r.Args, i, r.Spec().Name)
-	if failure != "" {
-		r.Fail(failure)
-		return nil, nil, false
-	}
-	commands := make([]*cluster.Command, keys)
-	for j, key := range r.Args[i+1 : i+1+keys] {
-		commands[j] = r.Command([]byte("kindred.scores"), key)
-	}
-	if !r.ExecuteAll(commands) {
-		return nil, nil, false
-	}
-	for _, c := range commands {
-		list, ok := readScores(c.Reply)
-		if !ok {
-			r.Fail(command.ErrBadPart)
-			return nil, nil, false
-		}
-		sets = append(sets, newFetchedScores(list))
-	}
-	return sets, r.Args[i+1+keys:], true
 }
 
 // kindred.scores key → member, score … of a sorted set or set; and of a range of a sorted set, given as for ZRANGE.
@@ -215,33 +175,6 @@ func decodeScore(b []byte) (float64, bool) {
 	return score, !math.IsNaN(score)
 }
 
-// readScores reads the reply of kindred.scores.
-func readScores(reply []byte) (list []scoredMember, ok bool) {
-	n, rest, ok := command.Header(reply)
-	if !ok || n%2 != 0 {
-		return nil, false
-	}
-	list = make([]scoredMember, 0, max(0, min(n/2, len(rest))))
-	for range n / 2 {
-		var member, encoded []byte
-		var score float64
-		member, rest, ok = command.BulkOf(rest)
-		if !ok {
-			return nil, false
-		}
-		encoded, rest, ok = command.BulkOf(rest)
-		if !ok {
-			return nil, false
-		}
-		score, ok = decodeScore(encoded)
-		if !ok {
-			return nil, false
-		}
-		list = append(list, scoredMember{string(member), score})
-	}
-	return list, true
-}
-
 // writeMerged replies with a combination.
 func writeMerged(w *resp.Writer, q *mergeQuery, sets []scores) {
 	result := inOrder(q.of(sets))
@@ -276,17 +209,6 @@ func storeScored(c *command.Call, key object.Key, result []scoredMember) {
 		}
 	}
 	c.Reply.Int(int64(len(result)))
-}
-
-// sendScored is the same for a key of any slot.
-func sendScored(r *command.Request, key []byte, result []scoredMember) {
-	args := append(make([][]byte, 0, 2+2*len(result)), []byte("kindred.ranked"), key)
-	for _, m := range result {
-		args = append(args, []byte(m.member), encodeScore(m.score))
-	}
-	if write := r.Command(args...); r.ExecuteAll([]*cluster.Command{write}) {
-		r.Reply.Raw(write.Reply)
-	}
 }
 
 // kindred.ranked key [member score ...]

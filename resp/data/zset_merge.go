@@ -63,35 +63,6 @@ func (s localScores) each(visit func(string, float64) bool) {
 	}
 }
 
-// fetchedScores is a sorted set that was read from its coordinator.
-type fetchedScores struct {
-	list     []scoredMember
-	byMember map[string]float64
-}
-
-func newFetchedScores(list []scoredMember) fetchedScores {
-	s := fetchedScores{list, make(map[string]float64, len(list))}
-	for _, m := range list {
-		s.byMember[m.member] = m.score
-	}
-	return s
-}
-
-func (s fetchedScores) size() int64 { return int64(len(s.list)) }
-
-func (s fetchedScores) score(member string) (float64, bool) {
-	score, ok := s.byMember[member]
-	return score, ok
-}
-
-func (s fetchedScores) each(visit func(string, float64) bool) {
-	for _, m := range s.list {
-		if !visit(m.member, m.score) {
-			return
-		}
-	}
-}
-
 // merger is a way to combine sorted sets.
 type merger uint8
 

@@ -81,9 +81,7 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		if spec.Flags&command.SkipMonitor != 0 { // MONITOR shows a script before its commands
 			s.show(command.ShownAddress(s.session), args)
 		}
-		r, replyStart := s.request(w, spec, args), len(w.Buf)
-		spec.MayWait(r)
-		s.emitCompositeEvents(r, w.Buf[replyStart:])
+		spec.MayWait(s.request(w, spec, args))
 	default:
 		spec.Local(s.request(w, spec, args))
 	}
@@ -288,22 +286,6 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 	c := &command.Call{Access: s.Access, Handler: r.Handler, Settings: r.Settings(), Command: &cluster.Command{}}
 	run(c)
 	s.events = append(s.events, c.Command.Events...)
-}
-
-// Composite commands such as SORT and MOVE run other commands in one transaction. Those emit the new, expired and del
-// events; the event named after the whole command is derived here from its reply.
-
-// emitCompositeEvents adds the events of a command whose MayWait ran in the transaction.
-func (s *Txn) emitCompositeEvents(r *command.Request, reply []byte) {
-	wanted := r.Settings().Events
-	if wanted == 0 || r.Spec().EventsOf == nil || len(reply) < 3 || reply[0] == '-' {
-		return
-	}
-	for _, e := range r.Spec().EventsOf(r, string(reply[:len(reply)-2])) {
-		if e.Class&wanted != 0 {
-			s.events = append(s.events, e)
-		}
-	}
 }
 
 // show sends a command to MONITOR clients after the commit.
