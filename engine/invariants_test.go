@@ -80,7 +80,7 @@ func checkOutline(t fatals, r *record.Stored) {
 	for c := range r.Object.From("") {
 		if c.Name.InTree() {
 			cells, size = cells+1, size+int64(c.Size())
-			derived += int64(min(1, len(kind.AppendIndexName(nil, c.Name, c.Versions))))
+			derived += int64(kind.Indexes(c.Name))
 		}
 	}
 	if k := r.Object.Outline; k.Rest() != cells || k.Bytes != size || r.Tree.Len() != cells+derived {

@@ -1,7 +1,6 @@
 package kind
 
 import (
-	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -12,12 +11,26 @@ const scoreIndex object.CellName = "\xf1"
 // kindNames has the byte of each kind, to name its first cell without an allocation.
 const kindNames object.CellName = "\x00\x01\x02\x03\x04\x05\x06"
 
-// AppendIndexName appends the name of the local cell that is derived from a cell, if there is one.
-func AppendIndexName(b []byte, name object.CellName, versions []causal.Version) []byte {
-	if name.Kind() != object.ZSet || len(name) < elementAt || len(versions) == 0 {
-		return b
+// Indexes returns how many local cells are derived from a cell that has versions.
+func Indexes(name object.CellName) int {
+	switch {
+	case name.Kind() == object.ZSet && len(name) >= elementAt:
+		return 1
+	case isPendingName(name):
+		return 2
 	}
-	return appendScoreSortKey(append(b, scoreIndex...), scoreOf(versions), string(name[elementAt:]))
+	return 0
+}
+
+// AppendIndexName appends the name of a cell's local cell i, or nothing if the cell has no versions.
+func AppendIndexName(b []byte, c *object.Cell, i int) []byte {
+	switch {
+	case len(c.Versions) == 0:
+		return b
+	case c.Name.Kind() == object.ZSet:
+		return appendScoreSortKey(append(b, scoreIndex...), scoreOf(c.Versions), string(c.Name[elementAt:]))
+	}
+	return appendPendingIndex(b, ownerIndex+byte(i), c)
 }
 
 // IndexNameIn builds the name of the local cell for a member with a score, in the empty buffer room.
@@ -42,25 +55,25 @@ func cellAt(o *object.Object, kind object.Kind, i int64) *object.Cell {
 	return o.Outline.Tree.At(i)
 }
 
-// index is the order of one type's elements in a tree.
+// index is a range of a tree's cells, whose names are one byte and a sort key. Without a tree it is empty.
 type index struct {
-	tree object.Tree
-	kind object.Kind
+	tree   object.Tree
+	prefix object.CellName
 }
 
-// prefix returns the byte before the sort key in a name.
-func (x index) prefix() object.CellName {
-	if x.kind == object.ZSet {
-		return scoreIndex
+// indexOf returns the order of one type's elements.
+func indexOf(o *object.Object, kind object.Kind) index {
+	if kind == object.ZSet {
+		return index{o.Outline.Tree, scoreIndex}
 	}
-	return kindNames[x.kind : x.kind+1]
+	return index{o.Outline.Tree, kindNames[kind : kind+1]}
 }
 
-func (x index) name(key SortKey) object.CellName { return x.prefix() + object.CellName(key) }
+func (x index) name(key SortKey) object.CellName { return x.prefix + object.CellName(key) }
 
 // visitor adapts a visitor of sort keys to the tree. It skips the cell that is named by the type alone.
 func (x index) visitor(visit func(SortKey) bool) func(*object.Cell) bool {
-	prefix := x.prefix()[0]
+	prefix := x.prefix[0]
 	return func(c *object.Cell) bool {
 		return c.Name[0] == prefix && (len(c.Name) == 1 || visit(SortKey(c.Name[1:])))
 	}
@@ -68,7 +81,9 @@ func (x index) visitor(visit func(SortKey) bool) func(*object.Cell) bool {
 
 // walk visits the sort keys starting at from, in ascending order.
 func (x index) walk(from SortKey, visit func(SortKey) bool) {
-	x.tree.Each(x.name(from), x.visitor(visit))
+	if x.tree != nil {
+		x.tree.Each(x.name(from), x.visitor(visit))
+	}
 }
 
 // back visits the sort keys below one, in descending order.
@@ -77,10 +92,15 @@ func (x index) back(before SortKey, visit func(SortKey) bool) {
 }
 
 // start returns the rank in the tree of the first element of a list or sorted set.
-func (x index) start() int64 { return x.tree.Rank(x.prefix()) }
+func (x index) start() int64 { return x.tree.Rank(x.prefix) }
 
 // storedRank returns the number of elements below a sort key.
-func (x index) storedRank(key SortKey) int64 { return x.tree.Rank(x.name(key)) - x.start() }
+func (x index) storedRank(key SortKey) int64 {
+	if x.tree == nil {
+		return 0
+	}
+	return x.tree.Rank(x.name(key)) - x.start()
+}
 
 // storedAt returns the sort key with a rank.
 func (x index) storedAt(rank int64) (SortKey, bool) { return x.keyAt(x.start() + rank) }
@@ -88,7 +108,7 @@ func (x index) storedAt(rank int64) (SortKey, bool) { return x.keyAt(x.start() +
 // keyAt is storedAt for a rank in the whole tree.
 func (x index) keyAt(rank int64) (SortKey, bool) {
 	c := x.tree.At(rank)
-	if c == nil || c.Name[0] != x.prefix()[0] {
+	if c == nil || c.Name[0] != x.prefix[0] {
 		return "", false
 	}
 	return SortKey(c.Name[1:]), true

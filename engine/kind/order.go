@@ -55,14 +55,22 @@ func orderOf(o *object.Object, kind object.Kind) *order {
 	if o == nil || o.Outline == nil {
 		return nil
 	}
-	x := &order{index: index{o.Outline.Tree, kind}}
-	for i := range o.Outline.Changed {
-		c := &o.Outline.Changed[i]
-		if c.Name.Kind() != kind {
+	return withChanges(indexOf(o, kind), o.Outline, func(n object.CellName) bool { return n.Kind() == kind }, sortKeyOf)
+}
+
+// withChanges applies the uncommitted changes of an outline to the index of some of its cells.
+func withChanges(
+	stored index, k *object.Outline, indexed func(object.CellName) bool,
+	keyOf func(object.CellName, []causal.Version) (SortKey, bool),
+) *order {
+	x := &order{index: stored}
+	for i := range k.Changed {
+		c := &k.Changed[i]
+		if !indexed(c.Name) {
 			continue
 		}
-		from, was := sortKeyOf(c.Name, o.Outline.Stored(c.Name))
-		to, is := sortKeyOf(c.Name, c.Versions)
+		from, was := keyOf(c.Name, k.Stored(c.Name))
+		to, is := keyOf(c.Name, c.Versions)
 		if was == is && from == to {
 			continue
 		}
@@ -192,9 +200,9 @@ func SortKeyAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	case o.Outline == nil:
 		return sortKeys(o, kind)[rank], true
 	case len(o.Outline.Changed) == 0 && kind == object.ZSet: // the index follows all cells
-		return index{o.Outline.Tree, kind}.keyAt(o.Outline.Rest() + rank)
+		return indexOf(o, kind).keyAt(o.Outline.Rest() + rank)
 	case len(o.Outline.Changed) == 0:
-		return index{o.Outline.Tree, kind}.storedAt(rank)
+		return indexOf(o, kind).storedAt(rank)
 	}
 	return orderOf(o, kind).at(rank)
 }

@@ -251,8 +251,8 @@ func copyStream(e *object.Edit, o *object.Object) {
 		for id, p := range PendingEntries(o, group, StreamID{}) {
 			e.Put(pendingName(group, id), p.encode())
 		}
-		for _, p := range ReleasedEntries(o, group) {
-			Release(e, group, p.ID, p.Deliveries)
+		for id, p := range ReleasedEntries(o, group) {
+			Release(e, group, id, p.Deliveries)
 		}
 	}
 	if m, used := IdempotenceOf(o); used {

@@ -2,6 +2,7 @@ package kind
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
@@ -110,6 +111,29 @@ func (a *acks) concurrentWith(now causal.Context) bool {
 	return slices.ContainsFunc(now, func(e causal.Entry) bool {
 		return e.Actor != a.actor && !a.context.Covers(causal.Dot(e))
 	})
+}
+
+// voidEntries yields the deliveries of a group that a concurrent acknowledgement has made void. Between a change of the
+// key's coordinator and the next acknowledgement, that scans the entries below the highest acknowledged one.
+func voidEntries(o *object.Object, group []byte) iter.Seq[*Pending] {
+	return func(yield func(*Pending) bool) {
+		all := acksOf(o, group)
+		if len(all) == 1 && !all[0].concurrentWith(o.Context) {
+			return
+		}
+		var highest StreamID
+		for i := range all {
+			for _, m := range all[i].marks {
+				highest = laterID(highest, m.id)
+			}
+		}
+		for name, c := range streamCells(o, withinGroup(pendingCells, group)) {
+			id, ok := idOf(name)
+			if highest.Before(id) || (ok && hasDelivery(c) && !isPending(all, id, c) && !yield(pendingOfCell(c))) {
+				return
+			}
+		}
+	}
 }
 
 // nextAcks returns the acks that supersede those of a group, and removes the pending cells that those make void. That

@@ -2,6 +2,9 @@ package kind
 
 import (
 	"fmt"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,10 +39,38 @@ func (w groupWorld) step() {
 	}
 	for _, r := range w.replicas {
 		w.checkPending(r)
+		checkIndexes(w.t, r.object)
 	}
 }
 
 func TestAcknowledgedEntriesStayAcknowledged(t *testing.T) { converging(t, 10, 60, newGroupWorld) }
+
+// checkIndexes compares what the indexes give with a scan of the pending entries.
+func checkIndexes(t *rapid.T, o *object.Object) {
+	if o == nil {
+		return
+	}
+	want, all := PendingCounts{Owned: map[string]int64{}}, maps.Collect(PendingEntries(o, theGroup, StreamID{}))
+	owners, owned := OwnersOf(o, theGroup), maps.Collect(ReleasedEntries(o, theGroup))
+	for _, p := range all {
+		if want.Total++; p.Released() {
+			want.Released++
+			continue
+		}
+		want.Owned[p.Consumer]++
+		maps.Insert(owned, owners.Entries([]byte(p.Consumer), StreamID{}))
+	}
+	if got := owners.Counts(); !reflect.DeepEqual(got, want) {
+		t.Fatalf("the counts are %v, want %v", got, want)
+	}
+	if idle := maps.Collect(ClaimOrder(o, theGroup)); !reflect.DeepEqual(owned, all) || !reflect.DeepEqual(idle, all) {
+		t.Fatalf("by owner %v and by idle time %v, want %v", owned, idle, all)
+	}
+	ids := slices.SortedFunc(maps.Keys(all), StreamID.Compare)
+	if first, last := PendingBounds(o, theGroup); len(ids) > 0 && (first != ids[0] || last != ids[len(ids)-1]) {
+		t.Fatalf("the bounds of %v are %v and %v", ids, first, last)
+	}
+}
 
 func pendingText(o *object.Object) string {
 	var all []string

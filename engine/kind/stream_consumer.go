@@ -54,15 +54,12 @@ func PutConsumer(e *object.Edit, group, name []byte, c Consumer) {
 	e.Put(consumerName(group, name), binary.AppendVarint(binary.AppendVarint(nil, c.Seen), c.Active))
 }
 
-// RemoveConsumer removes a consumer and its pending entries, and returns their number. It scans all of the group's
-// pending entries.
+// RemoveConsumer removes a consumer and its pending entries, and returns their number.
 func RemoveConsumer(e *object.Edit, o *object.Object, group, name []byte) (pending int64) {
 	e.Remove(consumerName(group, name))
 	var ids []StreamID
-	for id, p := range PendingEntries(o, group, StreamID{}) {
-		if p.OwnedBy(string(name)) {
-			ids = append(ids, id)
-		}
+	for id := range OwnersOf(o, group).Entries(name, StreamID{}) {
+		ids = append(ids, id)
 	}
 	if len(ids) > 0 {
 		RemovePending(e, group, ids...)

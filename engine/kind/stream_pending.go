@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -82,10 +83,13 @@ func deliveryMarks(id StreamID, v *causal.Version) (marks []ackMark) {
 	return marks
 }
 
+func hasDelivery(c *object.Cell) bool {
+	return slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return !isClaim(&v) })
+}
+
 // isPending reports whether a cell, which may be nil, has a delivery that none of a group's acks voids.
 func isPending(all []acks, id StreamID, c *object.Cell) bool {
-	return c != nil && slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return !isClaim(&v) }) &&
-		!slices.ContainsFunc(all, func(a acks) bool { return a.voids(id, c) })
+	return c != nil && hasDelivery(c) && !slices.ContainsFunc(all, func(a acks) bool { return a.voids(id, c) })
 }
 
 // PendingOf returns the pending entry with an ID in an object or edit, or nil.
@@ -110,6 +114,20 @@ func PendingEntries(o *object.Object, group []byte, from StreamID) iter.Seq2[Str
 			}
 		}
 	}
+}
+
+// PendingBounds returns the lowest and the highest ID of a group that has pending entries.
+func PendingBounds(o *object.Object, group []byte) (first, last StreamID) {
+	for first = range PendingEntries(o, group, StreamID{}) {
+		break
+	}
+	all, prefix := acksOf(o, group), string(withinGroup(pendingCells, group))
+	for c := range o.Back(object.CellName(prefix + string(MaxSortKey))) {
+		if id, ok := idOf(strings.TrimPrefix(string(c.Name), prefix)); ok && isPending(all, id, c) {
+			return first, id
+		}
+	}
+	return first, first
 }
 
 // PutPending changes the owner and counts of a pending entry, or forces an entry to be pending.

@@ -1,10 +1,8 @@
 package kind
 
 import (
-	"cmp"
 	"encoding/binary"
 	"math"
-	"slices"
 
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -22,9 +20,6 @@ func releasesName(group []byte) object.CellName {
 
 // Released reports whether the entry has no owner.
 func (p *Pending) Released() bool { return p.Delivered < 0 && p.Consumer == "" }
-
-// OwnedBy reports whether the entry is pending for a consumer.
-func (p *Pending) OwnedBy(consumer string) bool { return p.Consumer == consumer && !p.Released() }
 
 // DeliveredAt returns the Unix millisecond of the last delivery, 0 for a released entry.
 func (p *Pending) DeliveredAt() int64 {
@@ -52,33 +47,4 @@ func Release(e *object.Edit, group []byte, id StreamID, deliveries uint64) {
 	sequence++
 	e.Put(name, binary.AppendUvarint(nil, sequence))
 	PutPending(e, group, id, Pending{Delivered: -int64(sequence), Deliveries: deliveries})
-}
-
-// PendingEntry is a pending entry with its ID.
-type PendingEntry struct {
-	ID StreamID
-	*Pending
-}
-
-// ClaimOrder returns the pending entries of a group that pass a filter: first the released ones in the order of their
-// release, then the others by descending idle time. It scans all of the group's pending entries.
-func ClaimOrder(o *object.Object, group []byte, keep func(PendingEntry) bool) []PendingEntry {
-	var list []PendingEntry
-	for id, p := range PendingEntries(o, group, StreamID{}) {
-		if entry := (PendingEntry{id, p}); keep(entry) {
-			list = append(list, entry)
-		}
-	}
-	slices.SortStableFunc(list, func(a, b PendingEntry) int {
-		if a.Released() && b.Released() {
-			return cmp.Compare(b.Delivered, a.Delivered)
-		}
-		return cmp.Compare(a.Delivered, b.Delivered)
-	})
-	return list
-}
-
-// ReleasedEntries returns the entries of a group that have no owner, in the order of their release.
-func ReleasedEntries(o *object.Object, group []byte) []PendingEntry {
-	return ClaimOrder(o, group, func(p PendingEntry) bool { return p.Released() })
 }

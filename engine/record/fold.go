@@ -47,19 +47,18 @@ func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *o
 	case len(before.Versions) > 0:
 		to.Delete(string(after.Name))
 	}
-	if after.Name.Kind() != object.ZSet {
-		return
-	}
-	f.oldIndex = kind.AppendIndexName(f.oldIndex[:0], before.Name, before.Versions)
-	f.newIndex = kind.AppendIndexName(f.newIndex[:0], after.Name, after.Versions)
-	if bytes.Equal(f.oldIndex, f.newIndex) {
-		return
-	}
-	if len(f.oldIndex) > 0 {
-		to.Delete(mem.AsString(f.oldIndex))
-	}
-	if len(f.newIndex) > 0 {
-		to.Set(mem.AsString(f.newIndex), nil)
+	for i := range kind.Indexes(after.Name) {
+		f.oldIndex = kind.AppendIndexName(f.oldIndex[:0], before, i)
+		f.newIndex = kind.AppendIndexName(f.newIndex[:0], after, i)
+		if bytes.Equal(f.oldIndex, f.newIndex) {
+			continue
+		}
+		if len(f.oldIndex) > 0 {
+			to.Delete(mem.AsString(f.oldIndex))
+		}
+		if len(f.newIndex) > 0 {
+			to.Set(mem.AsString(f.newIndex), nil)
+		}
 	}
 }
 

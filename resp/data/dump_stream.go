@@ -92,8 +92,8 @@ func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
 		out.Pending = append(out.Pending,
 			rdb.Pending{ID: rdb.ID(id), Delivered: p.DeliveredAt(), Deliveries: p.Deliveries, Consumer: n})
 	}
-	for _, p := range kind.ReleasedEntries(o, out.Name) {
-		out.Nacked = append(out.Nacked, rdb.ID(p.ID))
+	for id := range kind.ReleasedEntries(o, out.Name) {
+		out.Nacked = append(out.Nacked, rdb.ID(id))
 	}
 	return out
 }

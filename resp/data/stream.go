@@ -60,7 +60,7 @@ func StreamSpecs() []command.Spec {
 			Arity: -3, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Tips: []string{"nondeterministic_output"},
 			Mode: reads, Run: xPending,
-			Complexity: "O(N) with the number of pending entries of the group, or of those that are looked at.",
+			Complexity: "O(N) with the number of consumers, or of the pending entries that are looked at.",
 			Summary:    "Returns a summary of what is pending in a consumer group, or pending entries.",
 		},
 		{
@@ -158,7 +158,7 @@ func xGroupSpec() command.Spec {
 				KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete},
 				Mode:     repeatable, Run: xGroupDelConsumer,
 				Usage:      "<key> <groupname> <consumer>",
-				Complexity: "O(N) with the number of entries pending in the group.",
+				Complexity: "O(N) with the number of the consumer's pending entries.",
 				Summary:    "Removes a consumer from a group, with its pending entries. Returns their number.",
 			}),
 			sub(command.Spec{
@@ -190,7 +190,7 @@ func xInfoSpec() command.Spec {
 	consumers := command.Spec{
 		Name: "consumers", Arity: 4, Tips: []string{"nondeterministic_output"}, Run: xInfoConsumers,
 		Usage:      "<key> <groupname>",
-		Complexity: "O(N) with the number of entries pending in the group.",
+		Complexity: "O(N) with the number of consumers.",
 		Summary:    "Returns the consumers of a group.",
 	}
 	return command.Spec{
@@ -201,11 +201,11 @@ func xInfoSpec() command.Spec {
 			sub(command.Spec{
 				Name: "groups", Arity: 3, Run: xInfoGroups, Usage: "<key>",
 				Summary:    "Returns the consumer groups of a stream.",
-				Complexity: "O(N) with the number of entries pending in the groups.",
+				Complexity: "O(N) with the number of groups and consumers.",
 			}),
 			sub(command.Spec{
 				Name: "stream", Arity: -3, Run: xInfoStream, Usage: "<key> [FULL [COUNT <count>]]",
-				Complexity: "O(1); O(N) with the number of entries shown and pending with FULL.",
+				Complexity: "O(1); O(N) with the number of entries and consumers shown with FULL.",
 				Summary:    "Returns information about a stream.",
 			}),
 			command.HelpSpec("5.0.0", "stream", command.CatStream),

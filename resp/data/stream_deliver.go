@@ -101,16 +101,13 @@ func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minI
 
 // deliverAgain delivers a consumer's pending entries after an ID. A deleted entry is null.
 func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.StreamID, limit int64) {
-	group, name := c.Args[2], string(c.Args[3])
+	group, name := c.Args[2], c.Args[3]
 	from, more := after.Next()
 	n, found := gather(c, func(add func()) {
 		if !more {
 			return
 		}
-		for id, p := range kind.PendingEntries(o, group, from) {
-			if !p.OwnedBy(name) {
-				continue
-			}
+		for id, p := range kind.OwnersOf(o, group).Entries(name, from) {
 			entry, ok := kind.EntryOf(o, id)
 			if ok {
 				writeEntry(c, &entry, add)

@@ -122,7 +122,7 @@ func groupPosition(c *command.Call, o *object.Object, g *kind.StreamGroup) {
 	infoMaybe(c, "lag", lag, known)
 }
 
-// XINFO GROUPS key. Its cost is linear in the pending entries.
+// XINFO GROUPS key
 func xInfoGroups(c *command.Call) {
 	o, ok := infoStream(c)
 	if !ok {
@@ -137,7 +137,7 @@ func xInfoGroups(c *command.Call) {
 			c.Reply.Map(6)
 			infoString(c, "name", name)
 			infoInt(c, "consumers", consumers)
-			infoInt(c, "pending", tallyPending(o, []byte(name), 0).total)
+			infoInt(c, "pending", kind.OwnersOf(o, []byte(name)).Counts().Total)
 			groupPosition(c, o, g)
 			add()
 		}
@@ -146,7 +146,7 @@ func xInfoGroups(c *command.Call) {
 	c.Reply.Raw(found)
 }
 
-// XINFO CONSUMERS key group. Its cost is linear in the group's pending entries.
+// XINFO CONSUMERS key group
 func xInfoConsumers(c *command.Call) {
 	o, ok := infoStream(c)
 	if !ok {
@@ -157,7 +157,7 @@ func xInfoConsumers(c *command.Call) {
 		noGroup(c, c.Args[2], group)
 		return
 	}
-	pending := tallyPending(o, group, 0).counts
+	pending := kind.OwnersOf(o, group).Counts().Owned
 	now := c.Access.Now()
 	n, found := gather(c, func(add func()) {
 		for name, consumer := range kind.Consumers(o, group) {
@@ -181,18 +181,18 @@ func xInfoConsumers(c *command.Call) {
 func fullGroups(c *command.Call, o *object.Object, limit int64) {
 	n, found := gather(c, func(add func()) {
 		for name, g := range kind.StreamGroups(o) {
-			t := tallyPending(o, []byte(name), limit)
-			c.Reply.Map(7 + int(min(t.released, 1)))
+			t := kind.OwnersOf(o, []byte(name)).Counts()
+			c.Reply.Map(7 + int(min(t.Released, 1)))
 			infoString(c, "name", name)
 			groupPosition(c, o, g)
-			infoInt(c, "pel-count", t.total)
-			if t.released > 0 { // clients of Redis 7 refuse fields that they do not know
-				infoInt(c, "nacked-count", t.released)
+			infoInt(c, "pel-count", t.Total)
+			if t.Released > 0 { // clients of Redis 7 refuse fields that they do not know
+				infoInt(c, "nacked-count", t.Released)
 			}
 			c.Reply.BulkString("pending")
 			fullPending(c, o, []byte(name), limit)
 			c.Reply.BulkString("consumers")
-			fullConsumers(c, o, []byte(name), t)
+			fullConsumers(c, o, []byte(name), t, limit)
 			add()
 		}
 	})
@@ -221,19 +221,24 @@ func fullPending(c *command.Call, o *object.Object, group []byte, limit int64) {
 }
 
 // fullConsumers writes the consumers of a group, each with its first pending entries.
-func fullConsumers(c *command.Call, o *object.Object, group []byte, t *pendingTally) {
+func fullConsumers(c *command.Call, o *object.Object, group []byte, t kind.PendingCounts, limit int64) {
+	owners := kind.OwnersOf(o, group)
 	n, found := gather(c, func(add func()) {
 		for name, consumer := range kind.Consumers(o, group) {
 			c.Reply.Map(5)
 			infoString(c, "name", name)
 			infoInt(c, "seen-time", consumer.Seen)
 			infoInt(c, "active-time", consumer.Active)
-			infoInt(c, "pel-count", t.counts[name])
+			infoInt(c, "pel-count", t.Owned[name])
 			c.Reply.BulkString("pending")
-			c.Reply.Array(len(t.few[name]))
-			for _, p := range t.few[name] {
+			left := min(t.Owned[name], limit)
+			c.Reply.Array(int(left))
+			for id, p := range owners.Entries([]byte(name), kind.StreamID{}) {
+				if left--; left < 0 {
+					break
+				}
 				c.Reply.Array(3)
-				c.Reply.BulkString(p.ID.String())
+				c.Reply.BulkString(id.String())
 				c.Reply.Int(p.Delivered)
 				c.Reply.Int(int64(p.Deliveries))
 			}

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -52,8 +53,7 @@ func groupOf(
 	return o, g, true
 }
 
-// XPENDING key group [[IDLE milliseconds] start end count [consumer]]. The summary's cost is linear in the group's
-// pending entries.
+// XPENDING key group [[IDLE milliseconds] start end count [consumer]].
 func xPending(c *command.Call) {
 	if len(c.Args) == 3 {
 		if o, _, ok := groupOf(c, read); ok {
@@ -93,74 +93,47 @@ func xPending(c *command.Call) {
 	if !ok {
 		return
 	}
-	var consumer *string
+	entries := kind.PendingEntries(o, c.Args[2], start)
 	if at+3 < len(c.Args) {
-		name := string(c.Args[at+3])
-		consumer = &name
+		entries = kind.OwnersOf(o, c.Args[2]).Entries(c.Args[at+3], start)
 	}
-	pendingRange(c, o, start, end, max(0, limit), idle, consumer)
-}
-
-// pendingTally summarizes a group's pending entries, from one scan.
-type pendingTally struct {
-	total       int64
-	released    int64 // of them, those without an owner
-	first, last kind.StreamID
-	counts      map[string]int64               // by consumer
-	few         map[string][]kind.PendingEntry // the first ones of each consumer, as many as were asked for
-}
-
-func tallyPending(o *object.Object, group []byte, few int64) *pendingTally {
-	t := &pendingTally{counts: map[string]int64{}, few: map[string][]kind.PendingEntry{}}
-	for id, p := range kind.PendingEntries(o, group, kind.StreamID{}) {
-		t.total++
-		if t.total == 1 {
-			t.first = id
-		}
-		t.last = id
-		if p.Released() {
-			t.released++
-			continue
-		}
-		t.counts[p.Consumer]++
-		if t.counts[p.Consumer] <= few {
-			t.few[p.Consumer] = append(t.few[p.Consumer], kind.PendingEntry{ID: id, Pending: p})
-		}
-	}
-	return t
+	pendingRange(c, entries, end, max(0, limit), idle)
 }
 
 // pendingSummary replies with the number of pending entries, the first and the last ID, and the number for each
 // consumer.
 func pendingSummary(c *command.Call, o *object.Object) {
-	t := tallyPending(o, c.Args[2], 0)
+	t := kind.OwnersOf(o, c.Args[2]).Counts()
 	c.Reply.Array(4)
-	c.Reply.Int(t.total)
-	if t.total == 0 {
+	c.Reply.Int(t.Total)
+	if t.Total == 0 {
 		c.Reply.Null()
 		c.Reply.Null()
 		c.Reply.NullArray()
 		return
 	}
-	c.Reply.BulkString(t.first.String())
-	c.Reply.BulkString(t.last.String())
-	c.Reply.Array(len(t.counts))
-	for _, name := range slices.Sorted(maps.Keys(t.counts)) {
+	first, last := kind.PendingBounds(o, c.Args[2])
+	c.Reply.BulkString(first.String())
+	c.Reply.BulkString(last.String())
+	c.Reply.Array(len(t.Owned))
+	for _, name := range slices.Sorted(maps.Keys(t.Owned)) {
 		c.Reply.Array(2)
 		c.Reply.BulkString(name)
-		c.Reply.BulkString(strconv.FormatInt(t.counts[name], 10))
+		c.Reply.BulkString(strconv.FormatInt(t.Owned[name], 10))
 	}
 }
 
+type pendingEntries = iter.Seq2[kind.StreamID, *kind.Pending]
+
 // pendingRange replies with pending entries: ID, consumer, milliseconds since the last delivery, number of deliveries.
-func pendingRange(c *command.Call, o *object.Object, start, end kind.StreamID, limit, idle int64, consumer *string) {
+func pendingRange(c *command.Call, entries pendingEntries, end kind.StreamID, limit, idle int64) {
 	n, found := gather(c, func(add func()) {
-		for id, p := range kind.PendingEntries(o, c.Args[2], start) {
+		for id, p := range entries {
 			if limit == 0 || end.Before(id) {
 				return
 			}
 			since := max(0, c.Access.Now()-p.Delivered)
-			if (consumer != nil && !p.OwnedBy(*consumer)) || (since < idle && !p.Released()) {
+			if since < idle && !p.Released() {
 				continue
 			}
 			if p.Released() {

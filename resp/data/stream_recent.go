@@ -51,7 +51,7 @@ func Redis8StreamSpecs() []command.Spec {
 		Name: "kindred.xreadclaim", Arity: 8, Flags: command.WriteFlag,
 		KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 		Mode:     changes, Run: xReadGroupOne, Notify: noteConsumer,
-		Complexity: "O(N*log(N)) with the number of entries pending in the group",
+		Complexity: "O(N) with the number of entries",
 		Summary: "Used internally by XREADGROUP with CLAIM: delivers idle and new entries of one stream to a " +
 			"consumer.",
 	}

@@ -114,16 +114,19 @@ func claimPollInterval(minIdle int64) time.Duration {
 // minIdle milliseconds. It returns how many. Entries that are no longer in the stream are left as they are.
 func reclaim(c *command.Call, o *object.Object, minIdle, limit int64, add func()) (claimed int64) {
 	group, now := c.Args[2], c.Access.Now()
-	idle := func(p kind.PendingEntry) int64 { return max(0, now-p.DeliveredAt()) }
-	for _, p := range kind.ClaimOrder(o, group, func(p kind.PendingEntry) bool { return idle(p) >= minIdle }) {
-		entry, ok := kind.EntryOf(o, p.ID)
+	for id, p := range kind.ClaimOrder(o, group) {
+		idle := max(0, now-p.DeliveredAt())
+		if idle < minIdle {
+			break
+		}
+		entry, ok := kind.EntryOf(o, id)
 		if !ok {
 			continue
 		}
-		writeEntryWith(c, &entry, add, idle(p), int64(p.Deliveries))
+		writeEntryWith(c, &entry, add, idle, int64(p.Deliveries))
 		p.Consumer, p.Delivered = string(c.Args[3]), now
 		p.CountDelivery()
-		kind.PutPending(c.Access.Edit(c.Key(1)), group, p.ID, *p.Pending)
+		kind.PutPending(c.Access.Edit(c.Key(1)), group, id, *p)
 		claimed++
 		if claimed == limit {
 			break
