@@ -54,6 +54,35 @@ func TestRenameAndDuplicateKeepTheObject(t *testing.T) {
 	})
 }
 
+// Whatever a function does to keys after it has moved their trees, each tree ends with one owner or is dropped.
+func TestMovesLeaveNoTree(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := openTwin(t, twinOptions(t, disktest.New(), 0))
+		defer closeTwin(t, s)
+		w := &twin{t: t}
+		for range 4 {
+			var steps []func(*Access)
+			for range rapid.IntRange(1, 6).Draw(t, "commands") {
+				keys := rapid.Permutation(twinKeys[:]).Draw(t, "keys")
+				steps = append(steps, rapid.SampledFrom([]func(*Access){
+					mixed(t, keys[0]),
+					func(access *Access) { access.Rename(keys[0], keys[1]) },
+					func(access *Access) { access.Duplicate(keys[0], keys[1]) },
+					func(access *Access) { access.Remove(keys[:1]) },
+				}).Draw(t, "command"))
+			}
+			w.doAt(s, func(access *Access) {
+				for _, step := range steps {
+					access.NextCommand()
+					step(access)
+				}
+			})
+			checkTrees(t, s)
+			checkExpiryIndex(t, s)
+		}
+	})
+}
+
 // Any other store does nothing, and leaves the rename to the caller.
 func TestOnlyAStandaloneStoreRenames(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))

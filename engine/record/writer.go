@@ -66,6 +66,23 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 	return w.put(old, flat, &h)
 }
 
+// HandOver gives one key's tree to another, whose own is dropped. Both keys must then be Put. It reports false and does
+// nothing if o, the object that moves, has a tree that is not the stored one.
+func (w *Writer) HandOver(from, to *Stored, o *object.Object) bool {
+	id, slot := from.Header.Tree, storage.SlotOf(to.Key.Group)
+	if o.Outline != nil && CellsOf(o).id != id {
+		return false
+	}
+	if to.Header.Tree != 0 {
+		w.batch.DropTree(slot, to.Header.Tree)
+	}
+	if id != 0 {
+		w.batch.MoveTree(storage.SlotOf(from.Key.Group), slot, id)
+	}
+	to.Header.Tree, from.Header.Tree, to.Tree, from.Tree = id, 0, from.Tree, to.Tree
+	return true
+}
+
 // PutDry is the part of Put that changes the cells of an existing tree and the expiry index. It is for ReadPages only.
 func (w *Writer) PutDry(old *Stored, o *object.Object, keepAfter int64) {
 	if o.Outline != nil {

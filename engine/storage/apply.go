@@ -81,6 +81,12 @@ func (db *DB) apply(ops []byte, spans []span, sequence uint64) error {
 			if ok = t != nil; ok {
 				d.applyLifecycle(op, t)
 			}
+		case opMove:
+			t, to := d.treeToChange(&r), object.Slot(r.Uint16())
+			if ok = t != nil && to < object.Slots; ok {
+				d.closeTree(t)
+				d.addTree(to, t)
+			}
 		case opRepair:
 			ok = d.applyRepair(object.Slot(r.Uint16()), r.Bytes(), sequence)
 		case opMeta:
@@ -192,11 +198,11 @@ func applyEntries(to Entries, entries []byte) bool {
 }
 
 func (d *dataset) applyLifecycle(op byte, t *tree) {
-	orphans := d.partition(t.slot).orphans
+	orphans := d.partition(t.slot()).orphans
 	delete(orphans, t.id)
 	switch op {
 	case opCreate:
-		orphans[t.id] = t.slot
+		orphans[t.id] = t.slot()
 		t.stored = d.db.log == nil // during recovery, an unfinished checkpoint may have written it
 	case opDrop:
 		t.Drop()

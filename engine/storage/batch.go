@@ -22,6 +22,7 @@ const (
 	opRepair             // slot (2), summary to add
 	opMeta               // opSet and opDelete of metadata, as one field
 	opClear
+	opMove // slot (2), tree (8), new slot (2)
 )
 
 // Batch is a list of changes that are committed atomically, in the encoding of the log. It is not safe for concurrent
@@ -115,6 +116,12 @@ func (b *Batch) AdoptTree(slot object.Slot, id TreeID) { b.treeOp(opAdopt, slot,
 
 // DropTree deletes a tree, in constant time.
 func (b *Batch) DropTree(slot object.Slot, id TreeID) { b.treeOp(opDrop, slot, id) }
+
+// MoveTree gives an adopted tree to another slot, in constant time.
+func (b *Batch) MoveTree(from, to object.Slot, id TreeID) {
+	b.treeOp(opMove, from, id)
+	b.ops, b.latches = binary.BigEndian.AppendUint16(b.ops, uint16(to)), b.latches|b.db.latchOf(to)
+}
 
 // EditTree selects the tree for the calls of Set and Delete that directly follow.
 func (b *Batch) EditTree(slot object.Slot, id TreeID) {

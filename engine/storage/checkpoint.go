@@ -170,8 +170,7 @@ func (c *checkpoint) writeTrees() error {
 }
 
 func (c *checkpoint) writeTree(t *tree) {
-	p := c.partition(t.slot)
-	p.Lock()
+	p := c.lockTree(t)
 	t.dirty = false
 	var version *btree.Checkpoint
 	deletes := t.dropped && t.stored
@@ -179,7 +178,7 @@ func (c *checkpoint) writeTree(t *tree) {
 	case deletes && t.Pinned():
 		deletes = false
 		c.touchTree(t)
-		c.manifest.dropped = append(c.manifest.dropped, treeRef{t.slot, t.id})
+		c.manifest.dropped = append(c.manifest.dropped, treeRef{t.slot(), t.id})
 	case !t.dropped && t.Dirty():
 		version, t.stored = t.Checkpoint(), true
 	}
@@ -263,8 +262,7 @@ func (c *checkpoint) commit() error {
 
 func (c *checkpoint) releaseTrees(saved bool) {
 	for _, t := range c.takenTrees {
-		p := c.partition(t.slot)
-		p.Lock()
+		p := c.lockTree(t.tree)
 		t.EndCheckpoint(t.version, saved)
 		p.Unlock()
 	}

@@ -51,7 +51,7 @@ type partition struct {
 
 	// The work of the next checkpoint.
 	dirtyGroups []Group
-	dirtyTrees  []*tree
+	dirtyTrees  []*tree // some may have moved to another partition
 }
 
 // tree is an open tree.
@@ -59,11 +59,13 @@ type tree struct {
 	*btree.File
 	id       TreeID
 	position *list.Element // in partition.clock
-	slot     object.Slot
-	dirty    bool // it is in dirtyTrees
-	stored   bool // it may have rows
+	home     atomic.Uint32 // its slot; changes under the latches of both
+	dirty    bool          // it is in dirtyTrees
+	stored   bool          // it may have rows
 	dropped  bool
 }
+
+func (t *tree) slot() object.Slot { return object.Slot(t.home.Load()) }
 
 // treeBytes is the memory of an open tree without its pages.
 const treeBytes = 400
@@ -130,30 +132,47 @@ func (db *DB) lock(s latchSet) *dataset {
 	}
 }
 
+// lockTree takes the latch of a tree, which may move meanwhile.
+func (d *dataset) lockTree(t *tree) *partition {
+	for {
+		p := d.partition(t.slot())
+		p.Lock()
+		if p == d.partition(t.slot()) {
+			return p
+		}
+		p.Unlock()
+	}
+}
+
 // The methods below need the latch of their slot.
 
 // tree returns a tree, opening it if necessary.
 func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
-	p := d.partition(slot)
-	t := p.trees[id]
+	t := d.partition(slot).trees[id]
 	if t == nil {
-		t = &tree{File: d.pool.Open(uint64(id)), id: id, slot: slot, stored: true}
-		p.trees[id], t.position = t, p.clock.PushBack(t)
-		d.pool.Resident.Add(treeBytes)
+		t = &tree{File: d.pool.Open(uint64(id)), id: id, stored: true}
+		d.addTree(slot, t)
 	}
 	return t
+}
+
+func (d *dataset) addTree(slot object.Slot, t *tree) {
+	p := d.partition(slot)
+	t.home.Store(uint32(slot))
+	p.trees[t.id], t.position = t, p.clock.PushBack(t)
+	d.pool.Resident.Add(treeBytes)
 }
 
 // touchTree has the next checkpoint save or delete a tree.
 func (d *dataset) touchTree(t *tree) {
 	if !t.dirty && d.db.disk != nil {
-		p := d.partition(t.slot)
+		p := d.partition(t.slot())
 		t.dirty, p.dirtyTrees = true, append(p.dirtyTrees, t)
 	}
 }
 
 func (d *dataset) closeTree(t *tree) {
-	p := d.partition(t.slot)
+	p := d.partition(t.slot())
 	delete(p.trees, t.id)
 	p.clock.Remove(t.position)
 	d.pool.Resident.Add(-treeBytes)

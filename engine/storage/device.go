@@ -20,8 +20,11 @@ func (db *DB) MayMiss(key *Key, writes bool, ahead *ReadAhead) bool {
 	slot := SlotOf(key.Group)
 	d := db.lock(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
+	if db.applying.Covers(key) { // its tree may be gone already
+		return true
+	}
 	value, known := d.resident(d.partition(slot), key)
-	if !known && !db.applying.Covers(key) {
+	if !known {
 		value, known = ahead.get(d, key)
 		d.admitRecord(d.partition(slot), key, value)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -135,8 +136,28 @@ func (m *model) commit() {
 	}
 	if m.rng.IntN(3) == 0 {
 		m.change(&b, fmt.Sprint("tree", m.rng.IntN(5)), true)
+	} else if m.rng.IntN(10) == 0 {
+		m.swap(&b, fmt.Sprint("tree", m.rng.IntN(2)), fmt.Sprint("tree", 2+m.rng.IntN(3)))
 	}
 	must(m.t, b.Commit())
+}
+
+// swap exchanges the records and trees of two keys.
+func (m *model) swap(b *Batch, names ...string) {
+	before := []map[string]string{maps.Clone(m.want[names[0]]), maps.Clone(m.want[names[1]])}
+	for i, name := range names {
+		key, old, value := Objects.Key(object.Key{Name: name}), before[i][""], before[1-i][""]
+		if id := TreeOf([]byte(value)); id != 0 {
+			b.MoveTree(object.SlotOf([]byte(names[1-i])), key.Slot(), id)
+		}
+		b.Put(&key, []byte(value), FlagsOf([]byte(old)), hashOf(name, "", old)^hashOf(name, "", value))
+		for entry := range before[i] {
+			m.set(name, entry, "")
+		}
+		for entry, value := range before[1-i] {
+			m.set(name, entry, value)
+		}
+	}
 }
 
 func (m *model) change(b *Batch, name string, withTree bool) {
@@ -388,7 +409,8 @@ func FuzzApply(f *testing.F) {
 	b.EditTree(1, 2)
 	b.Set("a", []byte("b"))
 	b.Delete("a")
-	b.DropTree(1, 2)
+	b.MoveTree(1, 3, 2)
+	b.DropTree(3, 2)
 	b.RepairSummary(1, &Summary{})
 	f.Add(b.ops)
 	f.Add((&manifest{position: 9, orphans: []treeRef{{1, 2}}}).encode())

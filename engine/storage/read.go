@@ -124,7 +124,7 @@ func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte]) (r Record) {
 	d := db.lock(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
 	value := d.partition(slot).table.Get(key)
-	if TreeOf(value) != 0 {
+	if TreeOf(value) != 0 && !db.applying.Covers(key) {
 		r = Record{Value: detach(value, arena), Tree: d.tree(slot, TreeOf(value)).Pin()}
 	}
 	return r

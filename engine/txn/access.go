@@ -50,12 +50,11 @@ type state struct {
 	steps   int         // see pace
 	scanned int         // cells of large collections
 
-	standalone   bool // the store was standalone at the start
-	multiCommand bool // see NextCommand
-	replays      bool // see Replay
-	edited       bool // a key has an edit
-	slow         bool // see RunOptimistically
-	anySpace     bool // see UseReservedSpace
+	standalone bool // the store was standalone at the start
+	replays    bool // see Replay
+	edited     bool // a key has an edit
+	slow       bool // see RunOptimistically
+	anySpace   bool // see UseReservedSpace
 }
 
 // ReadOnly reports whether the task is read-only. Strings above 4 KiB that it reads stay valid after it ends.
@@ -125,10 +124,10 @@ func (access *Access) WithContext(key object.Key, o *object.Object) *object.Obje
 	return &current
 }
 
-// Before is Raw without the edits and removals of the task.
+// Before is Raw without the changes that Changed reports.
 func (access *Access) Before(key object.Key) *object.Object {
 	e := access.entry(key)
-	if e.origin == removed {
+	if e.replacedByCommand() {
 		return e.Object
 	}
 	return e.current
@@ -213,7 +212,6 @@ func (access *Access) AdvanceDot(key object.Key) {
 // commands. A key that they left expired starts empty, as in Edit. It invalidates earlier results of Object, Raw and
 // Edit.
 func (access *Access) NextCommand() {
-	access.multiCommand = true
 	access.pace()
 	access.forgetUnscoped()
 	if access.edited {
@@ -247,10 +245,10 @@ func (access *Access) WasAbsent(key object.Key) bool {
 	return e != nil && e.Object == nil && e.origin == notReplaced
 }
 
-// Changed reports whether the task has edited or removed a key.
+// Changed reports whether the task has edited, replaced or removed a key.
 func (access *Access) Changed(key object.Key) bool {
 	e := access.known(key, access.spaceOf(key))
-	return e != nil && (e.edit != nil || e.origin == removed)
+	return e != nil && (e.edit != nil || e.replacedByCommand())
 }
 
 // Observe advances the store's clock past a context supplied by a client, so that the task's later writes are newer. It

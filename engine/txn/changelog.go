@@ -26,7 +26,7 @@ func (access *Access) describeWrites() *changelog.Record {
 			Key: e.Key.Key, Before: record.Digest(e.Object), After: changelog.VersionOf(after),
 			Large: changelog.IsLarge(after), Source: e.copySource(),
 		}
-		if e.edit != nil && e.origin == merged {
+		if e.edit != nil && (e.origin == merged || e.origin == assigned) {
 			c.Before = record.Digest(e.current)
 		}
 		switch {
@@ -88,16 +88,13 @@ type copied struct {
 // Copied notes for the change log that the function has just made to a copy of o, which Object returned for from. The
 // note is omitted unless o is a stored version: not edited by the function, and hiding no expired field.
 func (access *Access) Copied(from, to object.Key, o *object.Object) {
-	if !changelog.IsLarge(o) || access.Changed(from) {
-		return
-	}
 	if raw := access.Raw(from); raw != nil && kind.WithoutExpiredFields(raw, access.ExpiryTime()) == raw {
 		access.noteCopy(from, to, o)
 	}
 }
 
 func (access *Access) noteCopy(from, to object.Key, o *object.Object) {
-	if changelog.IsLarge(o) {
+	if changelog.IsLarge(o) && !access.Changed(from) {
 		e := access.entry(to)
 		e.source = &copied{changelog.Source{Key: from, Digest: o.Context.Digest()}, e.touches()}
 	}

@@ -31,11 +31,17 @@ type replacement uint8
 
 const (
 	notReplaced replacement = iota
-	merged                  // by data from another store or another key, or forgotten
+	merged                  // by data from another store, or forgotten
+	assigned                // by the object of another key, or a new tree
 	renamed                 // forgotten, because another key took it over
 	removed                 // deleted by a client, without a tombstone
 	reindexed               // unchanged, but for its place in the expiry index
 )
+
+// replacedByCommand reports whether a command, rather than replication, has replaced the object.
+func (e *entry) replacedByCommand() bool {
+	return e.origin == assigned || e.origin == renamed || e.origin == removed
+}
 
 func (e *entry) isHint() bool { return storage.SpaceOf(e.Key.Group) == storage.Hints }
 
@@ -137,7 +143,7 @@ func (access *Access) write(e *entry) {
 // replace gives a key another object, which is nil or empty for none.
 func (access *Access) replace(e *entry, o *object.Object, why replacement) {
 	access.write(e)
-	e.current, e.origin = o.OrNone(), why
+	e.current, e.origin, e.delta, e.source = o.OrNone(), why, nil, nil
 }
 
 // forgetUnscoped forgets the keys outside a transaction's scope that were only read. They are not isolated anyway, so a

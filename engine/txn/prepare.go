@@ -127,11 +127,12 @@ func (access *Access) encode(e *entry) {
 	}
 
 	c, o, backlog := &e.change, e.result, base.KeepsBacklog.Load()
-	c.Key, c.Delta = e.Key.Key, e.delta
+	c.Key = e.Key.Key
 	switch {
 	case !e.reported():
 		return
 	case e.edit == nil || e.isHint():
+		c.Delta = e.delta
 	case access.standalone && !backlog:
 		c.Standalone = true
 		return
@@ -153,7 +154,8 @@ const wholeOverhead = 32
 
 // reported reports whether the entry's task gets a Change.
 func (e *entry) reported() bool {
-	return e.edit != nil || e.origin == renamed || (e.origin == merged && !e.isHint() && !e.part.Unreported)
+	return e.edit != nil || e.origin == renamed || e.origin == assigned ||
+		(e.origin == merged && !e.isHint() && !e.part.Unreported)
 }
 
 // ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.

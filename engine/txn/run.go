@@ -107,8 +107,7 @@ func (r *Runner) Run(fn Func, opts Options) (err error) {
 		}
 	}()
 	access.state = state{}
-	access.opts, access.standalone, access.multiCommand = opts, access.base.Standalone(), opts.Transaction
-	access.standalone = access.standalone && !opts.Propose
+	access.opts, access.standalone = opts, access.base.Standalone() && !opts.Propose
 	fn.Run(access)
 	if len(access.writes) > 0 && access.failed == nil {
 		r.prepare()

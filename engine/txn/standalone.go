@@ -12,40 +12,43 @@ import (
 // tombstone, and an object can move to another key with its context, because it will never be merged with that key's
 // history.
 
-// Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks, and in
-// functions with several commands, where the next command might change an object that one has moved.
+// Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks.
 func (access *Access) Standalone() bool {
 	if declined := access.declineInPlace(); declined {
 		return false
 	}
-	return access.standalone && !access.opts.ReadOnly && !access.opts.AnyFallback && !access.multiCommand
+	return access.standalone && !access.opts.ReadOnly && !access.opts.AnyFallback
 }
 
-// Rename moves an object to another key of its slot, replacing what was there, and forgets the source. A tree stays in
-// place, so it takes constant time. It reports false and does nothing if the store is not standalone or the task has
-// already changed something.
+// Rename moves an object with its tree to another key in constant time, and forgets the source. It reports false and
+// does nothing unless both keys are replaceable.
 func (access *Access) Rename(from, to object.Key) bool {
 	o := access.movable(from, to)
 	if o == nil {
 		return false
 	}
-	access.assign(to, o)
 	source := access.entry(from)
-	access.replace(source, nil, renamed)
-	source.Header.Tree = 0 // so that it is not dropped
+	if moved := access.writer.HandOver(&source.Stored, &access.entry(to).Stored, o); !moved {
+		return false
+	}
+	access.assign(to, o)
 	access.noteCopy(from, to, o)
+	access.replace(source, nil, renamed)
 	return true
+}
+
+// replaceable reports whether the store is standalone, and the function may change a key but has not edited it.
+func (access *Access) replaceable(key object.Key) bool {
+	return access.Standalone() && access.opts.Scope.PartOf(key).Changes != nil && access.entry(key).edit == nil &&
+		access.failed == nil
 }
 
 // movable returns the object of from if it can move to another key as it is, and otherwise nil.
 func (access *Access) movable(from, to object.Key) *object.Object {
-	if !access.Standalone() || len(access.writes) > 0 || from == to || from.Slot() != to.Slot() {
+	if from == to || !access.replaceable(from) || !access.replaceable(to) {
 		return nil
 	}
-	if o := access.Raw(from); access.failed == nil && o.Text() == nil {
-		return o
-	}
-	return nil
+	return access.Raw(from)
 }
 
 // assign gives a key an object and its tree. A store that joins later and receives only this change detects that it
@@ -53,9 +56,9 @@ func (access *Access) movable(from, to object.Key) *object.Object {
 func (access *Access) assign(to object.Key, o *object.Object) {
 	dot, e := access.newDot(o), access.entry(to)
 	given := &object.Object{Context: o.Context.With(dot), Cells: o.Cells, Outline: o.Outline, Birth: dot.Birth}
-	access.replace(e, given, merged)
+	access.replace(e, given, assigned)
 	access.UseReservedSpace()
-	if o.Outline != nil {
+	if o.HasTree() {
 		e.delta = object.AppendDelta(nil, &object.Delta{Base: o.Context, Dot: dot})
 	}
 }
@@ -75,9 +78,9 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 }
 
 // BulkLoad replaces a key with a large collection, without holding its cells in memory. The cell names must be
-// distinct. It reports false and does nothing if the store is not standalone.
+// distinct. It reports false and does nothing unless the key is replaceable.
 func (access *Access) BulkLoad(key object.Key, cells iter.Seq2[object.CellName, []byte]) bool {
-	if !access.Standalone() || len(access.writes) > 0 {
+	if !access.replaceable(key) {
 		return false
 	}
 	dot := access.newDot(nil)
@@ -103,4 +106,5 @@ func (access *Access) build(key object.Key, context causal.Context, fill func(*r
 		return
 	}
 	access.assign(key, o)
+	access.meter.bytes += o.Size()
 }

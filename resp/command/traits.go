@@ -24,9 +24,9 @@ func (s *Spec) ChangesNothing() bool {
 	return s.Flags&WriteFlag == 0 && (!s.IsScript || s.Flags&ReadOnly != 0)
 }
 
-// NeedsTransaction reports whether a command's MayWait must run in a transaction to be atomic. MOVE starts its own.
+// NeedsTransaction reports whether a command's MayWait must run in a transaction to be atomic.
 func (s *Spec) NeedsTransaction() bool {
-	return s.IsScript || (s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.WaitsLong && s.fullName != "move")
+	return s.IsScript || (s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.WaitsLong)
 }
 
 // ChangesDatabases reports whether a command is FLUSHDB, FLUSHALL or SWAPDB.

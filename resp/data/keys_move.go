@@ -2,7 +2,6 @@ package data
 
 import (
 	"math"
-	"strconv"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -311,23 +310,6 @@ func renameNoted(c *command.Call, from, to object.Key) (moved bool) {
 	return moved
 }
 
-// moveStandalone is the fast path of MOVE on a standalone node. It reports false if a transaction is needed.
-func moveStandalone(r *command.Request, db uint8) (done bool) {
-	primaries, fallbacks := r.Handler.Cluster.Preference(object.SlotOf(r.Args[1]))
-	if len(primaries)+len(fallbacks) != 1 {
-		return false
-	}
-	c := r.Command([]byte("kindred.move"), r.Args[1], strconv.AppendInt(nil, int64(r.Databases.Stored(db)), 10))
-	if !r.ExecuteAll([]*cluster.Command{c}) {
-		return true
-	}
-	if string(c.Reply) == ":-1\r\n" {
-		return false
-	}
-	r.Reply.Raw(c.Reply)
-	return true
-}
-
 // MOVE key db
 func move(r *command.Request) {
 	if r.OnClusterPort() {
@@ -340,12 +322,6 @@ func move(r *command.Request) {
 	}
 	if db == r.Session.DB {
 		r.Fail(ErrSameObject)
-		return
-	}
-	if r.Txn == nil {
-		if !moveStandalone(r, db) {
-			transaction.RunAndReply(r)
-		}
 		return
 	}
 	if beginTransfer(r, db, r.Args[1], true, true) == copied {

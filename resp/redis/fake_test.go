@@ -65,6 +65,7 @@ type fakeCluster struct {
 	monitor   *feed.Monitor
 	deaf      bool // changes at other nodes are not reported
 	running   sync.WaitGroup
+	stopped   atomic.Bool // the store has found a transaction expensive
 
 	mu      sync.Mutex // guards the fields below
 	told    []pubsub.Event
@@ -121,6 +122,9 @@ func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) boo
 	txn.Func = funcOf(func(access *engine.Access) {
 		s.Func.Run(access)
 		s.Err = access.Refused()
+		if access.Stopped() {
+			c.stopped.Store(true)
+		}
 	})
 	for _, key := range s.Keys {
 		txn.Tasks = append(txn.Tasks, &engine.Task{Slot: key.Slot(), Origin: s.By})

@@ -54,7 +54,8 @@ func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
 			d := &differential{t: t, redis: startRedis(t), node: n, session: n.session()}
 			d.generator, d.name = newGenerator(seed, nil), fmt.Sprintf("seed %d, RESP%s", seed, proto)
 			d.compare(batchOf("hello " + proto))
-			for range rounds {
+			for round := range rounds {
+				n.cluster.store.SetStandalone(round < rounds/2)
 				d.batch = 1 + d.generator.rng.IntN(8)
 				d.compareScript(proto, slices.DeleteFunc(d.draw(), func(args [][]byte) bool {
 					spec := n.Table().Find(args)

@@ -86,7 +86,8 @@ func TestTransactionsBehaveLikeRedis(t *testing.T) {
 				name: fmt.Sprintf("seed %d, RESP%s", seed, proto),
 			}
 			d.compare([][][]byte{{[]byte("hello"), []byte(proto)}})
-			for range rounds {
+			for round := range rounds {
+				n.cluster.store.SetStandalone(round < rounds/2)
 				d.batch = 1 + d.generator.rng.IntN(8)
 				d.compareTransaction(d.draw())
 			}

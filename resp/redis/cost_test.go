@@ -1,0 +1,63 @@
+package redis
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// repeated returns a command with a format repeated for the numbers from 1 to n.
+func repeated(command, format string, n int) string {
+	var b strings.Builder
+	b.WriteString(command)
+	for i := range n {
+		fmt.Fprintf(&b, " "+format, i+1)
+	}
+	return b.String()
+}
+
+// Commands that need little of a large key must not read or write all of it. The store stops a transaction that does.
+func TestCheapCommandsOnLargeKeys(t *testing.T) {
+	const size = 17_000
+	n := newKeyspace(t)
+	n.cluster.store.SetStandalone(true)
+	s := n.session()
+	n.run(s, repeated("zadd z", "%[1]d m%05[1]d", size), repeated("sadd s", "m%05d", size),
+		repeated("rpush l", "m%05d", size), "zadd few 1 m00007 2 other", "setbit bits 50000 1", "setbit bits 20000000 1")
+	for i := range size {
+		n.run(s, fmt.Sprint("xadd x ", i+1, " f v"))
+	}
+	n.run(s, "xgroup create x g 0", "xreadgroup group g many count 16999 streams x >",
+		"xreadgroup group g one streams x >", "xack x g 1")
+
+	run := func(lines string) (reply string, stopped bool) {
+		n.cluster.stopped.Store(false)
+		replies := n.replies(t, s, batchOf(strings.Split("multi;exists elsewhere;"+lines+";exec", ";")...))
+		return fmt.Sprint(replies[len(replies)-1].([]any)[1:]), n.cluster.stopped.Load()
+	}
+	if _, stopped := run("sintercard 2 s s"); !stopped {
+		t.Fatal("a scan of a whole key goes unnoticed")
+	}
+	for _, c := range []struct{ lines, want string }{
+		{"zinterstore out 2 z few", "[1]"},
+		{"zinterstore out 2 s few", "[1]"},
+		{"zdiffstore out 2 few z", "[1]"},
+		{"sort z by nosort limit 9000 2", "[[m09001 m09002]]"},
+		{"sort l by nosort limit 1 2 desc", "[[m16999 m16998]]"},
+		{"zlexcount z - +;zrevrangebylex z + - limit 0 1", "[17000 [m17000]]"},
+		{"bitpos bits 1;bitpos bits 1 19950001 -1 bit;bitpos bits 1 0 49999 bit", "[50000 20000000 -1]"},
+		{"object encoding bits;delex bits ifeq x", "[raw 0]"},
+		{"xack x g 2;xpending x g", "[1 [16998 3-0 17000-0 [[many 16997] [one 1]]]]"},
+		{"xinfo groups x", "[[[name g consumers 2 pending 16998 last-delivered-id 17000-0 entries-read 17000 lag 0]]]"},
+		{"xreadgroup group g one streams x 0", "[[[x [[17000-0 [f v]]]]]]"},
+		{"xreadgroup group g one claim 9999999 streams x >", "[{}]"}, // a null array
+		{"xgroup delconsumer x g one", "[1]"},
+		{"rename z a;rename s z;rename a s;zadd s 0 new;zcard s;scard z", "[OK OK OK 1 17001 17000]"},
+		{"del x;rename bits x;append x !", "[1 OK 2500002]"},
+		{"move l 1;select 1;llen l", "[1 OK 17000]"},
+	} {
+		if got, stopped := run(c.lines); got != c.want || stopped {
+			t.Errorf("%s: %s, want %s; expensive: %t", c.lines, got, c.want, stopped)
+		}
+	}
+}
