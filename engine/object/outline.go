@@ -219,13 +219,10 @@ func (c *KindCount) Replace(name CellName, before, after []causal.Version) {
 
 // empty reports whether no cell of the tree makes the key exist.
 func (k *Outline) empty() bool {
-	if len(k.Changed) == 0 {
-		for i := range k.Counts {
-			if k.Counts[i].Elements > 0 {
-				return false
-			}
+	for i := range k.Counts {
+		if k.Counts[i].Elements > int64(len(k.Changed)) {
+			return false
 		}
-		return true
 	}
 	for kind := String + 1; kind <= Stream; kind++ {
 		if k.Count(kind).Elements > 0 {

@@ -50,7 +50,8 @@ func isKind(c *command.Call, o *object.Object, k object.Kind) bool {
 	return true
 }
 
-// begin returns the edit that adds to a collection or creates it.
+// begin returns the edit that adds to a collection or creates it. Call it once per command: for a key with a
+// deadline, it takes time in proportion to the changes so far.
 func begin(c *command.Call, key object.Key) *object.Edit {
 	e := c.Access.Edit(key)
 	kind.Begin(e)

@@ -124,6 +124,7 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 	}
 	added, changed, shown, done := int64(0), int64(0), 0.0, false
 	untouched := touches(c, key)
+	var e *object.Edit
 	for _, m := range list {
 		member, score := m.member, m.score
 		before, present := scoreBefore(c, key, o, member)
@@ -139,7 +140,9 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 			(!present && rules.xx) {
 			continue
 		}
-		e := begin(c, key)
+		if e == nil {
+			e = begin(c, key)
+		}
 		if rules.incr {
 			kind.AddToScore(e, member, score)
 		} else {
