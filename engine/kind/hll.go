@@ -31,10 +31,13 @@ import (
 // into runs differently than in Redis, whose runs depend on the order of updates.
 
 // NewHLL returns a serialized empty sketch.
-func NewHLL() []byte { return new(hllSketch).text() }
+func NewHLL() []byte { return hllRun{0, hllRegisters}.append(hllHeader(hllSparse, hllHeaderSize+2)) }
 
-// HLLAdd returns a copy of the serialized sketch with elements added. changed counts the elements that raised a
-// register; if it is 0, out is an equivalent sketch.
+// fewElements is the number of elements up to which a sparse sketch is changed without decoding it.
+const fewElements = 8
+
+// HLLAdd returns the serialized sketch with elements added, and how many of them raised a register. It does not modify
+// text, but may return it.
 func HLLAdd(text []byte, elements [][]byte) (out []byte, changed int, err error) {
 	if err := hllCheck(text); err != nil {
 		return nil, 0, err
@@ -43,6 +46,13 @@ func HLLAdd(text []byte, elements [][]byte) (out []byte, changed int, err error)
 		out, changed = addDense(text, elements)
 		return out, changed, nil
 	}
+	if out, changed, ok := addSparse(text, elements); ok {
+		return out, changed, nil
+	}
+	return addDecoded(text, elements)
+}
+
+func addDecoded(text []byte, elements [][]byte) (out []byte, changed int, err error) {
 	var s hllSketch
 	if err := s.merge(text); err != nil {
 		return nil, 0, err
@@ -55,19 +65,28 @@ func HLLAdd(text []byte, elements [][]byte) (out []byte, changed int, err error)
 	return s.text(), changed, nil
 }
 
-func addDense(text []byte, elements [][]byte) (out []byte, changed int) {
-	out = slices.Clone(text)
-	packed := out[hllHeaderSize:]
-	for _, e := range elements {
-		if i, rank := hllLocate(e); getRegister(packed, i) < rank {
-			setRegister(packed, i, rank)
-			changed++
+// addSparse reports false for many elements, and unless the result is a valid sparse sketch.
+func addSparse(text []byte, elements [][]byte) (out []byte, changed int, ok bool) {
+	for ok = len(elements) > 0 && len(elements) <= fewElements; ok && len(elements) > 0; elements = elements[1:] {
+		i, rank := hllLocate(elements[0])
+		if out, ok = raiseSparse(text, i, rank); out != nil {
+			text, changed = out, changed+1
 		}
 	}
-	if changed > 0 {
-		out[outdatedAt] |= hllOutdated
+	return text, changed, ok
+}
+
+func addDense(text []byte, elements [][]byte) (out []byte, changed int) {
+	for _, e := range elements {
+		if i, rank := hllLocate(e); getRegister(text[hllHeaderSize:], i) < rank {
+			if changed++; changed == 1 {
+				text = slices.Clone(text)
+				text[outdatedAt] |= hllOutdated
+			}
+			setRegister(text[hllHeaderSize:], i, rank)
+		}
 	}
-	return out, changed
+	return text, changed
 }
 
 // HLLJoin returns the union of serialized sketches. It is dense if any of them is.
@@ -98,13 +117,23 @@ func HLLRanks(text []byte) ([]uint8, error) {
 
 // HLLCount estimates the cardinality of the union of serialized sketches.
 func HLLCount(texts ...[]byte) (int64, error) {
+	var h hllHistogram
+	if len(texts) == 1 {
+		if err := h.read(texts[0]); err != nil {
+			return 0, err
+		}
+		return h.count(), nil
+	}
 	var s hllSketch
 	for _, text := range texts {
 		if err := s.merge(text); err != nil {
 			return 0, err
 		}
 	}
-	return s.count(), nil
+	for _, rank := range &s.registers {
+		h[rank]++
+	}
+	return h.count(), nil
 }
 
 // HLLRuns formats a sparse sketch as PFDEBUG DECODE does: zero runs as z: or Z: with their length, others as v: with
@@ -126,18 +155,14 @@ func HLLRuns(text []byte) string {
 }
 
 // count is Ertl's improved raw estimator, which needs no correction for small or large numbers (his algorithm 6).
-func (s *hllSketch) count() int64 {
+func (h *hllHistogram) count() int64 {
 	const m = float64(hllRegisters)
-	var histogram [64]int
-	for _, rank := range s.registers {
-		histogram[rank]++
-	}
-	z := m * tau((m-float64(histogram[maxRank]))/m)
+	z := m * tau((m-float64(h[maxRank]))/m)
 	for rank := maxRank - 1; rank >= 1; rank-- {
-		z += float64(histogram[rank])
+		z += float64(h[rank])
 		z *= 0.5
 	}
-	z += float64(m * sigma(float64(histogram[0])/m)) // rounded before it is added, on every machine
+	z += float64(m * sigma(float64(h[0])/m)) // rounded before it is added, on every machine
 	const alpha = 0.5 / math.Ln2
 	return int64(math.Round(alpha * m * m / z))
 }

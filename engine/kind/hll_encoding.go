@@ -57,7 +57,7 @@ func ValidateHLL(text []byte) error {
 	if err := hllCheck(text); err != nil || text[encodingAt] == hllDense {
 		return err
 	}
-	return new(hllSketch).merge(text)
+	return new(hllHistogram).read(text)
 }
 
 // IsDenseHLL reports whether a valid serialized sketch is dense.
@@ -70,15 +70,15 @@ func (s *hllSketch) merge(text []byte) error {
 	}
 	if text[encodingAt] == hllDense {
 		s.dense = true
-		packed := text[hllHeaderSize:]
-		for i := range s.registers {
-			s.raise(i, getRegister(packed, i))
+		for b, r := text[hllHeaderSize:], s.registers[:]; len(b) >= 3; b, r = b[3:], r[4:] {
+			w, x, y, z := fourRegisters(b)
+			r[0], r[1], r[2], r[3] = max(r[0], w), max(r[1], x), max(r[2], y), max(r[3], z)
 		}
 		return nil
 	}
 	at := 0
 	for run := range hllRuns(text[hllHeaderSize:]) {
-		if run.length == 0 || run.length > hllRegisters-at {
+		if run.length > hllRegisters-at {
 			return ErrCorruptHLL
 		}
 		if run.rank > 0 {
@@ -102,30 +102,32 @@ func (s *hllSketch) raise(i int, rank uint8) bool {
 	return true
 }
 
-// hllRun is a run of equal registers in the sparse encoding.
-type hllRun struct {
-	rank   uint8
-	length int // 0 if the input is truncated
-}
+// hllHistogram counts the registers of each rank.
+type hllHistogram [64]int
 
-func hllRuns(b []byte) func(func(hllRun) bool) {
-	return func(yield func(hllRun) bool) {
-		for len(b) > 0 {
-			r, size := hllRun{0, int(b[0]&0x3f) + 1}, 1
-			switch {
-			case b[0]&0x80 != 0:
-				r = hllRun{b[0]>>2&0x1f + 1, int(b[0]&3) + 1}
-			case b[0]&0x40 != 0 && len(b) < 2:
-				r.length = 0
-			case b[0]&0x40 != 0:
-				r.length, size = int(b[0]&0x3f)<<8+int(b[1])+1, 2
-			}
-			if !yield(r) {
-				return
-			}
-			b = b[size:]
-		}
+func (h *hllHistogram) read(text []byte) error {
+	if err := hllCheck(text); err != nil {
+		return err
 	}
+	if text[encodingAt] == hllDense {
+		for b := text[hllHeaderSize:]; len(b) >= 3; b = b[3:] {
+			w, x, y, z := fourRegisters(b)
+			h[w]++
+			h[x]++
+			h[y]++
+			h[z]++
+		}
+		return nil
+	}
+	total := 0
+	for run := range hllRuns(text[hllHeaderSize:]) {
+		h[run.rank] += run.length
+		total += run.length
+	}
+	if total != hllRegisters {
+		return ErrCorruptHLL
+	}
+	return nil
 }
 
 // text serializes the sketch: sparse if possible, unless it was already dense.
@@ -136,9 +138,8 @@ func (s *hllSketch) text() []byte {
 		}
 	}
 	text := hllHeader(hllDense, denseSize)
-	text = text[:denseSize]
-	for i, rank := range s.registers {
-		setRegister(text[hllHeaderSize:], i, rank)
+	for r := s.registers[:]; len(r) >= 4; r = r[4:] {
+		text = append(text, r[0]|r[1]<<6, r[1]>>2|r[2]<<4, r[2]>>4|r[3]<<2)
 	}
 	return text
 }
@@ -150,29 +151,9 @@ func hllHeader(encoding byte, size int) []byte {
 	return b
 }
 
-func (s *hllSketch) sparse() (text []byte, ok bool) {
-	b := hllHeader(hllSparse, 64)
-	for i := 0; i < hllRegisters; {
-		rank, length := s.registers[i], 1
-		for i+length < hllRegisters && s.registers[i+length] == rank && (rank == 0 || length < rankRun) {
-			length++
-		}
-		i += length
-		switch n := length - 1; {
-		case rank > sparseRank:
-			return nil, false
-		case rank > 0:
-			b = append(b, 0x80|(rank-1)<<2|byte(n))
-		case length <= shortRun:
-			b = append(b, byte(n))
-		default:
-			b = append(b, 0x40|byte(n>>8), byte(n)) // 14 bits suffice for all registers
-		}
-		if len(b) > sparseMax {
-			return nil, false
-		}
-	}
-	return b, true
+// fourRegisters unpacks the first three bytes of b.
+func fourRegisters(b []byte) (w, x, y, z uint8) {
+	return b[0] & 0x3f, (b[0]>>6 | b[1]<<2) & 0x3f, (b[1]>>4 | b[2]<<4) & 0x3f, b[2] >> 2
 }
 
 // getRegister returns register i of the dense encoding, given without its header: 6 bits that may span two bytes.

@@ -131,3 +131,22 @@ func FuzzHLL(f *testing.F) {
 		_, _, _ = HLLAdd(text, [][]byte{[]byte("x")})
 	})
 }
+
+// Changing the runs of a sketch gives the same bytes and counts as decoding all its registers.
+func TestSparseSketchIsChangedLikeADecodedOne(t *testing.T) {
+	text := NewHLL()
+	for i := 0; !IsDenseHLL(text); i++ {
+		elements := [][]byte{fmt.Append(nil, i), fmt.Append(nil, i/2)}[:1+i%2]
+		want, wantChanged, _ := addDecoded(text, elements)
+		got, changed, err := HLLAdd(text, elements)
+		if err != nil || changed != wantChanged || !bytes.Equal(got, want) {
+			t.Fatalf("element %d: %d changes, want %d; %v\n%s\nwant %s",
+				i, changed, wantChanged, err, HLLRuns(got), HLLRuns(want))
+		}
+		text = got
+		alone, _ := HLLCount(text)
+		if joined, _ := HLLCount(text, text); alone != joined {
+			t.Fatalf("element %d: the count is %d, want %d", i, alone, joined)
+		}
+	}
+}
