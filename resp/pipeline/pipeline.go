@@ -79,7 +79,7 @@ func newPipeline(owner *Handler) *pipeline {
 }
 
 func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
-	p.s, p.batch, p.done = s, batch, done
+	p.s, p.batch, p.done, p.copied = s, batch, done, 0
 	p.counted, p.next, p.large, p.unbatched, p.touched = 0, 0, 0, 0, 0
 	p.recorder.Begin(p.h, s)
 	p.clock = p.h.Now()
@@ -212,6 +212,7 @@ func (p *pipeline) quick() bool {
 
 // wait runs the current command's MayWait, and resumes.
 func (p *pipeline) wait() {
+	mem.GrowStack()
 	p.request.Ctx = p.s.Context()
 	transaction.KeepQueued(p.s)
 	copied := 0
@@ -264,8 +265,15 @@ func (p *pipeline) runRest() {
 	}
 }
 
-// copyBatch copies the batch from the current command on, so that the connection can release its read buffer.
+// copyBatch copies the batch from the current command on, once, so that the connection can release its read buffer.
 func (p *pipeline) copyBatch() {
+	// Drop the reusable buffers: they can be large, and thousands of clients may be blocked.
+	p.commands, p.items, p.buffered, p.scratch = nil, nil, nil, command.Scratch{}
+	p.scripts = transaction.ScriptBatch{}
+	p.recorder.Shrink()
+	if p.copied > 0 {
+		return
+	}
 	from := p.next - 1
 	size := 0
 	for _, args := range p.batch[from:] {
@@ -284,10 +292,6 @@ func (p *pipeline) copyBatch() {
 	}
 	p.batch, p.copied = batch, size
 	p.request.Args = batch[from][len(batch[from])-len(p.request.Args):] // skip a prefix such as QUORUM
-	// Drop the reusable buffers: they can be large, and thousands of clients may be blocked.
-	p.commands, p.items, p.buffered, p.scratch = nil, nil, nil, command.Scratch{}
-	p.scripts = transaction.ScriptBatch{}
-	p.recorder.Shrink()
 }
 
 const (

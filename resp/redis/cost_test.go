@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -58,6 +59,35 @@ func TestCheapCommandsOnLargeKeys(t *testing.T) {
 	} {
 		if got, stopped := run(c.lines); got != c.want || stopped {
 			t.Errorf("%s: %s, want %s; expensive: %t", c.lines, got, c.want, stopped)
+		}
+	}
+}
+
+// allocated returns the bytes that the process allocates during a call.
+func allocated(f func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+// Four times the input must take about four times the memory. Quadratic work would take sixteen times.
+func TestLongInputsTakeLinearWork(t *testing.T) {
+	for _, c := range []struct{ command, each string }{
+		{"zadd k 0 first;expire k 1000;zadd k", "%[1]d m%[1]d"},
+		{"zadd k 0 first;expire k 1000;geoadd k", "1.%[1]d 1 m%[1]d"},
+		{"sadd k first;expire k 1000;sadd k", "m%d"},
+		{"hset k first v;expire k 1000;hset k", "f%d v"},
+		{"rpush k first;expire k 1000;rpush k", "%d"},
+		{"xadd k 1 f v", ";xread count %d streams k 0"},
+	} {
+		work := func(size int) uint64 {
+			n := newKeyspace(t)
+			return allocated(func() { n.run(n.session(), strings.Split(repeated(c.command, c.each, size), ";")...) })
+		}
+		if small, large := work(1000), work(4000); large > 8*small {
+			t.Errorf("%s: %d bytes, and %d for four times the input", c.command, small, large)
 		}
 	}
 }
