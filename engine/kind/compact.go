@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"sort"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // All yields all elements of a collection: a small one in the order of Compact, a large one in hash order.
@@ -28,7 +31,8 @@ func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	switch {
 	case len(all) < 2:
 	case kind == object.ZSet:
-		slices.SortFunc(all, func(a, b Element) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
+		mem.SortByPrefix(all, func(el *Element) uint64 { return scoreKey(el.Score()) },
+			func(a, b Element) int { return cmp.Or(cmp.Compare(a.Score(), b.Score()), cmp.Compare(a.Name, b.Name)) })
 	case kind == object.Set && !slices.ContainsFunc(all, func(el Element) bool { return !isInteger([]byte(el.Name)) }):
 		sortIntegers(all)
 	default:
@@ -49,44 +53,20 @@ func readCompact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 		return nil, false
 	}
 	all = make([]Element, 0, n)
-	copies := elementCopies{cells: make([]object.Cell, 0, n), versions: make([]causal.Version, 0, n)}
+	cells, versions := make([]object.Cell, 0, n), make([]causal.Version, 0, n)
 	for el := range Elements(o, kind, 0) {
 		if len(el.Name) > MaxListpackValue || onlyIntegers && !isInteger([]byte(el.Name)) {
 			return nil, false
 		}
-		if el = copies.add(el); kind == object.Hash && len(el.Value(o)) > MaxListpackValue {
+		first := len(versions)
+		versions = append(versions, el.cell.Versions...)
+		cells = append(cells, object.Cell{Name: el.cell.Name, Versions: versions[first:]})
+		if el.cell = &cells[len(cells)-1]; kind == object.Hash && len(el.Value(o)) > MaxListpackValue {
 			return nil, false
 		}
 		all = append(all, el)
 	}
 	return all, true
-}
-
-// elementCopies holds copies of elements in few allocations.
-type elementCopies struct {
-	cells    []object.Cell
-	versions []causal.Version
-	bytes    []byte
-}
-
-func (c *elementCopies) add(el Element) Element {
-	first := len(c.versions)
-	for _, v := range el.cell.Versions {
-		c.versions = append(c.versions, causal.Version{Dot: v.Dot, Payload: copyInto(&c.bytes, v.Payload)})
-	}
-	name := text(copyInto(&c.bytes, el.cell.Name))
-	c.cells = append(c.cells, object.Cell{Name: object.CellName(name), Versions: c.versions[first:]})
-	return Element{el.Hash, name[elementAt:], &c.cells[len(c.cells)-1]}
-}
-
-// copyInto copies b to the end of a block, or to a new block when that is full.
-func copyInto[B []byte | object.CellName](block *[]byte, b B) []byte {
-	const blockSize = 4 << 10
-	if cap(*block)-len(*block) < len(b) {
-		*block = make([]byte, 0, max(blockSize, len(b)))
-	}
-	*block = append(*block, b...)
-	return (*block)[len(*block)-len(b):]
 }
 
 // CompareIntegers orders the members of an integer set by value. It needs no parsing, since they are canonical.
@@ -103,7 +83,11 @@ func CompareIntegers(a, b string) int {
 }
 
 func sortIntegers(all []Element) {
-	slices.SortFunc(all, func(a, b Element) int { return CompareIntegers(a.Name, b.Name) })
+	prefix := func(el *Element) uint64 {
+		n, _ := wire.ParseInt([]byte(el.Name))
+		return scoreKey(float64(n))
+	}
+	mem.SortByPrefix(all, prefix, func(a, b Element) int { return CompareIntegers(a.Name, b.Name) })
 }
 
 // inInsertionOrder reorders elements from hash order to that of an insertion list. If a hash is listed twice, the last
@@ -113,8 +97,7 @@ func inInsertionOrder(all []Element, kind object.Kind, list []byte) []Element {
 	unlisted := len(all)
 	for at := len(list) - hashSize; at >= 0; at -= hashSize {
 		hash := readHash(list[at:])
-		i, _ := slices.BinarySearchFunc(all, hash,
-			func(el Element, p ElementHash) int { return cmp.Compare(el.Hash, p) })
+		i := sort.Search(len(all), func(i int) bool { return all[i].Hash >= hash })
 		for ; i < len(all) && all[i].Hash == hash && all[i].cell != nil; i++ {
 			unlisted--
 			out[unlisted], all[i].cell = all[i], nil

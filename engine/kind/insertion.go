@@ -97,11 +97,11 @@ func noteInserted(e *object.Edit, kind object.Kind, element []byte) {
 
 // noteRemoved removes an element from the list.
 func noteRemoved(e *object.Edit, kind object.Kind, element []byte) {
-	name, _ := orderCell(kind)
+	name, limit := orderCell(kind)
 	list := insertionList(e.Cell(name))
 	switch at := indexOfHash(list, hashOf(element)); {
 	case at < 0:
-	case len(list) == hashSize:
+	case len(list) == hashSize || e.BaseCount(kind) > int64(limit):
 		e.Remove(name)
 	default:
 		e.Put(name, slices.Concat(list[:at], list[at+hashSize:]))

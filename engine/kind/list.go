@@ -96,6 +96,7 @@ func EachValue(o *object.Object, index, n int64, visit func([]byte) bool) {
 // Push adds values at an end of a list, one after the other, and returns the sort key of the last.
 func Push(e *object.Edit, side Side, values ...[]byte) (last SortKey) {
 	n := pushedBefore(e, side)
+	e.Expect(len(values))
 	for _, v := range values {
 		name := pushedNameIn(e.Buffer(maxPushedName), e.Dot(), side, n)
 		e.Put(name, append(e.Buffer(len(v)), v...))

@@ -31,7 +31,10 @@ type hashedName struct {
 }
 
 func (e hashedName) compare(o hashedName) int {
-	return cmp.Or(cmp.Compare(e.hash, o.hash), strings.Compare(e.name, o.name))
+	if e.hash != o.hash {
+		return cmp.Compare(e.hash, o.hash)
+	}
+	return strings.Compare(e.name, o.name)
 }
 
 const (
@@ -78,7 +81,7 @@ func (l *Lookup) isNear(e hashedName) bool {
 func (l *Lookup) read(from ElementHash) {
 	l.from, l.near, l.last, l.asked = from, l.near[:0], true, 0
 	for el := range Elements(l.o, l.kind, from) {
-		l.near = append(l.near, hashedName{el.Hash, strings.Clone(el.Name)})
+		l.near = append(l.near, hashedName{el.Hash, el.Name})
 		if len(l.near) >= l.ahead && el.Hash > from {
 			l.last = false
 			break

@@ -33,23 +33,6 @@ func sortKeyOf(name object.CellName, versions []causal.Version) (SortKey, bool) 
 	}
 }
 
-// sortKeys returns the sort keys of all elements, in order.
-func sortKeys(o *object.Object, kind object.Kind) (out []SortKey) {
-	if o == nil {
-		return nil
-	}
-	for c := range o.From(object.CellName([]byte{byte(kind)})) {
-		if c.Name.Kind() != kind {
-			break
-		}
-		if s, ok := sortKeyOf(c.Name, c.Versions); ok {
-			out = append(out, SortKey(string([]byte(s))))
-		}
-	}
-	slices.Sort(out)
-	return out
-}
-
 // orderOf returns the order of the elements in an object's tree, or nil if it has none there.
 func orderOf(o *object.Object, kind object.Kind) *order {
 	if o == nil || o.Outline == nil {
@@ -163,9 +146,7 @@ func Ascend(o *object.Object, kind object.Kind, from SortKey) iter.Seq[SortKey] 
 	if x := orderOf(o, kind); x != nil {
 		return func(yield func(SortKey) bool) { x.ascend(from, yield) }
 	}
-	all := sortKeys(o, kind)
-	i, _ := slices.BinarySearch(all, from)
-	return slices.Values(all[i:])
+	return inOrder(sortKeys(o, kind, SortKeyRange{from, MaxSortKey}), false)
 }
 
 // Descend yields the sort keys of a list or sorted set below before, in descending order.
@@ -173,15 +154,7 @@ func Descend(o *object.Object, kind object.Kind, before SortKey) iter.Seq[SortKe
 	if x := orderOf(o, kind); x != nil {
 		return func(yield func(SortKey) bool) { x.descend(before, yield) }
 	}
-	all := sortKeys(o, kind)
-	i, _ := slices.BinarySearch(all, before)
-	return func(yield func(SortKey) bool) {
-		for _, s := range slices.Backward(all[:i]) {
-			if !yield(s) {
-				return
-			}
-		}
-	}
+	return inOrder(sortKeys(o, kind, SortKeyRange{Below: before}), true)
 }
 
 // SortKeyAt returns the sort key with a rank, or false if the rank is out of range. A negative rank counts from the
@@ -198,7 +171,7 @@ func SortKeyAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	case rank < 0 || rank >= total:
 		return "", false
 	case o.Outline == nil:
-		return sortKeys(o, kind)[rank], true
+		return nth(sortKeys(o, kind, SortKeyRange{Below: MaxSortKey}), int(rank)), true
 	case len(o.Outline.Changed) == 0 && kind == object.ZSet: // the index follows all cells
 		return indexOf(o, kind).keyAt(o.Outline.Rest() + rank)
 	case len(o.Outline.Changed) == 0:
@@ -212,6 +185,5 @@ func RankOf(o *object.Object, kind object.Kind, sortKey SortKey) int64 {
 	if x := orderOf(o, kind); x != nil {
 		return x.rank(sortKey)
 	}
-	i, _ := slices.BinarySearch(sortKeys(o, kind), sortKey)
-	return int64(i)
+	return int64(len(sortKeys(o, kind, SortKeyRange{Below: sortKey})))
 }

@@ -123,6 +123,7 @@ func Clear(e *object.Edit) {
 // advance the dot.
 func Copy(e *object.Edit, o *object.Object, later func()) {
 	Clear(e)
+	e.Expect(o.NumCells())
 	kinds := o.Kinds()
 	for i, k := range slices.Backward(kinds) {
 		copyKind(e, o, k.Kind, later)

@@ -36,8 +36,6 @@ func ScoreIn(e *object.Edit, member []byte) (float64, bool) {
 // Score returns the score of an element that is a member of a sorted set.
 func (el *Element) Score() float64 { return scoreOf(el.cell.Versions) }
 
-func (el *Element) sortKey() SortKey { return ScoreSortKey(el.Score(), el.Name) }
-
 // scoreOf returns the score that the versions of a member show.
 func scoreOf(versions []causal.Version) float64 {
 	if len(versions) == 1 {
@@ -102,6 +100,14 @@ func RemoveScored(e *object.Edit, member []byte) bool {
 	}
 	e.Remove(name)
 	return true
+}
+
+// RemoveSorted removes members that exist, given their sort keys.
+func RemoveSorted(e *object.Edit, members []SortKey) {
+	e.Expect(len(members))
+	for _, s := range members {
+		e.Remove(editedName(e, object.ZSet, []byte(s.Member())))
+	}
 }
 
 // A sort key of a sorted set is 8 bytes of the score, then the member.

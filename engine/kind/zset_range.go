@@ -50,12 +50,11 @@ func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SortKey
 	if last = min(last, n-1); first > last {
 		return SortKeyRange{}
 	}
-	from, ok := SortKeyAt(o, kind, first)
-	if !ok {
-		return SortKeyRange{}
-	}
-	if last == n-1 {
-		return SortKeyRange{from, MaxSortKey}
+	var from SortKey
+	if first > 0 {
+		if from, _ = SortKeyAt(o, kind, first); from == "" {
+			return SortKeyRange{}
+		}
 	}
 	below, ok := SortKeyAt(o, kind, last+1)
 	if !ok {
@@ -74,6 +73,9 @@ func Between(o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, s
 		if r, ok = r.without(o, kind, reverse, skip); !ok {
 			return func(func(SortKey) bool) {}
 		}
+	}
+	if o == nil || o.Outline == nil {
+		return inOrder(sortKeys(o, kind, r), reverse)
 	}
 	return func(yield func(SortKey) bool) {
 		if reverse {
@@ -117,8 +119,8 @@ func (r SortKeyRange) without(o *object.Object, kind object.Kind, reverse bool, 
 
 // CountBetween returns the number of elements in a range.
 func CountBetween(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
-	if r.empty() {
-		return 0
+	if o == nil || o.Outline == nil {
+		return int64(len(sortKeys(o, kind, r)))
 	}
 	return max(0, RankOf(o, kind, r.Below)-RankOf(o, kind, r.From))
 }

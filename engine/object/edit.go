@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Edit is one command's change to one object. All cells that it touches share one dot, unless Later is called. Its
@@ -232,9 +233,12 @@ func (e *Edit) Remove(name CellName) { e.set(name, nil) }
 
 // Expect preallocates for the given number of additional cells, if they will be the majority of the touched cells.
 func (e *Edit) Expect(cells int) {
-	if cells <= manyChanges || cells < len(e.changed) {
-		return
+	if cells > manyChanges && cells >= len(e.changed) {
+		e.reserve(cells + 1) // for an insertion list or a deadline
 	}
+}
+
+func (e *Edit) reserve(cells int) {
 	e.changed = slices.Grow(e.changed, cells)
 	positions := make(map[CellName]int, len(e.changed)+cells)
 	for i := range e.changed {
@@ -349,7 +353,8 @@ func (e *Edit) sorted() []Cell {
 
 // arranged sorts copies of touched cells, and detaches them from the edit's memory.
 func (e *Edit) arranged(out []Cell) []Cell {
-	slices.SortFunc(out, func(a, b Cell) int { return strings.Compare(string(a.Name), string(b.Name)) })
+	mem.SortByPrefix(out, func(c *Cell) uint64 { return mem.PrefixOf(string(c.Name)) },
+		func(a, b Cell) int { return strings.Compare(string(a.Name), string(b.Name)) })
 	for i := range out {
 		if v := out[i].Versions; e.inRoom && len(v) == 1 && &v[0] == &e.versionRoom[0] {
 			out[i].Versions = append(e.arena.Versions(1), v[0])

@@ -2,6 +2,7 @@ package object
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/causal"
@@ -86,7 +87,11 @@ func findCell(cells []Cell, name CellName) (int, bool) {
 	low, high := 0, len(cells)
 	for low < high {
 		middle := (low + high) / 2
-		switch order := strings.Compare(string(cells[middle].Name), string(name)); {
+		order := int(cells[middle].Name.Kind()) - int(name.Kind()) // every command looks for the untyped cells
+		if order == 0 {
+			order = strings.Compare(string(cells[middle].Name), string(name))
+		}
+		switch {
 		case order == 0:
 			return middle, true
 		case order < 0:
@@ -101,18 +106,20 @@ func findCell(cells []Cell, name CellName) (int, bool) {
 // Prefixed returns the inline cells whose names begin with prefix, in order.
 func (o *Object) Prefixed(prefix CellName) []Cell {
 	from, _ := o.find(prefix)
-	to := from
-	for to < len(o.Cells) && strings.HasPrefix(string(o.Cells[to].Name), string(prefix)) {
-		to++
-	}
-	return o.Cells[from:to]
+	rest := o.Cells[from:]
+	beyond := func(i int) bool { return !strings.HasPrefix(string(rest[i].Name), string(prefix)) }
+	return rest[:sort.Search(len(rest), beyond)]
 }
 
 // Kind returns the visible type: that of the newest live version, ignoring the expiry. Cells of other kinds, written
 // concurrently, stay until a write that has seen them removes them.
 func (o *Object) Kind() Kind {
-	if o.Outline == nil && len(o.Cells) == 1 {
-		return o.Cells[0].Name.Kind()
+	typed := o.Cells
+	for len(typed) > 1 && typed[0].Name.Kind() == None {
+		typed = typed[1:]
+	}
+	if o.Outline == nil && len(typed) > 0 && typed[0].Name.Kind() == typed[len(typed)-1].Name.Kind() {
+		return typed[0].Name.Kind()
 	}
 	kind := None
 	var newest causal.Dot

@@ -419,20 +419,12 @@ func merged(cells, changed []Cell) []Cell {
 }
 
 func appendMerged(out, cells, changed []Cell) []Cell {
-	i, j := 0, 0
-	for i < len(cells) || j < len(changed) {
-		switch {
-		case j == len(changed) || i < len(cells) && cells[i].Name < changed[j].Name:
-			out = append(out, cells[i])
-			i++
-		case i == len(cells) || changed[j].Name < cells[i].Name:
-			out = append(out, changed[j])
-			j++
-		default:
-			out = append(out, changed[j])
-			i++
-			j++
+	for i := range changed {
+		at, found := findCell(cells, changed[i].Name)
+		out = append(append(out, cells[:at]...), changed[i])
+		if cells = cells[at:]; found {
+			cells = cells[1:]
 		}
 	}
-	return out
+	return append(out, cells...)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The packed encoding is how a store keeps an object's context and inline cells. Unlike the encoding of Append it is
@@ -142,7 +143,11 @@ func (d *decoder) packedCells(room *Room, short bool) []Cell {
 		cells, versions = d.arena.Cells(n)[:n], d.arena.Versions(n)[:n]
 	}
 	for i := range cells {
-		c, head := &cells[i], d.uvarint()
+		c := &cells[i]
+		if c.Versions = versions[i : i+1 : i+1]; !short && d.usualCell(c) {
+			continue
+		}
+		head := d.uvarint()
 		size, unhashed := head/2, false
 		if short {
 			size, unhashed = head/4, head&2 != 0
@@ -155,7 +160,7 @@ func (d *decoder) packedCells(room *Room, short bool) []Cell {
 		if unhashed {
 			name = AppendElementName(d.arena.Bytes(ElementAt-1+len(name)), Kind(name[0]), name[1:])
 		}
-		c.Name, c.Versions, d.b = CellName(view(name)), versions[i:i+1:i+1], d.b[size:]
+		c.Name, d.b = CellName(view(name)), d.b[size:]
 		if head%2 == 1 {
 			count := max(d.count(minPackedVersion), 1)
 			c.Versions = d.arena.Versions(count)[:count]
@@ -176,4 +181,25 @@ func (d *decoder) packedCells(room *Room, short bool) []Cell {
 		}
 	}
 	return cells
+}
+
+// usualCell decodes a cell with one version whose lengths take one byte each. Otherwise it reports false. Every command
+// on a small collection decodes all its cells.
+func (d *decoder) usualCell(c *Cell) bool {
+	b := d.b
+	if len(b) == 0 || b[0]&0x81 != 0 || int(b[0]/2)+2 > len(b) {
+		return false
+	}
+	name, actor := b[1:1+b[0]/2], 0
+	if b = b[1+len(name):]; len(d.context) > 1 {
+		actor, b = int(b[0]), b[1:]
+	}
+	age, n := wire.LongUvarint(b)
+	if actor >= min(len(d.context), 0x80) || n <= 0 || n >= len(b) || int(b[n]) >= min(len(b)-n, 0x80) {
+		return false
+	}
+	v, e, end := &c.Versions[0], &d.context[actor], n+1+int(b[n])
+	c.Name, v.Payload, d.b = CellName(view(name)), b[n+1:end:end], b[end:]
+	v.Dot.Actor, v.Dot.Time = e.Actor, e.Time-causal.Time(age)
+	return true
 }

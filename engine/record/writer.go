@@ -132,6 +132,9 @@ func Digest(o *object.Object) causal.Digest {
 // fewCells is the number of cells up to which an object is inline unless it is long.
 const fewCells = 2
 
+// A cell counts as at least minCellBytes, since every command on an inline object decodes all of them.
+const minCellBytes = 16
+
 // needsTree reports whether an object without an outline is too large for a record.
 func (w *Writer) needsTree(o *object.Object) bool { return w.isLargeCollection(o) || w.isLongString(o) }
 
@@ -140,7 +143,7 @@ func (w *Writer) isLargeCollection(o *object.Object) bool {
 	for i := range o.Cells {
 		if c := &o.Cells[i]; c.Name.InTree() {
 			for j := range c.Versions {
-				size += len(c.Name) + len(c.Versions[j].Payload)
+				size += max(len(c.Name)+len(c.Versions[j].Payload), minCellBytes)
 			}
 		}
 	}

@@ -3,7 +3,8 @@
 // other goroutines; string.go has their counterparts for strings, and a conversion without a copy. Prefetch
 // (prefetch.go) loads memory into the CPU cache ahead of use on amd64 and arm64, and does nothing elsewhere. Text
 // (text.go) holds a long string as blocks, so that a change copies only those that it touches. GrowStack
-// (stack.go) saves a short-lived goroutine the repeated copying of its stack.
+// (stack.go) saves a short-lived goroutine the repeated copying of its stack. SortByPrefix (sort.go) sorts with few
+// cache misses.
 package mem
 
 import "unsafe"

@@ -33,6 +33,7 @@ func setFields(c *command.Call) (added int64, ok bool) {
 		return 0, false
 	}
 	e := begin(c, key)
+	e.Expect(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		kind.BeginField(e, c.Args[i], c.Access.ExpiryTime())
 		if kind.SetField(e, c.Args[i], c.Args[i+1]) {

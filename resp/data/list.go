@@ -27,7 +27,7 @@ func ListSpecs() []command.Spec {
 	}
 	specs := []command.Spec{
 		{
-			Name: "lindex", Usage: "<key> <index>",
+			Name: "lindex", InPlace: true, Usage: "<key> <index>",
 			Arity: 3, Flags: command.ReadOnly, KeyFlags: access, Mode: reads, Run: lIndex,
 			Complexity: "O(log(N)) where N is the distance from the nearer end.",
 			Summary:    "Returns an element from a list by its index.",
@@ -98,14 +98,14 @@ func ListSpecs() []command.Spec {
 			Summary:    "Removes elements from a list. Deletes the list if the last element was removed.",
 		},
 		{
-			Name: "lset", Usage: "<key> <index> <element>",
+			Name: "lset", InPlace: true, Usage: "<key> <index> <element>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Mode: changes, Run: lSet,
 			Complexity: "O(log(N)) where N is the distance from the nearer end.",
 			Summary:    "Sets the value of an element in a list by its index.",
 		},
 		{
-			Name: "ltrim", Usage: "<key> <start> <stop>",
+			Name: "ltrim", InPlace: true, Usage: "<key> <start> <stop>",
 			Arity: 4, Flags: command.WriteFlag, KeyFlags: remove, Mode: changes, Run: lTrim,
 			Complexity: "O(N) where N is the number of elements to be removed, or of those that stay when they are " +
 				"fewer.",

@@ -16,6 +16,7 @@ func sAdd(c *command.Call) {
 		return
 	}
 	before, e := touches(c, key), begin(c, key)
+	e.Expect(len(c.Args) - 2)
 	added := int64(0)
 	for _, member := range c.Args[2:] {
 		if kind.AddMember(e, member) {

@@ -181,7 +181,7 @@ func zsetRangeSpecs() []command.Spec {
 	}
 	remove := func(name, first, summary string, run func(*command.Call)) command.Spec {
 		return command.Spec{
-			Name: name, Arity: 4, Flags: command.WriteFlag,
+			Name: name, Arity: 4, Flags: command.WriteFlag, InPlace: true,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete},
 			Since:    first, Mode: changes, Run: run, Summary: summary,
 			Complexity: "O(log(N)+M*log(N)) where N is the number of elements in the sorted set and M of those " +

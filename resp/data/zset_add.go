@@ -142,6 +142,7 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 		}
 		if e == nil {
 			e = begin(c, key)
+			e.Expect(len(list))
 		}
 		if rules.incr {
 			kind.AddToScore(e, member, score)
@@ -242,10 +243,7 @@ func removeScored(c *command.Call, key object.Key, found []kind.SortKey) {
 	if e == nil {
 		return
 	}
-	e.Expect(len(found))
-	for _, s := range found {
-		kind.RemoveScored(e, []byte(s.Member()))
-	}
+	kind.RemoveSorted(e, found)
 	kind.End(e)
 	e.Count(len(found))
 }

@@ -1,0 +1,50 @@
+package mem
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"slices"
+)
+
+// SortByPrefix sorts like slices.SortFunc. prefix must agree with compare wherever two prefixes differ. It sorts
+// integers instead of the elements, and so is several times as fast if few prefixes are equal in their upper bits.
+func SortByPrefix[T any](s []T, prefix func(*T) uint64, compare func(a, b T) int) {
+	if len(s) <= 8 {
+		slices.SortFunc(s, compare)
+		return
+	}
+	index := uint64(1)<<bits.Len(uint(len(s))) - 1
+	order := slices.Grow(make([]uint64, 0, 128), len(s))
+	for i := range s {
+		order = append(order, prefix(&s[i])&^index|uint64(i))
+	}
+	slices.Sort(order)
+
+	for start := range s { // follows each cycle of the permutation
+		held, to := s[start], start
+		for from := int(order[to] & index); ; to, from = from, int(order[from]&index) {
+			order[to] = order[to]&^index | uint64(to)
+			if from == start {
+				break
+			}
+			s[to] = s[from]
+		}
+		s[to] = held
+	}
+
+	for from, to := 0, 1; from < len(s); from, to = to, to+1 {
+		for to < len(s) && order[to]|index == order[from]|index {
+			to++
+		}
+		if to-from > 1 {
+			slices.SortFunc(s[from:to], compare)
+		}
+	}
+}
+
+// PrefixOf returns the first eight bytes of a string as a prefix for SortByPrefix.
+func PrefixOf(s string) uint64 {
+	var b [8]byte
+	copy(b[:], s)
+	return binary.BigEndian.Uint64(b[:])
+}
