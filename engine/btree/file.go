@@ -39,6 +39,8 @@ type Changes struct {
 	Leaves, Inner atomic.Int64
 	// Tails is how often a tail was begun, or its leaf read again. Recovery has to repeat these reads.
 	Tails atomic.Int64
+	// Entries is how many were set or deleted.
+	Entries atomic.Int64
 }
 
 // Set copies the totals.
@@ -46,6 +48,7 @@ func (c *Changes) Set(from *Changes) {
 	c.Leaves.Store(from.Leaves.Load())
 	c.Inner.Store(from.Inner.Load())
 	c.Tails.Store(from.Tails.Load())
+	c.Entries.Store(from.Entries.Load())
 }
 
 // File is a tree whose pages are accounted for, saved and evicted. The caller serializes calls of its methods, and
@@ -141,7 +144,8 @@ func (f *File) Commit(t *Tree) {
 	if t.tailed != nil || t.untailed != 0 {
 		f.commitTails(t)
 	}
-	t.grown, t.freed, t.replaced = 0, nil, nil
+	f.pool.Dirtied.Entries.Add(t.writes)
+	t.grown, t.writes, t.freed, t.replaced = 0, 0, nil, nil
 	f.current = t
 }
 

@@ -57,6 +57,7 @@ type Tree struct {
 
 	// What File.Commit has yet to account for.
 	grown    int64
+	writes   int64
 	freed    []PageID
 	replaced []original
 	tailed   []*node // leaves with a tail, whose entries were brought into memory

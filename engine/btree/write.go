@@ -19,6 +19,7 @@ const usualDepth = 6
 func (t *Tree) Set(key string, value []byte) { t.set(key, value, nil) }
 
 func (t *Tree) set(key string, value []byte, way *position) {
+	t.writes++
 	if t.changesMiniPages && way == nil && t.changeMiniPage(change{tailSet, key, value}) {
 		return
 	}
@@ -47,6 +48,7 @@ func (t *Tree) set(key string, value []byte, way *position) {
 func (t *Tree) Delete(key string) { t.delete(key, nil) }
 
 func (t *Tree) delete(key string, way *position) {
+	t.writes++
 	if t.changesMiniPages && way == nil && t.changeMiniPage(change{op: tailDelete, key: key}) {
 		return
 	}

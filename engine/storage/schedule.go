@@ -102,6 +102,8 @@ const (
 	dirtyShare, minDirty = 4, 1 << 20
 	// tailLogBytes is the length of log that takes about as long to replay as a leaf takes to read.
 	tailLogBytes = 2 << 10
+	// An entry of a tree takes about as long to replay as entryLogBytes of log, however short it is.
+	entryLogBytes = 192
 	// A checkpoint is due at a lag of 1. Writers pause from slowLag on, up to maxPause per group commit, and wait for
 	// the checkpoint at stopLag.
 	slowLag, stopLag = 1.5, 2.5
@@ -115,7 +117,8 @@ func (db *DB) lag() float64 {
 	start := c.position()
 	logged := int64(db.log.End() - start)
 	now, then := &db.data.Load().pool.Dirtied, &c.dirtied
-	replay := logged + (now.Tails.Load()-then.Tails.Load())*tailLogBytes
+	replay := max(logged, (now.Entries.Load()-then.Entries.Load())*entryLogBytes) +
+		(now.Tails.Load()-then.Tails.Load())*tailLogBytes
 	limit := max(db.cacheBytes.Load()/dirtyShare, minDirty)
 	dirty := logged + now.Leaves.Load() - then.Leaves.Load() + max(0, now.Inner.Load()-then.Inner.Load()-limit*3/2)
 	return max(float64(replay)/float64(db.options.CheckpointBytes), float64(dirty)/float64(limit))

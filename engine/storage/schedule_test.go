@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,4 +37,27 @@ func TestCheckpointAfterTheLastWrite(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Short entries of trees take long to replay for the log that they fill.
+func TestManyEntriesStartACheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 1000
+		db := open(t, disktest.New(), 1, func(o *Options) {
+			o.CacheBytes, o.CheckpointBytes = 64<<20, limit*entryLogBytes
+		})
+		defer func() { must(t, db.Close()) }()
+		synctest.Wait()
+		start, b, entries := db.checkpoints.position(), db.NewBatch(), 0
+		for ; db.checkpoints.position() == start; entries++ {
+			b.EditTree(0, IndexTree)
+			b.Set(fmt.Sprint(entries), nil)
+			must(t, b.Commit())
+			db.Throttle()
+			synctest.Wait()
+		}
+		if entries != limit {
+			t.Errorf("a checkpoint after %d entries, want %d", entries, limit)
+		}
+	})
 }
