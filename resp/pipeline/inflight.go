@@ -37,8 +37,8 @@ const (
 	costBytes = segmentOutput / MaxSegment
 	// The leases of the windows. Large values have no deadline while they make progress.
 	lease, largeLease = 500 * time.Millisecond, 30 * time.Second
-	// targetLatency is where the first three windows begin to shrink. The others' work is also slow without load.
-	targetLatency = 50 * time.Millisecond
+	// The latencies at which windows begin to shrink. Keyless and remote work is also slow without load.
+	targetLatency, largeLatency = 50 * time.Millisecond, 150 * time.Millisecond
 )
 
 func newWindows(h *command.Handler) [classes]*throttle.Window {
@@ -49,7 +49,7 @@ func newWindows(h *command.Handler) [classes]*throttle.Window {
 		transactions: throttle.NewWindow(limit, lease, targetLatency),
 		keyless:      throttle.NewWindow(limit, lease, 0),
 		remote:       throttle.NewWindow(limit, lease, 0),
-		large:        throttle.NewWindow(limit, largeLease, 0),
+		large:        throttle.NewWindow(limit, largeLease, largeLatency),
 	}
 }
 
