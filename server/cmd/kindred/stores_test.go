@@ -73,6 +73,26 @@ func checkStore(c *client, store string) {
 		c.want("0", "XACK", "events", "g", "1-1")
 		c.want("1", "XACK", "events", "g", "2-1")
 	}
+	if name := filepath.Base(store); name == "8-pending.tgz" || name >= "9.tgz" {
+		checkPending(c)
+	}
 	c.want("OK", "SELECT", "3")
 	c.want("x", "GET", "elsewhere")
+}
+
+// checkPending mixes new pending entries with stored ones, which before format 9 have no index.
+func checkPending(c *client) {
+	for _, is := range []struct{ reply, command string }{
+		{"OK", "SELECT 5"},
+		{"[150 1-0 150-0 [[a 100] [b 50]]]", "XPENDING jobs g"},
+		{"[[jobs [[151-0 [f v]]]]]", "XREADGROUP GROUP g c COUNT 1 STREAMS jobs >"},
+		{"[[jobs [[101-0 [f v]]]]]", "XREADGROUP GROUP g b COUNT 1 STREAMS jobs 0"},
+		{"[7-0]", "XCLAIM jobs g c 0 7 JUSTID"},
+		{"99", "XGROUP DELCONSUMER jobs g a"},
+		{"[52 7-0 151-0 [[b 50] [c 2]]]", "XPENDING jobs g"},
+		{"50", "XGROUP DELCONSUMER jobs g b"},
+		{"[2 7-0 151-0 [[c 2]]]", "XPENDING jobs g"},
+	} {
+		c.want(is.reply, strings.Fields(is.command)...)
+	}
 }
