@@ -71,7 +71,7 @@ func InternalSpecs() []command.Spec {
 			Name: "move", Arity: 3, Flags: command.WriteFlag,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete},
 			Complexity: "O(1)",
-			Mode:       changes, Run: moveHere, Summary: "MOVE on a standalone node: moves a key to another database.",
+			Mode:       changes, Run: moveHere, Summary: "Moves a key of a standalone node to another database.",
 		}),
 		row(command.Spec{
 			Name: "members", Arity: -2, Flags: command.WriteFlag | command.DenyOOM,

@@ -281,7 +281,7 @@ func copyAcross(r *command.Request) {
 }
 
 // kindred.move key db: 1 if moved, 0 if the source is missing or the target exists, and -1 if the move needs a
-// transaction. db is the stored database number.
+// transaction. db is the stored database number. MOVE does not use it, but released programs may.
 func moveHere(c *command.Call) {
 	db, ok := c.Int(2)
 	if !ok || db < 0 || db > math.MaxUint8 {

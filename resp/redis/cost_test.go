@@ -24,7 +24,8 @@ func TestCheapCommandsOnLargeKeys(t *testing.T) {
 	n.cluster.store.SetStandalone(true)
 	s := n.session()
 	n.run(s, repeated("zadd z", "%[1]d m%05[1]d", size), repeated("sadd s", "m%05d", size),
-		repeated("rpush l", "m%05d", size), "zadd few 1 m00007 2 other", "setbit bits 50000 1", "setbit bits 20000000 1")
+		repeated("rpush l", "m%05d", size), "zadd few 1 m00007 2 other",
+		"setbit bits 50000 1", "setbit bits 20000000 1")
 	for i := range size {
 		n.run(s, fmt.Sprint("xadd x ", i+1, " f v"))
 	}

@@ -29,7 +29,8 @@ func TestMovesBehaveLikeRedis(t *testing.T) {
 	n := newKeyspaceOver(t, o)
 	n.cluster.store.SetStandalone(true)
 	g := newGenerator(testkit.Seed, nil)
-	d := &differential{t: t, redis: startRedis(t), node: n, session: n.session(), name: fmt.Sprint("seed ", testkit.Seed)}
+	d := &differential{t: t, redis: startRedis(t), node: n, session: n.session()}
+	d.name = fmt.Sprint("seed ", testkit.Seed)
 	for range testkit.Rounds(3000, 100_000) {
 		lines := make([]string, 1+g.rng.IntN(8))
 		for i := range lines {
