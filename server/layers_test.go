@@ -78,7 +78,7 @@ var pure = map[string][]string{
 	"engine/causal/*":       {"internal/mem"},
 	"engine/kind/*":         {"engine/object", "engine/causal", "internal/mem", "internal/wire"},
 	"engine/kind/hll*":      {},
-	"engine/object/*":       {"engine/causal", "internal/mem"},
+	"engine/object/*":       {"engine/causal", "internal/mem", "internal/wire"},
 	"engine/storage/table*": {"engine/object", "internal/mem"},
 
 	"internal/glob/*": {},
