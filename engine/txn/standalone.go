@@ -64,10 +64,10 @@ func (access *Access) assign(to object.Key, o *object.Object) {
 }
 
 // Duplicate copies an object with a tree to another key, without decoding the cells. It reports false and does nothing
-// if the object has no tree, and where Rename does.
+// if the object has no tree or has expired fields, and where Rename does.
 func (access *Access) Duplicate(from, to object.Key) bool {
 	o := access.movable(from, to)
-	if o == nil || o.Outline == nil {
+	if o == nil || o.Outline == nil || access.Visible(o) != o {
 		return false
 	}
 	if access.mayTouch(o.NumCells()) {
