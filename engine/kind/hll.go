@@ -67,13 +67,20 @@ func addDecoded(text []byte, elements [][]byte) (out []byte, changed int, err er
 
 // addSparse reports false for many elements, and unless the result is a valid sparse sketch.
 func addSparse(text []byte, elements [][]byte) (out []byte, changed int, ok bool) {
-	for ok = len(elements) > 0 && len(elements) <= fewElements; ok && len(elements) > 0; elements = elements[1:] {
-		i, rank := hllLocate(elements[0])
-		if out, ok = raiseSparse(text, i, rank); out != nil {
-			text, changed = out, changed+1
+	if len(elements) == 0 || len(elements) > fewElements {
+		return nil, 0, false
+	}
+	for _, e := range elements {
+		i, rank := hllLocate(e)
+		raised, ok := raiseSparse(text, i, rank)
+		if !ok {
+			return nil, 0, false
+		}
+		if raised != nil {
+			text, changed = raised, changed+1
 		}
 	}
-	return text, changed, ok
+	return text, changed, true
 }
 
 func addDense(text []byte, elements [][]byte) (out []byte, changed int) {

@@ -102,8 +102,8 @@ func RemoveScored(e *object.Edit, member []byte) bool {
 	return true
 }
 
-// RemoveSorted removes members that exist, given their sort keys.
-func RemoveSorted(e *object.Edit, members []SortKey) {
+// RemoveBySortKey removes members that exist, given their sort keys.
+func RemoveBySortKey(e *object.Edit, members []SortKey) {
 	e.Expect(len(members))
 	for _, s := range members {
 		e.Remove(editedName(e, object.ZSet, []byte(s.Member())))

@@ -7,7 +7,7 @@ import (
 )
 
 // SortByPrefix sorts like slices.SortFunc. prefix must agree with compare wherever two prefixes differ. It sorts
-// integers instead of the elements, and so is several times as fast if few prefixes are equal in their upper bits.
+// integers instead of the elements, and calls compare only for prefixes that are equal in their upper bits.
 func SortByPrefix[T any](s []T, prefix func(*T) uint64, compare func(a, b T) int) {
 	if len(s) <= 8 {
 		slices.SortFunc(s, compare)

@@ -243,7 +243,7 @@ func removeScored(c *command.Call, key object.Key, found []kind.SortKey) {
 	if e == nil {
 		return
 	}
-	kind.RemoveSorted(e, found)
+	kind.RemoveBySortKey(e, found)
 	kind.End(e)
 	e.Count(len(found))
 }

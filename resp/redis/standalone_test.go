@@ -4,22 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/kindredkv/kindred/engine/object"
 )
-
-// standaloneKeyspace is the keyspace of a standalone node.
-type standaloneKeyspace struct{ listedKeys }
-
-func (standaloneKeyspace) Preference(object.Slot) (primaries, fallbacks []string) {
-	return []string{"a"}, nil
-}
 
 // TestStandaloneRepliesAlike compares a standalone node with one that has peers, where commands that move data between
 // keys take different paths.
 func TestStandaloneRepliesAlike(t *testing.T) {
 	alone, other := newKeyspace(t), newKeyspace(t)
-	alone.Handler.Cluster = standaloneKeyspace{listedKeys{alone.cluster}}
+	alone.Handler.Cluster = listedKeys{alone.cluster}
 	alone.cluster.store.SetStandalone(true)
 	members := func(command string, from, to int, each func(int) string) string {
 		var b strings.Builder
