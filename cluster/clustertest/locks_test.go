@@ -58,7 +58,8 @@ func locks(t *testing.T, defaults Config, apart time.Duration, take func(key, va
 		c.Net.SetDelay(c.Nodes[0].Host, c.Nodes[1].Host, apart)
 		c.Net.SetDelay(c.Nodes[1].Host, c.Nodes[0].Host, apart)
 		var over atomic.Bool
-		var taken, lost atomic.Int32
+		var taken atomic.Int32
+		start := time.Now()
 		var all sync.WaitGroup
 		for lock := range 16 {
 			for node := range 2 {
@@ -75,9 +76,9 @@ func locks(t *testing.T, defaults Config, apart time.Duration, take func(key, va
 						}
 						taken.Add(1)
 						time.Sleep(time.Millisecond) // hold the lock
-						if got := c.do(node,
-							[]string{"eval", release, "1", key, value}); !slices.Equal(got, []string{"(integer) 1"}) {
-							lost.Add(1)
+						got = c.do(node, []string{"eval", release, "1", key, value})
+						if !slices.Equal(got, []string{"(integer) 1"}) {
+							t.Errorf("after %v, %s released %s and got %q", time.Since(start), value, key, got)
 						}
 					}
 				})
@@ -95,9 +96,8 @@ func locks(t *testing.T, defaults Config, apart time.Duration, take func(key, va
 		}
 		over.Store(true)
 		all.Wait()
-		if lost.Load() > 0 || taken.Load() < 300 {
-			t.Errorf("of %d locks that were taken, %d had another owner when they were released",
-				taken.Load(), lost.Load())
+		if taken.Load() < 300 {
+			t.Errorf("only %d locks were taken", taken.Load())
 		}
 	})
 }

@@ -3,6 +3,7 @@
 package clustertest
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"sync"
@@ -43,7 +44,10 @@ func TestMutants(t *testing.T) {
 	run := func(scenario, broken string) error {
 		cmd := exec.Command(exe, "-test.count=1", "-test.failfast", "-test.run="+scenario)
 		cmd.Env = append(os.Environ(), "KINDRED_MUTANT="+broken, "KINDRED_SOAK=1") // some mutants need many rounds
-		return cmd.Run()
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%w\n%.4000s", err, out)
+		}
+		return nil
 	}
 	intact := map[string]func() error{} // each scenario runs once without a mutant
 	for _, scenario := range scenarios {
