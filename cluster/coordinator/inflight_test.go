@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -70,4 +71,26 @@ func TestInFlightConcurrently(t *testing.T) {
 	}
 	all.Wait()
 	waiting.Wait()
+}
+
+// A callback never runs before the earlier operations have ended. While phases are left, it waits for no later one.
+func TestInFlightWaitsForExactlyTheEarlierOperations(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	var u InFlight
+	for range 100 {
+		n, called := 1+rng.IntN(2*maxPhases), 0
+		phases, ended := make([]uint32, n), make([]bool, n+1)
+		for i := range phases {
+			phases[i] = u.Begin()
+			u.AfterCurrent(func() { called++ })
+		}
+		for _, i := range rng.Perm(n) {
+			u.End(phases[i])
+			ended[i] = true
+			due := slices.Index(ended, false)
+			if called > due || called < min(due, maxPhases-1) || (due == n && called < n) {
+				t.Fatalf("the first %d of %d operations have ended, and %d callbacks have run", due, n, called)
+			}
+		}
+	}
 }
