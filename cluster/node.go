@@ -281,8 +281,9 @@ func (n *Node) connect(o *Options) (err error) {
 	o.Transport.ProbeKind, o.Transport.Offline = coordinator.KindProbe, n.outliers.Hung
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
-		Up: n.peerUp, Down: n.peerDown, DuplicateRefused: n.guard.ReportDuplicate,
-		Duplicate: n.guard.RefusedAsDuplicate,
+		Up: n.peerUp, Closing: func(id string) { n.handover.Down(ring.NodeID(id)) }, Down: n.peerDown,
+		DuplicateRefused: n.guard.ReportDuplicate,
+		Duplicate:        n.guard.RefusedAsDuplicate,
 	}
 	greet := n.greeting(&o.Transport)
 	if n.peers.Transport, err = transport.New(o.Transport); err != nil {
@@ -365,7 +366,6 @@ func (n *Node) peerUp(id string) {
 
 func (n *Node) peerDown(id string) {
 	peer := ring.NodeID(id)
-	n.handover.Down(peer)
 	n.coordinator.PeerLost(id)
 	n.coordinator.PeersChanged()
 	n.channels.Down(peer)

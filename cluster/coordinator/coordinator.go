@@ -120,7 +120,7 @@ type Options struct {
 type Coordinator struct {
 	Options
 	Stats Stats
-	// InFlight counts the writes that this node runs, and those that it has forwarded.
+	// InFlight counts the writes that this node runs, and the commands that it routes.
 	InFlight InFlight
 
 	replica    replica // the local store as other coordinators see it

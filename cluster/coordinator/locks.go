@@ -136,8 +136,8 @@ func (c *Coordinator) LockKeys(id LockID, keys []object.Key, answer func(LockOut
 		return
 	}
 	if slices.ContainsFunc(keys, func(key object.Key) bool {
-		return c.takesOver(key.Slot()) ||
-			(id.Try < maxMisdirectedTries && !c.Coordinates(key.Slot()))
+		// In this order, because a takeover begins before the slots move.
+		return (id.Try < maxMisdirectedTries && !c.Coordinates(key.Slot())) || c.takesOver(key.Slot())
 	}) {
 		answer(LockRetry)
 		return

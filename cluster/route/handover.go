@@ -1,6 +1,7 @@
 package route
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -18,12 +19,18 @@ import (
 //  3. A node that receives the response, loses a peer, or learns that one is slow or has recovered, notifies the others
 //     once its earlier writes have drained.
 //  4. Until all have drained, the new coordinator runs no read-modify-write command. See Coordinator.TakeOver.
+//
+// Every move has the same order: block the new coordinator, reroute, and then note the writes in flight. A write is
+// counted before it is routed, so none can take the old route unnoticed. One that takes the new route at that very
+// moment may be counted too; the takeover then lasts until its time limit.
 
 const (
 	// maxQueryWait is how long a starting node waits for its peers' queries: some peers may be down.
 	maxQueryWait = 2 * time.Second
 	// maxResponseWait is how long to wait for a response before the peer is considered active anyway.
 	maxResponseWait = 2 * maxQueryWait
+	// maxEarly is how much later than a peer this node may notice a move. An older notification is of another move.
+	maxEarly = time.Second
 )
 
 // HandoverOptions are the dependencies of a Handover.
@@ -41,6 +48,7 @@ type HandoverOptions struct {
 	// Txns does the same for transactions that hold locks.
 	Writes, Txns func(done func())
 	// TakeOver is called when this node takes slots over, and over when the previous coordinators' work has drained.
+	// That may never happen, so a takeover needs a time limit.
 	TakeOver func() (over func())
 }
 
@@ -58,12 +66,13 @@ type Handover struct {
 
 	mu      sync.Mutex // guards the fields below
 	active  bool
-	waits   bool                             // the maxQueryWait timer has started
-	ready   bool                             // may become active without further queries
-	up      map[ring.NodeID]*peer            // reachable peers
-	queried map[ring.NodeID]bool             // peers whose queries await a response
-	pending map[ring.NodeID]*pendingTakeover // by the node that became active or was lost
-	early   map[ring.NodeID][]ring.NodeID    // by lost node: peers that drained before this node noticed the loss
+	waits   bool                  // the maxQueryWait timer has started
+	ready   bool                  // may become active without further queries
+	up      map[ring.NodeID]*peer // reachable peers
+	queried map[ring.NodeID]bool  // peers whose queries await a response
+	pending []*pendingTakeover
+	moves   map[ring.NodeID]int // how often each node's slots have moved
+	early   map[drain]time.Time // when peers drained, if that was before this node noticed the move
 }
 
 // peer is a connection to another node.
@@ -71,16 +80,23 @@ type peer struct{ active bool }
 
 // pendingTakeover is a takeover that waits for nodes to drain.
 type pendingTakeover struct {
-	by   map[ring.NodeID]bool // nodes that have not drained yet
-	over func()
+	of    ring.NodeID   // the node whose slots move
+	by    []ring.NodeID // nodes that have not drained yet
+	begun time.Time
+	over  func()
 }
+
+// drain says that a node has finished what it began before the slots of another moved.
+type drain struct{ of, by ring.NodeID }
+
+// anyNode matches the takeovers of all nodes' slots.
+const anyNode ring.NodeID = ""
 
 // NewHandover returns the Handover of a node that is not active yet.
 func NewHandover(o HandoverOptions) *Handover {
 	return &Handover{
 		options: o, up: map[ring.NodeID]*peer{}, queried: map[ring.NodeID]bool{},
-		pending: map[ring.NodeID]*pendingTakeover{},
-		early:   map[ring.NodeID][]ring.NodeID{},
+		moves: map[ring.NodeID]int{}, early: map[drain]time.Time{},
 	}
 }
 
@@ -89,7 +105,7 @@ func (s *Handover) Up(id ring.NodeID) {
 	s.mu.Lock()
 	p := &peer{}
 	s.up[id] = p
-	delete(s.early, id)
+	maps.DeleteFunc(s.early, func(d drain, _ time.Time) bool { return d.of == id || d.by == id })
 	s.beginWaiting()
 	s.activate() // its query may have arrived before the connection was up
 	s.mu.Unlock()
@@ -111,14 +127,17 @@ func (s *Handover) markActive(id ring.NodeID, p *peer) {
 	}
 }
 
-// onActive handles msgActive. It notes the writes in flight before routing to the peer, because writes sent to the peer
-// from then on wait for the drain.
+// onActive handles msgActive.
 func (s *Handover) onActive(id ring.NodeID) {
-	s.options.Writes(func() { s.sendDrained(id, id) })
 	s.mu.Lock()
 	p := s.up[id]
 	s.mu.Unlock()
 	s.markActive(id, p)
+	s.afterDrain(s.options.Writes, func() {
+		if s.up[id] == p { // otherwise it would count for a later connection
+			s.sendDrained(id, id)
+		}
+	})
 }
 
 // sendDrained sends msgDrained about the node of.
@@ -126,17 +145,15 @@ func (s *Handover) sendDrained(peer, of ring.NodeID) {
 	s.options.Send(peer, append([]byte{msgDrained}, of...))
 }
 
-// Down is called when a peer becomes unreachable. Its slots move to other nodes, possibly this one.
+// Down is called just before a peer becomes unreachable. Its slots move to other nodes, possibly this one.
 func (s *Handover) Down(id ring.NodeID) {
 	s.mu.Lock()
 	delete(s.up, id)
-	s.options.SetActive(id, false)
-	for of := range s.pending {
-		s.markDrained(of, id)
-	}
 	drained := s.beginMove(id)
+	s.options.SetActive(id, false)
+	s.markDrained(anyNode, id) // it never will
 	s.mu.Unlock()
-	s.options.Txns(drained)
+	s.afterDrain(s.options.Txns, drained)
 }
 
 // Move is called when a connected node, possibly this one, starts or stops being bypassed. reroute makes that change.
@@ -144,11 +161,11 @@ func (s *Handover) Move(id ring.NodeID, reroute func()) {
 	s.mu.Lock()
 	drained := s.beginMove(id)
 	s.mu.Unlock()
-	s.options.Writes(drained)
 	reroute()
+	s.afterDrain(s.options.Writes, drained)
 }
 
-// beginMove starts a takeover that all nodes begin on their own. It returns what to call, without mu, when this node
+// beginMove starts a takeover that all nodes begin on their own. It returns what to call, with mu held, when this node
 // has drained. mu must be held.
 func (s *Handover) beginMove(id ring.NodeID) (drained func()) {
 	var peers []ring.NodeID
@@ -158,48 +175,56 @@ func (s *Handover) beginMove(id ring.NodeID) (drained func()) {
 		}
 	}
 	s.beginTakeover(id, append(peers, s.options.Self))
-	for _, peer := range s.early[id] {
-		s.markDrained(id, peer)
+	for _, peer := range peers {
+		if time.Since(s.early[drain{id, peer}]) < maxEarly {
+			s.markDrained(id, peer)
+		}
+		delete(s.early, drain{id, peer})
 	}
-	delete(s.early, id)
+	s.moves[id]++
+	move := s.moves[id]
 	return func() {
+		if s.moves[id] != move {
+			return // the notification would count for the later move
+		}
 		for _, peer := range peers {
 			s.sendDrained(peer, id)
 		}
-		s.selfDrained(id)
+		s.markDrained(id, s.options.Self)
 	}
 }
 
-// selfDrained records that this node has drained for the node of.
-func (s *Handover) selfDrained(of ring.NodeID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.markDrained(of, s.options.Self)
+// afterDrain calls f, with mu held, when the work now in flight has finished. The caller may hold mu.
+func (s *Handover) afterDrain(work func(done func()), f func()) {
+	work(func() {
+		go func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			f()
+		}()
+	})
 }
 
 // beginTakeover starts a takeover that lasts until the nodes in by have drained for the node of. mu must be held.
 func (s *Handover) beginTakeover(of ring.NodeID, by []ring.NodeID) {
-	if earlier := s.pending[of]; earlier != nil {
-		earlier.over()
-	}
-	d := &pendingTakeover{by: map[ring.NodeID]bool{}, over: s.options.TakeOver()}
-	for _, id := range by {
-		d.by[id] = true
-	}
-	s.pending[of] = d
+	d := &pendingTakeover{of: of, by: slices.Clone(by), begun: time.Now(), over: s.options.TakeOver()}
+	s.pending = append(s.pending, d)
 }
 
-// markDrained records that by has drained for the node of, or never will. mu must be held.
-func (s *Handover) markDrained(of, by ring.NodeID) {
-	d := s.pending[of]
-	if d == nil {
-		return
-	}
-	delete(d.by, by)
-	if len(d.by) == 0 {
-		delete(s.pending, of)
-		d.over()
-	}
+// markDrained records that by has drained for the node of, or for anyNode, and reports whether a takeover awaited
+// that. mu must be held.
+func (s *Handover) markDrained(of, by ring.NodeID) (awaited bool) {
+	s.pending = slices.DeleteFunc(s.pending, func(d *pendingTakeover) bool {
+		expired := time.Since(d.begun) > maxResponseWait
+		if i := slices.Index(d.by, by); i >= 0 && !expired && (of == d.of || of == anyNode) {
+			d.by, awaited = slices.Delete(d.by, i, i+1), true
+		}
+		if len(d.by) == 0 {
+			d.over()
+		}
+		return len(d.by) == 0 || expired
+	})
+	return awaited
 }
 
 // Receive handles a message from a peer.
@@ -219,11 +244,9 @@ func (s *Handover) Receive(from ring.NodeID, message []byte) {
 func (s *Handover) onDrained(from, of ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	awaited := s.pending[of] != nil && s.pending[of].by[from]
-	if !awaited && s.up[of] != nil && !slices.Contains(s.early[of], from) {
-		s.early[of] = append(s.early[of], from)
+	if awaited := s.markDrained(of, from); !awaited && (s.up[of] != nil || of == s.options.Self) {
+		s.early[drain{of, from}] = time.Now()
 	}
-	s.markDrained(of, from)
 }
 
 // onQuery handles msgQuery.
@@ -266,23 +289,22 @@ func (s *Handover) activate() {
 	if !s.ready {
 		return
 	}
-	awaited := []ring.NodeID{s.options.Self}
+	var awaited []ring.NodeID
 	for id := range s.queried {
 		if s.up[id] != nil {
 			awaited = append(awaited, id)
 			delete(s.queried, id)
 		}
 	}
-	if s.active && len(awaited) == 1 {
-		return
-	}
-	s.beginTakeover(s.options.Self, awaited)
 	if !s.active {
 		s.active = true
+		s.beginTakeover(s.options.Self, append(awaited, s.options.Self))
 		s.options.SetActive(s.options.Self, true)
+		s.afterDrain(s.options.Writes, func() { s.markDrained(s.options.Self, s.options.Self) })
+	} else if len(awaited) > 0 {
+		s.beginTakeover(s.options.Self, awaited) // only they have routed around this node
 	}
-	for _, id := range awaited[1:] {
+	for _, id := range awaited {
 		s.options.Send(id, []byte{msgActive})
 	}
-	go s.options.Writes(func() { s.selfDrained(s.options.Self) }) // the callback may run at once, and locks mu
 }

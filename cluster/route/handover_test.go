@@ -135,16 +135,7 @@ func TestANodeLeadsWithoutThoseThatAreDown(t *testing.T) {
 // When a node is lost, the others wait for each other's transactions, whichever of them notices first.
 func TestLostNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := nodes("a", "b", "c")
-		a, b := all["a"], all["b"]
-		for id, n := range all {
-			for other := range all {
-				if other != id {
-					n.Up(other)
-				}
-			}
-		}
-		synctest.Wait()
+		a, b, _ := connected()
 		b.busy = true
 		a.Down("c")
 		synctest.Wait()
@@ -171,4 +162,128 @@ func TestOlderNodesLeadAtOnce(t *testing.T) {
 	if got := a.leaders(); got != "[a old]" {
 		t.Fatalf("a has %s lead", got)
 	}
+}
+
+// In any other order, a command could reach the new coordinator too early, or the old one without being waited for.
+func TestMovesBlockThenRerouteThenDrain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var steps []string
+		note := func(step string) { steps = append(steps, step) }
+		drain := func(func()) { note("drain") }
+		h := NewHandover(HandoverOptions{
+			Self: "a", Writes: drain, Txns: drain,
+			Others:    func() []ring.NodeID { return []ring.NodeID{"b"} },
+			Supports:  func(ring.NodeID) bool { return true },
+			Send:      func(ring.NodeID, []byte) {},
+			SetActive: func(ring.NodeID, bool) { note("reroute") },
+			TakeOver: func() func() {
+				note("block")
+				return func() { note("unblock") }
+			},
+		})
+		h.Up("b")
+		for _, c := range []struct {
+			name string
+			move func()
+			want string
+		}{
+			{"this node starts", func() { h.Receive("b", []byte{msgQuery}) }, "[block reroute drain]"},
+			{"a peer starts", func() { h.Receive("b", []byte{msgActive}) }, "[reroute drain]"},
+			{"it is slow", func() { h.Move("b", func() { note("reroute") }) }, "[block reroute drain]"},
+			{"it is lost meanwhile", func() { h.Down("b") }, "[block reroute drain]"},
+		} {
+			steps = nil
+			c.move()
+			synctest.Wait()
+			if got := fmt.Sprint(steps); got != c.want {
+				t.Errorf("%s: %s, want %s", c.name, got, c.want)
+			}
+		}
+	})
+}
+
+// connected returns three nodes that are all active.
+func connected() (a, b, c *node) {
+	all := nodes("a", "b", "c")
+	for id, n := range all {
+		for other := range all {
+			if other != id {
+				n.Up(other)
+			}
+		}
+	}
+	synctest.Wait()
+	return all["a"], all["b"], all["c"]
+}
+
+// finishOldest ends only the work that the first of several drains waits for.
+func (n *node) finishOldest() {
+	synctest.Wait()
+	done := n.unfinished[0]
+	n.unfinished = n.unfinished[1:]
+	done()
+}
+
+// In each case node b has writes in flight, which may have taken an old route.
+func TestTakeoversLastUntilTheirOwnDrain(t *testing.T) {
+	reconnect := func(n *node) {
+		n.Up("a")
+		synctest.Wait()
+	}
+	for name, run := range map[string]func(a, b, c *node){
+		"another peer reconnects meanwhile": func(_, b, c *node) {
+			reconnect(b)
+			reconnect(c)
+		},
+		"the drain of an earlier connection ends": func(_, b, _ *node) {
+			reconnect(b)
+			reconnect(b)
+			b.finishOldest()
+		},
+		"the drain of an earlier move ends": func(a, b, _ *node) {
+			for _, n := range []*node{a, b} {
+				n.Move("c", func() {})
+				n.Down("c")
+			}
+			b.finishOldest()
+		},
+		"only b had lost the node long ago": func(a, b, _ *node) {
+			b.Down("c")
+			b.finishOldest()
+			b.Up("c")
+			time.Sleep(time.Minute)
+			a.Down("c")
+			b.Down("c")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b, c := connected()
+				b.busy = true
+				run(a, b, c)
+				synctest.Wait()
+				if a.count(0) == 0 {
+					t.Fatal("a does not wait for b")
+				}
+				b.finish()
+				synctest.Wait()
+				if a.count(0) != 0 {
+					t.Fatal("b has drained, and a still waits")
+				}
+			})
+		})
+	}
+}
+
+// Its own writes have not changed their route, and a takeover would block them.
+func TestAnActiveNodeWaitsOnlyForThePeerThatReconnects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, _ := connected()
+		a.busy = true
+		b.Up("a")
+		synctest.Wait()
+		if a.count(0) != 0 {
+			t.Fatal("b has drained, and a still waits")
+		}
+	})
 }

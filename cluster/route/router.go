@@ -49,6 +49,7 @@ func New(o Options) *Router {
 // Execute runs each command at the coordinator of its slot: the first node of its preference list that can be
 // reached. It returns true when all are done; otherwise done is called once, later, from another goroutine.
 func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
+	phase := r.coordinator.InFlight.Begin() // before the route is chosen: see Handover
 	table, maxSilence := r.peers.Ring(), r.MaxSilence(batch)
 	others := r.store.DiskNearlyFull() || r.coordinator.MayBlock() // another node may have to take over
 	// leads is set once this node is found to coordinate the slots of which it is the first primary.
@@ -61,31 +62,31 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 		if id, _ := r.CoordinatorOf(table, c, nil, maxSilence); id != r.peers.Self || others {
 			if !others && !slices.ContainsFunc(batch, writes) {
 				if chosen := r.chooseFollowerReads(table, batch); chosen {
-					return r.executeHere(batch, done)
+					break
 				}
 			}
-			return r.dispatch(table, batch, maxSilence, done)
+			return r.dispatch(table, batch, maxSilence, phase, done)
 		}
 		leads = leads || (first && r.peers.IsCoordinating(r.peers.Self))
 		if len(table.Nodes()) == 1 {
 			break // all slots have the same coordinator
 		}
 	}
-	return r.executeHere(batch, done)
+	return r.executeHere(batch, phase, done)
 }
 
 // executeHere is Execute for a batch that this node can most likely run.
-func (r *Router) executeHere(batch []*coordinator.Command, done func()) bool {
+func (r *Router) executeHere(batch []*coordinator.Command, phase uint32, done func()) bool {
 	return r.coordinator.Execute(batch, func() {
-		if r.dispatchRest(batch, done) && done != nil {
+		if r.dispatchRest(batch, phase, done) && done != nil {
 			done()
 		}
-	}) && r.dispatchRest(batch, done)
+	}) && r.dispatchRest(batch, phase, done)
 }
 
 // dispatchRest routes the unconfirmed follower reads, and the commands for which this node is too far behind. It
 // reports whether the batch is done.
-func (r *Router) dispatchRest(batch []*coordinator.Command, done func()) bool {
+func (r *Router) dispatchRest(batch []*coordinator.Command, phase uint32, done func()) bool {
 	var rest []*coordinator.Command
 	for _, c := range batch {
 		if c.Err != nil && (c.FollowerRead || errors.Is(c.Err, coordinator.ErrLagging)) {
@@ -94,17 +95,20 @@ func (r *Router) dispatchRest(batch []*coordinator.Command, done func()) bool {
 		c.FollowerRead = false
 	}
 	if len(rest) == 0 {
+		r.coordinator.InFlight.End(phase)
 		return true
 	}
 	r.backoff.Store(followerReadBackoff)
-	return r.dispatch(r.peers.Ring(), rest, r.MaxSilence(rest), done)
+	return r.dispatch(r.peers.Ring(), rest, r.MaxSilence(rest), phase, done)
 }
 
 // dispatch is Execute for commands that other nodes may have to run.
-func (r *Router) dispatch(table *ring.Table, batch []*coordinator.Command, maxSilence time.Duration, done func()) bool {
+func (r *Router) dispatch(
+	table *ring.Table, batch []*coordinator.Command, maxSilence time.Duration, phase uint32, done func(),
+) bool {
 	g := r.newDispatch(batch)
 	defer g.unref()
-	g.done, g.maxSilence, g.phase = done, maxSilence, r.coordinator.InFlight.Begin()
+	g.done, g.maxSilence, g.phase = done, maxSilence, phase
 	return g.start(table)
 }
 

@@ -23,7 +23,9 @@ const (
 type Events struct {
 	// Up is called when the outgoing connection to the peer is authenticated and accepts calls.
 	Up func(id string)
-	// Down is called when that connection ends, before its calls in flight do.
+	// Closing is called when that connection has ended, before calls or [Transport.Up] reveal it.
+	Closing func(id string)
+	// Down is called next, when the peer is no longer up, before its calls in flight end.
 	Down func(id string)
 	// DuplicateRefused is called when this node refuses a second process with a connected peer's id. It is rate-limited
 	// like the log. detail describes both processes.
@@ -129,6 +131,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Events.Up == nil {
 		o.Events.Up = func(string) {}
+	}
+	if o.Events.Closing == nil {
+		o.Events.Closing = func(string) {}
 	}
 	if o.Events.Down == nil {
 		o.Events.Down = func(string) {}

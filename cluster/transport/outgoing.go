@@ -58,8 +58,13 @@ func (o *outgoing) send(
 
 	o.mu.Lock()
 	if o.closed {
-		o.mu.Unlock()
-		return errNoConnection
+		defer o.mu.Unlock()
+		if o.peer.conn.Load() != o || o.calls.inFlight >= options.MaxCalls {
+			return errNoConnection
+		}
+		c.end = math.MaxUint64 // fail ends it as not sent, after Events.Closing
+		o.calls.add(c)
+		return nil
 	}
 	if o.calls.inFlight >= options.MaxCalls || (!long && o.full(lengthSize+size)) ||
 		(long && !o.long.fits(size, options.MaxLongBytes)) {

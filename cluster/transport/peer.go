@@ -104,7 +104,7 @@ func (p *peer) connect() (*outgoing, error) {
 	return newOutgoing(p, secured, to, clock), nil
 }
 
-// use serves a connection until it breaks, and fires the Up and Down events.
+// use serves a connection until it breaks, and fires its events.
 func (p *peer) use(conn *outgoing) {
 	stop := context.AfterFunc(p.ctx, func() { conn.close(errClosed) })
 	defer stop()
@@ -124,6 +124,7 @@ func (p *peer) use(conn *outgoing) {
 	conn.serve()
 	<-written
 
+	p.transport.options.Events.Closing(p.id)
 	p.conn.Store(nil)
 	p.noteClock(conn.cause)
 	logger.Info("peer is down", "cause", conn.cause)
