@@ -48,7 +48,7 @@ func (d *drafted) command() {
 		each(func(e *object.Edit, el []byte) { kind.SetScore(e, el, float64(d.pushed)) }),
 		each(func(e *object.Edit, el []byte) { kind.RemoveScored(e, el) }),
 		each(func(e *object.Edit, el []byte) {
-			for s := range kind.Ascend(e.Object(), object.ZSet, "") {
+			for s := range kind.Between(e.Object(), object.ZSet, kind.AllSortKeys, false, 0, -1) {
 				kind.RemoveScored(e, []byte(s.Member()))
 				break
 			}

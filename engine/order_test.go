@@ -90,10 +90,11 @@ func (q *sequence) check(o *object.Object) {
 	if got := kind.RankOf(o, object.List, kind.SortKey(probe)); got != int64(rank) {
 		q.t.Fatalf("%s has rank %d, want %d of %d", probe, got, rank, len(q.held))
 	}
-	q.walk("up", kind.Ascend(o, object.List, kind.SortKey(probe)), q.held[rank:])
+	above := kind.SortKeyRange{From: kind.SortKey(probe), Below: kind.MaxSortKey}
+	q.walk("up", kind.Between(o, object.List, above, false, 0, -1), q.held[rank:])
 	below := slices.Clone(q.held[:rank])
 	slices.Reverse(below)
-	q.walk("down", kind.Descend(o, object.List, kind.SortKey(probe)), below)
+	q.walk("down", kind.Between(o, object.List, kind.SortKeyRange{Below: above.From}, true, 0, -1), below)
 
 	at := rapid.IntRange(-len(q.held)-1, len(q.held)).Draw(q.t, "rank")
 	want := at
@@ -104,7 +105,7 @@ func (q *sequence) check(o *object.Object) {
 	if there := want >= 0 && want < len(q.held); ok != there || ok && string(sortKey) != q.held[want] {
 		q.t.Fatalf("%q, %t is at %d of %d", sortKey, ok, at, len(q.held))
 	}
-	q.walk("from the start", kind.Ascend(o, object.List, ""), q.held)
+	q.walk("from the start", kind.Between(o, object.List, kind.AllSortKeys, false, 0, -1), q.held)
 	for c := range o.Back(object.CellName([]byte{byte(object.List) + 1})) {
 		if c.Name != q.name(q.held[len(q.held)-1]) {
 			q.t.Fatalf("the last cell is %q, want %q", c.Name, q.held[len(q.held)-1])

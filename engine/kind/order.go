@@ -1,7 +1,6 @@
 package kind
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
@@ -77,6 +76,10 @@ type order struct {
 
 // ascend visits the sort keys in ascending order, starting at from.
 func (x *order) ascend(from SortKey, visit func(SortKey) bool) {
+	if len(x.gone)+len(x.added) == 0 {
+		x.walk(from, visit)
+		return
+	}
 	next, _ := slices.BinarySearch(x.added, from)
 	stopped := false
 	addedBefore := func(s SortKey, all bool) {
@@ -97,6 +100,10 @@ func (x *order) ascend(from SortKey, visit func(SortKey) bool) {
 
 // descend visits the sort keys below before, in descending order.
 func (x *order) descend(before SortKey, visit func(SortKey) bool) {
+	if len(x.gone)+len(x.added) == 0 {
+		x.back(before, visit)
+		return
+	}
 	next, _ := slices.BinarySearch(x.added, before)
 	stopped := false
 	addedAbove := func(s SortKey) {
@@ -141,20 +148,17 @@ func (x *order) rank(sortKey SortKey) int64 {
 	return x.storedRank(sortKey) - int64(gone) + int64(added)
 }
 
-// Ascend yields the sort keys of a list or sorted set in ascending order, starting at from.
-func Ascend(o *object.Object, kind object.Kind, from SortKey) iter.Seq[SortKey] {
-	if x := orderOf(o, kind); x != nil {
-		return func(yield func(SortKey) bool) { x.ascend(from, yield) }
+// each visits up to limit sort keys of a range, or all if limit is negative.
+func (x *order) each(r SortKeyRange, reverse bool, limit int64, visit func(SortKey) bool) {
+	bounded := func(s SortKey) bool {
+		limit--
+		return s >= r.From && s < r.Below && visit(s) && limit != 0
 	}
-	return inOrder(sortKeys(o, kind, SortKeyRange{from, MaxSortKey}), false)
-}
-
-// Descend yields the sort keys of a list or sorted set below before, in descending order.
-func Descend(o *object.Object, kind object.Kind, before SortKey) iter.Seq[SortKey] {
-	if x := orderOf(o, kind); x != nil {
-		return func(yield func(SortKey) bool) { x.descend(before, yield) }
+	if reverse {
+		x.descend(r.Below, bounded)
+	} else {
+		x.ascend(r.From, bounded)
 	}
-	return inOrder(sortKeys(o, kind, SortKeyRange{Below: before}), true)
 }
 
 // SortKeyAt returns the sort key with a rank, or false if the rank is out of range. A negative rank counts from the
@@ -171,7 +175,7 @@ func SortKeyAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	case rank < 0 || rank >= total:
 		return "", false
 	case o.Outline == nil:
-		return nth(sortKeys(o, kind, SortKeyRange{Below: MaxSortKey}), int(rank)), true
+		return inlineAt(o, kind, rank, total), true
 	case len(o.Outline.Changed) == 0 && kind == object.ZSet: // the index follows all cells
 		return indexOf(o, kind).keyAt(o.Outline.Rest() + rank)
 	case len(o.Outline.Changed) == 0:
@@ -185,5 +189,5 @@ func RankOf(o *object.Object, kind object.Kind, sortKey SortKey) int64 {
 	if x := orderOf(o, kind); x != nil {
 		return x.rank(sortKey)
 	}
-	return int64(len(sortKeys(o, kind, SortKeyRange{Below: sortKey})))
+	return countInline(o, kind, SortKeyRange{Below: sortKey})
 }

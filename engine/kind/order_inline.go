@@ -1,7 +1,8 @@
 package kind
 
 import (
-	"iter"
+	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -9,65 +10,108 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// An inline collection has no index. Most commands need a rank or one end, which takes no sorting.
+// An inline collection has no index. Its elements are ranked without building their sort keys, and a command that
+// needs only a few from one end does not sort the others.
 
-// sortKeys returns the sort keys of the inline elements in a range, in no order.
-func sortKeys(o *object.Object, kind object.Kind, r SortKeyRange) []SortKey {
-	if o == nil {
-		return nil
+// splitKey is a sort key in two parts. Only sorted sets have a score.
+type splitKey struct {
+	score uint64 // see scoreKey
+	rest  string
+}
+
+func (a splitKey) less(b splitKey) bool {
+	return a.score < b.score || a.score == b.score && a.rest < b.rest
+}
+
+func split(kind object.Kind, s SortKey) splitKey {
+	if kind != object.ZSet {
+		return splitKey{rest: string(s)}
 	}
-	cells, size := o.Prefixed(kindNames[kind:kind+1]), 0
+	return splitKey{mem.PrefixOf(string(s)), string(s[min(len(s), sortKeyScoreSize):])}
+}
+
+// usualInline is the number of elements that are ranked without an allocation, and fewRanks the number up to which
+// selecting is faster than sorting.
+const usualInline, fewRanks = 128, 16
+
+// appendInline appends the inline elements of a range, in no order.
+func appendInline(keys []splitKey, o *object.Object, kind object.Kind, r SortKeyRange) []splitKey {
+	cells, from, below := o.Prefixed(kindNames[kind:kind+1]), split(kind, r.From), split(kind, r.Below)
 	for i := range cells {
-		size += len(cells[i].Name) + sortKeyScoreSize - elementAt
-	}
-	keys, all := make([]SortKey, 0, len(cells)), mem.Uninitialized(size)
-	for i := range cells {
-		c, start := &cells[i], len(all)
-		switch {
-		case kind != object.ZSet && len(c.Name) > 1:
-			all = append(all, c.Name[1:]...)
-		case len(c.Name) >= elementAt:
-			all = appendScoreSortKey(all, scoreOf(c.Versions), string(c.Name[elementAt:]))
-		default:
+		c := &cells[i]
+		key := splitKey{rest: string(c.Name[1:])}
+		if kind == object.ZSet && len(c.Name) >= elementAt {
+			key = splitKey{scoreKey(scoreOf(c.Versions)), string(c.Name[elementAt:])}
+		} else if kind == object.ZSet || key.rest == "" {
 			continue
 		}
-		if key := SortKey(text(all[start:])); (r.From == "" || key >= r.From) && key < r.Below {
+		if !key.less(from) && key.less(below) {
 			keys = append(keys, key)
 		}
 	}
 	return keys
 }
 
-func sorted(keys []SortKey) []SortKey {
-	mem.SortByPrefix(keys, func(k *SortKey) uint64 { return mem.PrefixOf(string(*k)) },
-		func(a, b SortKey) int { return strings.Compare(string(a), string(b)) })
-	return keys
-}
-
-// nth returns the key with a rank.
-func nth(keys []SortKey, rank int) SortKey {
-	switch rank {
-	case 0:
-		return slices.Min(keys)
-	case len(keys) - 1:
-		return slices.Max(keys)
+func countInline(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
+	if o == nil {
+		return 0
 	}
-	return sorted(keys)[rank]
+	return int64(len(appendInline(make([]splitKey, 0, usualInline), o, kind, r)))
 }
 
-// inOrder yields keys in ascending or descending order.
-func inOrder(keys []SortKey, descending bool) iter.Seq[SortKey] {
-	return func(yield func(SortKey) bool) {
-		i, step := 0, 1
-		if descending {
-			i, step = len(keys)-1, -1
+// sortFirst overwrites the front of keys with the n lowest in ascending order, or the n highest in descending order.
+func sortFirst(keys []splitKey, n int, reverse bool) {
+	if n > fewRanks {
+		mem.SortByPrefix(keys, func(k splitKey) uint64 { return k.score }, func(a, b splitKey) int {
+			return cmp.Or(cmp.Compare(a.score, b.score), strings.Compare(a.rest, b.rest))
+		})
+		if reverse {
+			slices.Reverse(keys)
 		}
-		if len(keys) == 0 || !yield(nth(keys, i)) {
+		return
+	}
+	for i, key := range keys {
+		at := min(i, n)
+		for ; at > 0 && key.less(keys[at-1]) != reverse; at-- {
+			keys[at] = keys[at-1]
+		}
+		keys[at] = key
+	}
+}
+
+// eachInline is Between for an object without a tree.
+func eachInline(
+	o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, skip, limit int64, visit func(SortKey) bool,
+) {
+	keys := appendInline(make([]splitKey, 0, usualInline), o, kind, r)
+	end, size := int64(len(keys)), 0
+	if skip >= end {
+		return
+	}
+	if limit >= 0 && limit < end-skip {
+		end = skip + limit
+	}
+	sortFirst(keys, int(end), reverse)
+	for _, key := range keys[skip:end] {
+		size += sortKeyScoreSize + len(key.rest)
+	}
+	b := mem.Uninitialized(size)
+	for _, key := range keys[skip:end] {
+		if b = b[len(b):]; kind == object.ZSet {
+			b = binary.BigEndian.AppendUint64(b, key.score)
+		}
+		if b = append(b, key.rest...); !visit(SortKey(text(b))) {
 			return
 		}
-		keys = sorted(keys)
-		for i += step; i >= 0 && i < len(keys) && yield(keys[i]); {
-			i += step
-		}
 	}
+}
+
+// inlineAt returns the sort key with a rank among total elements, counting from the nearer end.
+func inlineAt(o *object.Object, kind object.Kind, rank, total int64) (found SortKey) {
+	skip := min(rank, total-1-rank)
+	eachInline(o, kind, AllSortKeys, skip < rank, skip, 1, func(s SortKey) bool {
+		found = s
+		return false
+	})
+	return found
 }

@@ -23,7 +23,7 @@ func shownOf(o *object.Object) string {
 	for el := range Elements(o, object.Set, 0) {
 		text += el.Name + ","
 	}
-	for sortKey := range Ascend(o, object.ZSet, "") {
+	for sortKey := range Between(o, object.ZSet, AllSortKeys, false, 0, -1) {
 		text += fmt.Sprint(sortKey.Member(), sortKey.Score(), ",")
 	}
 	for it := range ItemsFrom(o, 0) {

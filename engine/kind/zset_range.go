@@ -38,9 +38,12 @@ func scoreBound(score float64, above bool) SortKey {
 	return SortKey(binary.BigEndian.AppendUint64(nil, key))
 }
 
-// RangeOfRanks returns the range from rank first to rank last, inclusive. Negative ranks count from the end.
-func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SortKeyRange {
-	n := o.Count(kind)
+// AllSortKeys is the range of all elements.
+var AllSortKeys = SortKeyRange{Below: MaxSortKey}
+
+// RankWindow converts the ranks first to last, inclusive, among n elements to an offset and a count. Negative ranks
+// count from the end.
+func RankWindow(n, first, last int64) (skip, count int64) {
 	if first < 0 {
 		first = max(0, first+n)
 	}
@@ -48,47 +51,23 @@ func RangeOfRanks(o *object.Object, kind object.Kind, first, last int64) SortKey
 		last += n
 	}
 	if last = min(last, n-1); first > last {
-		return SortKeyRange{}
+		return 0, 0
 	}
-	var from SortKey
-	if first > 0 {
-		if from, _ = SortKeyAt(o, kind, first); from == "" {
-			return SortKeyRange{}
-		}
-	}
-	below, ok := SortKeyAt(o, kind, last+1)
-	if !ok {
-		below = MaxSortKey
-	}
-	return SortKeyRange{from, below}
+	return first, last - first + 1
 }
 
-// Between yields the elements of a range in either direction, omitting the first skip of them.
-func Between(o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, skip int64) iter.Seq[SortKey] {
-	if r.empty() {
-		return func(func(SortKey) bool) {}
-	}
-	if skip > 0 {
-		var ok bool
-		if r, ok = r.without(o, kind, reverse, skip); !ok {
-			return func(func(SortKey) bool) {}
-		}
-	}
-	if o == nil || o.Outline == nil {
-		return inOrder(sortKeys(o, kind, r), reverse)
-	}
+// Between yields up to limit elements of a range in either direction, after the first skip. A negative limit is none.
+func Between(o *object.Object, kind object.Kind, r SortKeyRange, reverse bool, skip, limit int64) iter.Seq[SortKey] {
 	return func(yield func(SortKey) bool) {
-		if reverse {
-			for s := range Descend(o, kind, r.Below) {
-				if s < r.From || !yield(s) {
-					return
-				}
-			}
-			return
-		}
-		for s := range Ascend(o, kind, r.From) {
-			if s >= r.Below || !yield(s) {
-				return
+		switch {
+		case o == nil || r.empty() || limit == 0:
+		case o.Outline == nil:
+			eachInline(o, kind, r, reverse, skip, limit, yield)
+		case skip == 0:
+			orderOf(o, kind).each(r, reverse, limit, yield)
+		default:
+			if rest, ok := r.without(o, kind, reverse, skip); ok {
+				orderOf(o, kind).each(rest, reverse, limit, yield)
 			}
 		}
 	}
@@ -120,7 +99,7 @@ func (r SortKeyRange) without(o *object.Object, kind object.Kind, reverse bool, 
 // CountBetween returns the number of elements in a range.
 func CountBetween(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
 	if o == nil || o.Outline == nil {
-		return int64(len(sortKeys(o, kind, r)))
+		return countInline(o, kind, r)
 	}
 	return max(0, RankOf(o, kind, r.Below)-RankOf(o, kind, r.From))
 }
@@ -194,7 +173,7 @@ func RangeOfMembers(o *object.Object, r MemberRange, reverse bool) SortKeyRange 
 
 func (r *MemberRange) runUp(o *object.Object) SortKeyRange {
 	run := SortKeyRange{Below: MaxSortKey}
-	for s := range Ascend(o, object.ZSet, "") {
+	for s := range Between(o, object.ZSet, AllSortKeys, false, 0, -1) {
 		switch member := s.Member(); {
 		case run.From == "" && !r.reaches(member):
 		case !r.stays(member):
@@ -217,7 +196,7 @@ func (r *MemberRange) runUp(o *object.Object) SortKeyRange {
 
 func (r *MemberRange) runDown(o *object.Object) SortKeyRange {
 	var run SortKeyRange
-	for s := range Descend(o, object.ZSet, MaxSortKey) {
+	for s := range Between(o, object.ZSet, AllSortKeys, true, 0, -1) {
 		switch member := s.Member(); {
 		case run.Below == "" && !r.stays(member):
 		case !r.reaches(member):

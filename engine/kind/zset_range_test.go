@@ -55,10 +55,13 @@ func (h held) compare(t *rapid.T, o *object.Object, r SortKeyRange, within func(
 	if n := CountBetween(o, object.ZSet, r); n != int64(len(want)) {
 		t.Fatalf("%d between %q, want %q of %q", n, r, want, h)
 	}
-	skip := rapid.Int64Range(0, 4).Draw(t, "skip")
+	skip, limit := rapid.Int64Range(0, 4).Draw(t, "skip"), rapid.Int64Range(-1, 20).Draw(t, "limit")
 	for _, reverse := range []bool{false, true} {
 		rest := want[min(int(skip), len(want)):]
-		if got := slices.Collect(Between(o, object.ZSet, r, reverse, skip)); !slices.Equal(got, rest) {
+		if limit >= 0 {
+			rest = rest[:min(int(limit), len(rest))]
+		}
+		if got := slices.Collect(Between(o, object.ZSet, r, reverse, skip, limit)); !slices.Equal(got, rest) {
 			t.Fatalf("%q from %d on, reverse %v, of %q, want %q", got, skip, reverse, h, rest)
 		}
 		slices.Reverse(want)
@@ -99,11 +102,40 @@ func TestRangesOfRanks(t *testing.T) {
 		if to < 0 {
 			to += n
 		}
-		h.compare(t, o, RangeOfRanks(o, object.ZSet, first, last), func(s SortKey) bool {
+		want := slices.DeleteFunc(slices.Clone(h), func(s SortKey) bool {
 			rank := int64(slices.Index(h, s))
-			return rank >= from && rank <= to
+			return rank < from || rank > to
 		})
+		skip, count := RankWindow(n, first, last)
+		if got := slices.Collect(Between(o, object.ZSet, AllSortKeys, false, skip, count)); !slices.Equal(got, want) {
+			t.Fatalf("%q, want %q of %q", got, want, h)
+		}
 	})
+}
+
+// Windows near an end are selected, and the others sorted.
+func TestEveryWindowOfAnInlineSortedSet(t *testing.T) {
+	var h held
+	for i := range 2*fewRanks + 3 {
+		h = append(h, ScoreSortKey(float64(i/3-5), fmt.Sprint(100+i)))
+	}
+	o, n := h.object(), int64(len(h))
+	for rank, want := range h {
+		if got, _ := SortKeyAt(o, object.ZSet, int64(rank)); got != want || RankOf(o, object.ZSet, got) != int64(rank) {
+			t.Fatalf("rank %d has %q, want %q", rank, got, want)
+		}
+	}
+	for _, reverse := range []bool{false, true} {
+		for skip := range n + 1 {
+			for limit := range n + 2 {
+				got := slices.Collect(Between(o, object.ZSet, AllSortKeys, reverse, skip, limit))
+				if want := h[skip:min(skip+limit, n)]; !slices.Equal(got, want) {
+					t.Fatalf("%d from %d on, reverse %v: %q, want %q", limit, skip, reverse, got, want)
+				}
+			}
+		}
+		slices.Reverse(h)
+	}
 }
 
 // With several scores a range of members is a run that ends at the first member beyond it.
@@ -124,7 +156,7 @@ func TestRangeOfMembersWithSeveralScores(t *testing.T) {
 	} {
 		r := RangeOfMembers(o, MemberRange{Reach[string]{At: c.low}, Reach[string]{At: c.high}}, c.reverse)
 		var got []string
-		for s := range Between(o, object.ZSet, r, c.reverse, 0) {
+		for s := range Between(o, object.ZSet, r, c.reverse, 0, -1) {
 			got = append(got, s.Member())
 		}
 		if fmt.Sprint(got) != c.want {

@@ -353,7 +353,7 @@ func (e *Edit) sorted() []Cell {
 
 // arranged sorts copies of touched cells, and detaches them from the edit's memory.
 func (e *Edit) arranged(out []Cell) []Cell {
-	mem.SortByPrefix(out, func(c *Cell) uint64 { return mem.PrefixOf(string(c.Name)) },
+	mem.SortByPrefix(out, func(c Cell) uint64 { return mem.PrefixOf(string(c.Name)) },
 		func(a, b Cell) int { return strings.Compare(string(a.Name), string(b.Name)) })
 	for i := range out {
 		if v := out[i].Versions; e.inRoom && len(v) == 1 && &v[0] == &e.versionRoom[0] {

@@ -118,12 +118,8 @@ func (access *Access) PrefetchPops(key object.Key, greatest bool) {
 
 // warmEnd loads n members at an end of a sorted set into the CPU cache.
 func (e *elements) warmEnd(s *record.Stored, greatest bool, n int) {
-	end := kind.Ascend(s.Object, object.ZSet, "")
-	if greatest {
-		end = kind.Descend(s.Object, object.ZSet, kind.MaxSortKey)
-	}
-	for next := range end {
-		if len(e.lookups) == n || len(next.Member()) > maxElementName {
+	for next := range kind.Between(s.Object, object.ZSet, kind.AllSortKeys, greatest, 0, int64(n)) {
+		if len(next.Member()) > maxElementName {
 			break
 		}
 		name := []byte(next.Member())

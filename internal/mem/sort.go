@@ -8,7 +8,7 @@ import (
 
 // SortByPrefix sorts like slices.SortFunc. prefix must agree with compare wherever two prefixes differ. It sorts
 // integers instead of the elements, and calls compare only for prefixes that are equal in their upper bits.
-func SortByPrefix[T any](s []T, prefix func(*T) uint64, compare func(a, b T) int) {
+func SortByPrefix[T any](s []T, prefix func(T) uint64, compare func(a, b T) int) {
 	if len(s) <= 8 {
 		slices.SortFunc(s, compare)
 		return
@@ -16,7 +16,7 @@ func SortByPrefix[T any](s []T, prefix func(*T) uint64, compare func(a, b T) int
 	index := uint64(1)<<bits.Len(uint(len(s))) - 1
 	order := slices.Grow(make([]uint64, 0, 128), len(s))
 	for i := range s {
-		order = append(order, prefix(&s[i])&^index|uint64(i))
+		order = append(order, prefix(s[i])&^index|uint64(i))
 	}
 	slices.Sort(order)
 

@@ -13,7 +13,7 @@ func TestSortByPrefix(t *testing.T) {
 		n := rapid.IntRange(0, 300).Draw(t, "length")
 		got := rapid.SliceOfN(rapid.StringMatching(`(common)?[ab\x00]{0,6}`), n, n).Draw(t, "strings")
 		want := slices.Sorted(slices.Values(got))
-		SortByPrefix(got, func(s *string) uint64 { return PrefixOf(*s) }, strings.Compare)
+		SortByPrefix(got, PrefixOf, strings.Compare)
 		if !slices.Equal(got, want) {
 			t.Fatalf("%q, want %q", got, want)
 		}

@@ -70,7 +70,7 @@ func Dumped(o *object.Object) *rdb.Value {
 		}
 	case object.ZSet:
 		v.Kind = rdb.ZSet
-		for spot := range kind.Ascend(o, of, "") {
+		for spot := range kind.Between(o, of, kind.AllSortKeys, false, 0, -1) {
 			v.Members = append(v.Members, rdb.Member{Name: []byte(spot.Member()), Score: spot.Score()})
 		}
 	case object.List:

@@ -279,7 +279,7 @@ func (q *geoQuery) in(o *object.Object) []geoMatch {
 	var out []geoMatch
 	for _, r := range q.shape.Ranges() {
 		spots := kind.RangeOfScores(kind.Reach[float64]{At: r.From}, kind.Reach[float64]{At: r.Below, Excluded: true})
-		for s := range kind.Between(o, object.ZSet, spots, false, 0) {
+		for s := range kind.Between(o, object.ZSet, spots, false, 0, -1) {
 			pos := positionAt(s.Score())
 			if d, ok := q.shape.Distance(pos); ok {
 				out = append(out, geoMatch{s.Member(), s.Score(), d / q.shape.Unit, pos})

@@ -231,7 +231,7 @@ func exportElements(c *command.Call) {
 			}
 		case from == to:
 		case of == object.ZSet:
-			for s := range kind.Between(o, of, kind.RangeOfRanks(o, of, from, to-1), false, 0) {
+			for s := range kind.Between(o, of, kind.AllSortKeys, false, from, to-from) {
 				c.Reply.BulkString(s.Member())
 				add()
 			}

@@ -227,10 +227,8 @@ func removeRange(c *command.Call, by ordering) {
 		c.Reply.Int(0)
 		return
 	}
-	var found []kind.SortKey
-	for s := range kind.Between(o, object.ZSet, bounds.in(o, false), false, 0) {
-		found = append(found, s)
-	}
+	q := rangeQuery{bounds: bounds, limit: -1}
+	found := slices.Collect(q.of(o))
 	removeScored(c, key, found)
 	c.Reply.Int(int64(len(found)))
 }

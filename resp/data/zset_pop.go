@@ -1,6 +1,8 @@
 package data
 
 import (
+	"slices"
+
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
@@ -49,19 +51,7 @@ func popSingle(c *command.Call, key object.Key, o *object.Object, greatest bool)
 
 // popScored removes up to n members with the lowest or highest scores from a sorted set.
 func popScored(c *command.Call, key object.Key, o *object.Object, n int64, greatest bool) (popped []kind.SortKey) {
-	if o == nil || n == 0 {
-		return nil
-	}
-	end := kind.Ascend(o, object.ZSet, "")
-	if greatest {
-		end = kind.Descend(o, object.ZSet, kind.MaxSortKey)
-	}
-	for s := range end {
-		popped = append(popped, s)
-		if int64(len(popped)) == n {
-			break
-		}
-	}
+	popped = slices.Collect(kind.Between(o, object.ZSet, kind.AllSortKeys, greatest, 0, n))
 	removeScored(c, key, popped)
 	return popped
 }

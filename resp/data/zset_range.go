@@ -57,22 +57,13 @@ func parseBounds(by ordering, low, high []byte) (b bounds, failure string) {
 	return b, failure
 }
 
-// in resolves the range in a sorted set. If reverse is set, ranks count from the highest score.
+// in resolves a range of scores or members in a sorted set.
 func (b *bounds) in(o *object.Object, reverse bool) kind.SortKeyRange {
-	switch {
-	case b.by == byScore:
+	if b.by == byScore {
 		return kind.RangeOfScores(b.scores[0], b.scores[1])
-	case b.by == byMember:
-		return kind.RangeOfMembers(o, b.members, reverse)
-	case reverse:
-		return kind.RangeOfRanks(o, object.ZSet, downwards(b.last), downwards(b.first))
-	default:
-		return kind.RangeOfRanks(o, object.ZSet, b.first, b.last)
 	}
+	return kind.RangeOfMembers(o, b.members, reverse)
 }
-
-// downwards converts a rank to one counted from the other end: 0 becomes -1.
-func downwards(rank int64) int64 { return -1 - rank }
 
 // rangeQuery holds the arguments of a command of the ZRANGE family.
 type rangeQuery struct {
@@ -130,7 +121,7 @@ func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failu
 	if q.by == byAny {
 		q.by = byRank
 	}
-	if q.by == byRank && q.limit == -1 {
+	if q.by == byRank {
 		q.skip = 0 // LIMIT with a count of -1 is taken, and has no effect, as in Redis
 	}
 	switch {
@@ -144,21 +135,16 @@ func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failu
 
 // of yields the matching members of a sorted set, which is nil if the key does not exist.
 func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
-	return func(yield func(kind.SortKey) bool) {
-		if o == nil || q.limit == 0 || q.skip < 0 {
-			return
-		}
-		left := q.limit
-		for s := range kind.Between(o, object.ZSet, q.in(o, q.reverse), q.reverse, q.skip) {
-			if !yield(s) {
-				return
-			}
-			left--
-			if left == 0 {
-				return
-			}
-		}
+	r, skip, limit := kind.AllSortKeys, q.skip, q.limit
+	switch {
+	case o == nil || skip < 0:
+		limit = 0
+	case q.by == byRank:
+		skip, limit = kind.RankWindow(o.Count(object.ZSet), q.first, q.last)
+	default:
+		r = q.in(o, q.reverse)
 	}
+	return kind.Between(o, object.ZSet, r, q.reverse, skip, limit)
 }
 
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES], and the older commands for it.
