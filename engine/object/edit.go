@@ -372,7 +372,7 @@ func (e *Edit) cells() ([]Cell, *Outline) {
 	changed := e.sorted()
 	switch {
 	case e.base.Outline == nil:
-		return live(appendMerged(e.arena.Cells(len(e.base.Cells)+len(changed)), e.base.Cells, changed)), nil
+		return appendMerged(e.arena.Cells(len(e.base.Cells)+len(changed)), e.base.Cells, changed, false), nil
 	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InTree() }):
 		return e.base.Cells, e.base.Outline.with(changed)
 	default:

@@ -415,13 +415,15 @@ func live(cells []Cell) []Cell {
 
 // merged merges two sorted lists of cells. For equal names, changed wins.
 func merged(cells, changed []Cell) []Cell {
-	return appendMerged(make([]Cell, 0, len(cells)+len(changed)), cells, changed)
+	return appendMerged(make([]Cell, 0, len(cells)+len(changed)), cells, changed, true)
 }
 
-func appendMerged(out, cells, changed []Cell) []Cell {
+func appendMerged(out, cells, changed []Cell, keepRemoved bool) []Cell {
 	for i := range changed {
 		at, found := findCell(cells, changed[i].Name)
-		out = append(append(out, cells[:at]...), changed[i])
+		if out = append(out, cells[:at]...); keepRemoved || len(changed[i].Versions) > 0 {
+			out = append(out, changed[i])
+		}
 		if cells = cells[at:]; found {
 			cells = cells[1:]
 		}

@@ -141,7 +141,7 @@ func (w *Writer) needsTree(o *object.Object) bool { return w.isLargeCollection(o
 func (w *Writer) isLargeCollection(o *object.Object) bool {
 	size := 0
 	for i := range o.Cells {
-		if c := &o.Cells[i]; c.Name.InTree() {
+		if c := &o.Cells[i]; c.Name.Kind() > object.String || c.Name.InTree() {
 			for j := range c.Versions {
 				size += max(len(c.Name)+len(c.Versions[j].Payload), minCellBytes)
 			}
