@@ -131,15 +131,13 @@ func HLLCount(texts ...[]byte) (int64, error) {
 		}
 		return h.count(), nil
 	}
-	var s hllSketch
+	s := hllSketch{dense: true}
 	for _, text := range texts {
 		if err := s.merge(text); err != nil {
 			return 0, err
 		}
 	}
-	for _, rank := range &s.registers {
-		h[rank]++
-	}
+	h.readDense(s.text())
 	return h.count(), nil
 }
 

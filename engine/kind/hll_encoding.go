@@ -1,6 +1,7 @@
 package kind
 
 import (
+	"encoding/binary"
 	"errors"
 )
 
@@ -70,9 +71,9 @@ func (s *hllSketch) merge(text []byte) error {
 	}
 	if text[encodingAt] == hllDense {
 		s.dense = true
-		for b, r := text[hllHeaderSize:], s.registers[:]; len(b) >= 3; b, r = b[3:], r[4:] {
-			w, x, y, z := fourRegisters(b)
-			r[0], r[1], r[2], r[3] = max(r[0], w), max(r[1], x), max(r[2], y), max(r[3], z)
+		for i := range hllRegisters / 8 {
+			r := s.registers[8*i:]
+			binary.LittleEndian.PutUint64(r, maxBytes(binary.LittleEndian.Uint64(r), eightRegisters(text, i)))
 		}
 		return nil
 	}
@@ -105,18 +106,32 @@ func (s *hllSketch) raise(i int, rank uint8) bool {
 // hllHistogram counts the registers of each rank.
 type hllHistogram [64]int
 
+func (h *hllHistogram) readDense(text []byte) {
+	var lanes [8][64]uint32 // neighbors often have the same rank, and increments of one counter wait for each other
+	for b := text[hllHeaderSize-2:]; len(b) >= 8; b = b[6:] {
+		x := binary.LittleEndian.Uint64(b)
+		lanes[0][x>>16&63]++
+		lanes[1][x>>22&63]++
+		lanes[2][x>>28&63]++
+		lanes[3][x>>34&63]++
+		lanes[4][x>>40&63]++
+		lanes[5][x>>46&63]++
+		lanes[6][x>>52&63]++
+		lanes[7][x>>58]++
+	}
+	for i := range lanes {
+		for rank, n := range &lanes[i] {
+			h[rank] += int(n)
+		}
+	}
+}
+
 func (h *hllHistogram) read(text []byte) error {
 	if err := hllCheck(text); err != nil {
 		return err
 	}
 	if text[encodingAt] == hllDense {
-		for b := text[hllHeaderSize:]; len(b) >= 3; b = b[3:] {
-			w, x, y, z := fourRegisters(b)
-			h[w]++
-			h[x]++
-			h[y]++
-			h[z]++
-		}
+		h.readDense(text)
 		return nil
 	}
 	total := 0
@@ -137,9 +152,12 @@ func (s *hllSketch) text() []byte {
 			return text
 		}
 	}
-	text := hllHeader(hllDense, denseSize)
-	for r := s.registers[:]; len(r) >= 4; r = r[4:] {
-		text = append(text, r[0]|r[1]<<6, r[1]>>2|r[2]<<4, r[2]>>4|r[3]<<2)
+	text := hllHeader(hllDense, denseSize+2)
+	for r := s.registers[:]; len(r) >= 8; r = r[8:] {
+		x := binary.LittleEndian.Uint64(r)
+		x = x&0x003f003f003f003f | x&0x3f003f003f003f00>>2
+		x = x&0x00000fff00000fff | x&0x0fff00000fff0000>>4
+		text = binary.LittleEndian.AppendUint64(text, x&0xffffff|x>>32<<24)[:len(text)+6]
 	}
 	return text
 }
@@ -151,9 +169,19 @@ func hllHeader(encoding byte, size int) []byte {
 	return b
 }
 
-// fourRegisters unpacks the first three bytes of b.
-func fourRegisters(b []byte) (w, x, y, z uint8) {
-	return b[0] & 0x3f, (b[0]>>6 | b[1]<<2) & 0x3f, (b[1]>>4 | b[2]<<4) & 0x3f, b[2] >> 2
+// eightRegisters returns the i-th group of registers of a dense sketch, one in each byte.
+func eightRegisters(text []byte, i int) uint64 {
+	x := binary.LittleEndian.Uint64(text[hllHeaderSize+6*i-2:]) >> 16
+	x = x&0xffffff | x>>24<<32
+	x = x&0x00000fff00000fff | x<<4&0x0fff00000fff0000
+	return x&0x003f003f003f003f | x<<2&0x3f003f003f003f00
+}
+
+// maxBytes returns the greater of each pair of bytes, which are below 128.
+func maxBytes(a, b uint64) uint64 {
+	const high = 0x8080808080808080
+	notLess := ((a | high) - b) & high
+	return b ^ (a^b)&(notLess-notLess>>7)
 }
 
 // getRegister returns register i of the dense encoding, given without its header: 6 bits that may span two bytes.
