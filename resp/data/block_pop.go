@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -108,6 +109,9 @@ const (
 // WaitTime parses argument i as fractional seconds, rounded up to a millisecond. 0 means forever. On failure it writes
 // the error reply.
 func WaitTime(r *command.Request, i int) (time.Duration, bool) {
+	if whole, ok := wire.ParseInt(r.Args[i]); ok && whole >= 0 && whole <= math.MaxInt32 {
+		return time.Duration(whole) * time.Second, true
+	}
 	seconds, ok := kind.ParseFloat(r.Args[i])
 	if !ok {
 		r.Fail(ErrTimeoutFloat)

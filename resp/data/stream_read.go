@@ -24,7 +24,7 @@ import (
 //
 // With CLAIM, kindred.xreadclaim replaces kindred.xreadgroup, with the minimum idle time as one more argument.
 //
-// Without BLOCK they run as one transaction. With it, each key is read atomically, but several keys are not.
+// Without BLOCK, several of them run as one transaction. With it, each key is read atomically, but several keys are not.
 
 // streamRead are the arguments of XREAD or XREADGROUP.
 type streamRead struct {
@@ -159,6 +159,11 @@ func streams(r *command.Request, s *streamRead, args [][]byte, grouped bool) boo
 	return true
 }
 
+// isOneCommand reports whether a single internal command does all the work.
+func (s *streamRead) isOneCommand() bool {
+	return s.failure == "" && len(s.keys) == 1 && !isSymbolicID(s.from[0])
+}
+
 // isSymbolicID reports whether an ID is $ (after the last ID) or + (the last entry).
 func isSymbolicID(id []byte) bool { return string(id) == "$" || string(id) == "+" }
 
@@ -180,7 +185,7 @@ func xReadGroup(r *command.Request) {
 // runStreams reads the streams and, with BLOCK, waits if they have nothing new. Reads of pending entries never block.
 // Consumers of a group are served in arrival order.
 func runStreams(r *command.Request, s *streamRead) {
-	if s.block < 0 && r.Txn == nil {
+	if s.block < 0 && r.Txn == nil && !s.isOneCommand() {
 		transaction.RunAndReply(r)
 		return
 	}
@@ -222,7 +227,7 @@ func (s *streamRead) isTransient(reply []byte) bool {
 // prepareStreams inspects the keys before any is read, if needed: to resolve $ and +, and so that an error on one key
 // is reported before another's entries are delivered. On failure it writes the error reply.
 func prepareStreams(r *command.Request, s *streamRead) bool {
-	if s.failure == "" && len(s.keys) == 1 && !isSymbolicID(s.from[0]) {
+	if s.isOneCommand() {
 		return true
 	}
 	probes := make([]*cluster.Command, len(s.keys))

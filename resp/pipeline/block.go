@@ -195,10 +195,7 @@ func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 		args := c.attempt(a)
 		if spec := h.Table().Find(args); spec.Run == nil || spec.CrossesSlots(args) {
 			open.Add(1)
-			go func() {
-				c.attemptInTxn(a, spec, args)
-				ended()
-			}()
+			c.attemptInTxn(a, spec, args, ended)
 			continue
 		}
 		c.prepare(args)
@@ -250,12 +247,14 @@ func (b *blocked) prepare(args [][]byte) {
 }
 
 // attemptInTxn runs an attempt that needs a transaction, such as one on keys of several slots.
-func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][]byte) {
+func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][]byte, done func()) {
 	out := resp.Writer{Proto: b.p.s.Out.Proto}
 	r := b.p.h.NewRequest(b.p.s, spec, args, b.waiter.Quorum)
 	r.Ctx, r.Reply = context.Background(), &out
-	err := transaction.RunAsTransaction(&r, &out)
-	b.recordOutcome(a, out.Buf, err)
+	transaction.Start(&r, &out, func(err error) {
+		b.recordOutcome(a, out.Buf, err)
+		done()
+	})
 }
 
 // recordOutcome records the result of an attempt. A client that is already waiting does not see transient errors: too
