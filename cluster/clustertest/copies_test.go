@@ -122,6 +122,9 @@ func TestLargeCollectionsReachStaleReplicas(t *testing.T) {
 		c.push(t, 20, primaries[0])
 		c.Net.HealAll()
 		c.AwaitConnected()
+		for _, i := range primaries[:2] { // without a backlog, a push after the start of a copy would need another
+			c.Net.SetDelay(c.Nodes[i].Host, c.Nodes[primaries[2]].Host, time.Microsecond)
+		}
 		c.push(t, 20, primaries[0])
 		c.awaitSame("l", 1000+8*40)
 		if n := c.copied(); n != 1 {

@@ -29,7 +29,7 @@ func TestLargeCommandsAreNotHedgedAtOnce(t *testing.T) {
 				defer c.Close()
 				from := c.Nodes[0]
 				for _, to := range c.Nodes[1:] {
-					c.Net.SetDelay(from.Host, to.Host, 6*config.Settings.HedgeDelay)
+					c.Net.SetDelay(from.Host, to.Host, 13*config.Settings.HedgeDelay/2) // between two hedge timers
 				}
 				for i := range 6 {
 					key := fmt.Sprint("k", size, "-", i)
