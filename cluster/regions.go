@@ -108,7 +108,8 @@ func (n *Node) confirm(regions uint8) error {
 // runRoutedTxn is RunTxn in a region. The protocol layer forwards transactions that name keys of another home.
 func (n *Node) runRoutedTxn(ctx context.Context, s *Txn, done func()) bool {
 	home, err := n.regions.Route(region.Use{
-		Keys: slices.Values(s.Keys), Writes: !s.ReadOnly, Serial: n.isSerialTxn(s), Regions: int(s.Quorum.Regions),
+		Keys: slices.Values(s.Keys), Writes: !s.ReadOnly, Serial: n.HasSerialKey(s.Quorum, s.Keys),
+		Regions: int(s.Quorum.Regions),
 	})
 	if home != "" {
 		err = fmt.Errorf("a key has its home in region %s: a script must declare one such key, and a transaction "+

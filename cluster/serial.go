@@ -129,9 +129,10 @@ func (n *Node) executeSerial(batch []*Command, done func()) {
 	}
 }
 
-func (n *Node) isSerialTxn(s *Txn) bool {
-	return n.serial.Possible(s.Quorum) && len(s.Keys) > 0 &&
-		(s.Quorum.Strict == ring.Serial || slices.ContainsFunc(s.Keys, n.serial.Matches))
+// HasSerialKey reports whether a transaction on some keys is serial.
+func (n *Node) HasSerialKey(choice ring.Quorum, keys []object.Key) bool {
+	return n.serial.Possible(choice) && len(keys) > 0 &&
+		(choice.Strict == ring.Serial || slices.ContainsFunc(keys, n.serial.Matches))
 }
 
 func (n *Node) runSerialTxn(ctx context.Context, s *Txn, done func()) {

@@ -24,7 +24,7 @@ func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
 }
 
 func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
-	if n.isSerialTxn(s) {
+	if n.HasSerialKey(s.Quorum, s.Keys) {
 		n.runSerialTxn(ctx, s, done)
 		return false
 	}

@@ -63,6 +63,21 @@ func (t *Ticket) Add(cost int) {
 	}
 }
 
+// Grow is Add for optional work. It reports false, and does nothing, if the window is full or the work has its half.
+func (t *Ticket) Grow(cost int) bool {
+	w := t.window
+	if w == nil {
+		return true
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if cost += t.cost; !w.hasRoom() || w.capped(cost) < cost {
+		return false
+	}
+	w.recount(t, cost)
+	return true
+}
+
 // Leave ends admitted work. It may start waiting work on the caller's goroutine.
 func (t *Ticket) Leave() {
 	if w := t.window; w != nil {

@@ -115,3 +115,16 @@ func TestWindowBoundsRandomWork(t *testing.T) {
 		q.want("a", "b", "c")
 	})
 }
+
+func TestOptionalWorkNeedsRoom(t *testing.T) {
+	withQueue(t, func(q queue) {
+		a, b := q.enter("a", 1), q.enter("b", 1)
+		if !a.Grow(4) || a.Grow(1) {
+			t.Error("work does not grow to exactly half of the window")
+		}
+		q.enter("c", 4)
+		if b.Grow(1) {
+			t.Error("work grows in a full window")
+		}
+	})
+}

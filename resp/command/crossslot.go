@@ -45,11 +45,13 @@ func (s *Spec) CrossesSlots(args [][]byte) bool { return !new(sameSlot).admits(s
 
 // RefusesExecSlots reports whether EXEC must fail with CROSSSLOT.
 func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
-	if !h.keepsToSlots(s) || s.Transaction.Aborted {
-		return false
-	}
+	return h.keepsToSlots(s) && !s.Transaction.Aborted && h.CrossSlots(s.Transaction.Commands)
+}
+
+// CrossSlots reports whether valid commands together name keys of several slots.
+func (h *Handler) CrossSlots(commands [][][]byte) bool {
 	var slot sameSlot
-	for _, args := range s.Transaction.Commands {
+	for _, args := range commands {
 		if !slot.admits(h.table.Find(args), args) {
 			return true
 		}

@@ -47,6 +47,7 @@ type Cluster interface {
 	// IsSerial reports whether a command on the named keys is ordered by consensus. SerialLeader returns the node that
 	// orders a slot, or "" without a majority.
 	IsSerial(choice ring.Quorum, names [][]byte) bool
+	HasSerialKey(choice ring.Quorum, keys []object.Key) bool
 	SerialLeader(slot object.Slot) string
 	AcceptLoss() error
 	SerialStatus() cluster.SerialStatus

@@ -24,7 +24,7 @@ import (
 //
 // With CLAIM, kindred.xreadclaim replaces kindred.xreadgroup, with the minimum idle time as one more argument.
 //
-// Without BLOCK, several of them run as one transaction. With it, each key is read atomically, but several keys are not.
+// Without BLOCK, several of them run as one transaction. With it, only each key is read atomically.
 
 // streamRead are the arguments of XREAD or XREADGROUP.
 type streamRead struct {

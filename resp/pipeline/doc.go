@@ -44,7 +44,7 @@
 //	EXEC in one slot     keys of one slot               one keyed command, without locks    gatherExec
 //	optimistic read      MGET, EXISTS across slots      writers do not wait for readers     readOptimistically
 //	snapshot read        the same, standalone node      no split, no second round           readSnapshot
-//	batched scripts      consecutive scripts            one round of locks, one commit      runScripts
+//	batch                consecutive transactions       one round of locks, one commit      batch.go
 //	at home              keys of another region         only that region stores them        home.go
 //	forwarded            a transaction on a full disk   this node cannot store the writes   forward
 //	slow script          a long-running script          holds no locks until its replay     script_slow.go

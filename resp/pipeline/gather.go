@@ -185,7 +185,18 @@ func (p *pipeline) noTouchMode(spec *command.Spec) cluster.Mode {
 // mayJoin reports whether the next command may be batched with the one that ended the segment, provided that it is of
 // the same kind.
 func (p *pipeline) mayJoin() bool {
-	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 &&
-		p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&
+	return p.next < len(p.batch) && p.h.Clients.Paused() == frontend.NotPaused && p.request.Quorum == p.s.Quorum &&
+		p.large == 0 && p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&
 		!p.muted && p.s.Debugger == nil && p.h.PublicTable() == p.h.Table()
+}
+
+// accepts reports whether known commands that lie ahead would all be accepted. It leaves no trace in the ACL log.
+func (p *pipeline) accepts(commands [][][]byte) bool {
+	for i, args := range commands {
+		spec := p.h.Table().Find(args)
+		if !spec.ArityOK(len(args)) || !p.h.AllowsAll(p.s, commands[i:i+1]) || p.h.Refusal(p.s, spec, args) != "" {
+			return false
+		}
+	}
+	return true
 }

@@ -56,6 +56,14 @@ func newWindows(h *command.Handler) [classes]*throttle.Window {
 // costOf estimates the work of a command, in small commands. Most arguments come in pairs, such as a field and a value.
 func costOf(args [][]byte) int { return max(1, len(args)/2) + command.SizeOf(args)/costBytes }
 
+func costOfTransaction(commands [][][]byte) int {
+	cost := transactionCost
+	for _, args := range commands {
+		cost += costOf(args)
+	}
+	return cost
+}
+
 // addReplyCost charges for the replies of the collected commands. Their size is guessed from the latest of the class,
 // which says something about new connections too.
 func (p *pipeline) addReplyCost() {
@@ -107,10 +115,7 @@ func (p *pipeline) admitRequest() flow {
 	case spec.ReadsEachKey():
 		return p.admit(bulk, costOf(p.request.Args), (*pipeline).dispatch)
 	}
-	cost := transactionCost + costOf(p.request.Args)
-	for _, args := range p.s.Transaction.Commands {
-		cost += costOf(args)
-	}
+	cost := costOf(p.request.Args) + costOfTransaction(p.s.Transaction.Commands)
 	if p.request.Quorum.Regions > 1 {
 		return p.admit(remote, cost, (*pipeline).dispatch)
 	}

@@ -57,24 +57,24 @@ type pipeline struct {
 	debugged   bool            // it is for the script debugger
 	muted      bool            // CLIENT REPLY suppresses the current reply
 	replyStart int             // offset of the running transaction's reply in the output
-	unbatched  int             // upcoming scripts that must not be batched
+	unbatched  int             // upcoming transactions that must not be batched
 
 	clock    time.Time // when recorder was last flushed
 	recorder command.Recorder
 	scratch  command.Scratch
 	single   *transaction.Single // for reuse
 	multi    *transaction.Exec   // for reuse
-	scripts  transaction.ScriptBatch
+	shared   transaction.Batch
 
 	// Method values, allocated once.
 	onExecuted, onTransacted func()
-	onScriptsRan             func(error)
+	onBatchRan               func(error)
 }
 
 func newPipeline(owner *Handler) *pipeline {
 	p := &pipeline{owner: owner, h: owner.Handler}
 	p.onExecuted, p.onTransacted, p.ticket.Admitted = p.executed, p.transacted, p.admitted
-	p.onScriptsRan = func(err error) { p.resumeAfter(p.scriptsRan(err)) }
+	p.onBatchRan = func(err error) { p.resumeAfter(p.batchRan(err)) }
 	return p
 }
 
@@ -178,12 +178,12 @@ func (p *pipeline) dispatchLocal() flow {
 		return p.readSnapshot()
 	case spec.ReadsEachKey():
 		return p.readOptimistically()
-	case spec.IsScript:
-		return p.runScripts()
+	case transaction.Batches(spec, p.request.Args):
+		return p.runBatch()
 	case spec.NeedsTransaction():
 		return p.transact()
 	case spec.FullName() == "exec" && transaction.MayStartExec(p.h, p.s):
-		return p.exec()
+		return p.runBatch()
 	}
 	replied := p.quick()
 	if replied {
@@ -269,7 +269,7 @@ func (p *pipeline) runRest() {
 func (p *pipeline) copyBatch() {
 	// Drop the reusable buffers: they can be large, and thousands of clients may be blocked.
 	p.commands, p.items, p.buffered, p.scratch = nil, nil, nil, command.Scratch{}
-	p.scripts = transaction.ScriptBatch{}
+	p.shared = transaction.Batch{}
 	p.recorder.Shrink()
 	if p.copied > 0 {
 		return

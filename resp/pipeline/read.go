@@ -48,7 +48,7 @@ func (p *pipeline) readOptimistically() flow {
 	for g.add(p.request); p.used < p.segmentLimit() && p.mayJoin(); g.add(p.request) {
 		args := p.batch[p.next]
 		spec := p.h.Table().Find(args)
-		if spec == nil || !spec.ReadsEachKey() || p.h.Refusal(p.s, spec, args) != "" || !spec.CrossesSlots(args) ||
+		if spec == nil || !spec.ReadsEachKey() || !p.accepts(p.batch[p.next:][:1]) || !spec.CrossesSlots(args) ||
 			p.h.Cluster.IsSerial(p.s.Quorum, args[1:]) {
 			break
 		}

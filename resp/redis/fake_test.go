@@ -93,10 +93,11 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }
 func (c *fakeCluster) LagsForTxns(ring.Quorum) bool  { return false }
 
-func (c *fakeCluster) IsSerial(ring.Quorum, [][]byte) bool { return false }
-func (c *fakeCluster) AcceptLoss() error                   { return nil }
-func (c *fakeCluster) SerialLeader(object.Slot) string     { return "" }
-func (c *fakeCluster) SerialStatus() cluster.SerialStatus  { return cluster.SerialStatus{} }
+func (c *fakeCluster) IsSerial(ring.Quorum, [][]byte) bool         { return false }
+func (c *fakeCluster) HasSerialKey(ring.Quorum, []object.Key) bool { return false }
+func (c *fakeCluster) AcceptLoss() error                           { return nil }
+func (c *fakeCluster) SerialLeader(object.Slot) string             { return "" }
+func (c *fakeCluster) SerialStatus() cluster.SerialStatus          { return cluster.SerialStatus{} }
 
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 

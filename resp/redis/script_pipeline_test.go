@@ -3,11 +3,8 @@ package redis
 import (
 	"fmt"
 	"reflect"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/kindredkv/kindred/resp/command"
 )
 
 // Pipelined scripts have the same replies and effects as separate ones, whether or not they run as one transaction.
@@ -44,13 +41,10 @@ func TestScriptsInPipelines(t *testing.T) {
 			[]any{int64(1), int64(2), int64(3)}, 2, 0},
 		{"all keys", []line{incr(raise), {"eval", empty, "0"}, incr(raise)}, []any{int64(1), int64(1), int64(1)}, 4, 0},
 		{"slow ones", []line{incr(raise), incr(raise), incr(raise), incr(raise)},
-			[]any{int64(1), int64(2), int64(3), int64(4)}, 5, 10 * time.Millisecond},
+			[]any{int64(1), int64(2), int64(3), int64(4)}, 4, 10 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var passed atomic.Int64
-			n := newKeyspace(t, func(o *command.Options) {
-				o.Now = func() time.Time { return time.Unix(1700000000, passed.Add(int64(c.takes))) }
-			})
+			n := ticking(t, c.takes)
 			var batch [][][]byte
 			for _, words := range c.batch {
 				var args [][]byte

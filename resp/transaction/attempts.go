@@ -102,13 +102,15 @@ func beginTransaction(
 ) (completed bool, err error) {
 	a := acquireRunner(r, fn)
 	a.done, a.fn.missed, a.txn.ReadOnly = done, keys, readOnly
-	a.txn.Blind = r.Spec().Mode&(cluster.Read|cluster.Write) == cluster.Write
+	a.txn.Blind = isBlind(r.Spec())
 	completed, err = a.run()
 	if completed {
 		a.release()
 	}
 	return completed, err
 }
+
+func isBlind(spec *command.Spec) bool { return spec.Mode&(cluster.Read|cluster.Write) == cluster.Write }
 
 // acquireRunner returns a runner for fn, with a private copy of the session state that commands need.
 func acquireRunner(r *command.Request, fn func(*Txn)) *runner {

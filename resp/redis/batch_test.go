@@ -1,0 +1,93 @@
+package redis
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// ticking returns a node whose clock advances by step at each reading.
+func ticking(t *testing.T, step time.Duration) *node {
+	var passed atomic.Int64
+	return newKeyspace(t, func(o *command.Options) {
+		o.Now = func() time.Time { return time.Unix(1700000000, passed.Add(int64(step))) }
+	})
+}
+
+func TestPipelinedTransactionsShareOne(t *testing.T) {
+	const exec = "multi;incr a;incr b;exec;"
+	for pipeline, want := range map[string]int{
+		"mset a 1 b 2;del a c;lmove l m left left;sinter s t;": 1,
+		exec + exec + "del a b;" + exec:                        1,
+		strings.Repeat(exec, 40):                               2,
+		"watch c;" + exec + exec + exec:                        2,
+		"mset a 1 b 2;rename a c;":                             2,
+	} {
+		n := ticking(t, 0)
+		n.replies(t, n.session(), batchOf(strings.Split(pipeline+"ping", ";")...))
+		if n.cluster.txns != want {
+			t.Errorf("%.80s: %d transactions, want %d", pipeline, n.cluster.txns, want)
+		}
+	}
+}
+
+// batchedLines returns a command or a MULTI block. Most may share a transaction.
+func (g *generator) batchedLines() (lines []string) {
+	key := func() string { return g.pick(" a", " b", " c", " d", " e", " {a}f") }
+	line := func() string {
+		if g.rng.IntN(8) == 0 {
+			return g.pick("watch"+key(), "multi", "exec", "exec x", "multi x", "discard", "select 0", "select 1",
+				"nothing", "mset a 1 b", "lmove a", "del a denied", "mget a denied", "rename"+key()+key(),
+				"eval return(redis.call('del',KEYS[1])) 1"+key(), "eval return 1 denied")
+		}
+		return g.pick("mset"+key()+" 1"+key()+" 2", "del"+key()+key(), "del"+key()+key(), "mget"+key()+key(),
+			"msetnx"+key()+" 3"+key()+" 4", "lmove"+key()+key()+" left right", "copy"+key()+key(), "incr"+key(),
+			"rpush"+key()+" 1 2 3", "sadd"+key()+" 1 2", "smove"+key()+key()+" 1", "sunionstore"+key()+key()+key())
+	}
+	if g.rng.IntN(2) == 0 {
+		return []string{line()}
+	}
+	for range g.rng.IntN(4) {
+		lines = append(lines, line())
+	}
+	return slices.Concat([]string{"multi"}, lines, []string{"exec"})
+}
+
+// Replies and statistics are those of commands that are sent one by one, also if batches run out of time.
+func TestBatchesAreInvisible(t *testing.T) {
+	counts := regexp.MustCompile(`(?m)^(cmdstat_\S+?calls=|errorstat_\S+=|acl_access_denied_key:)\d+|ed_calls=\d+`)
+	for _, step := range []time.Duration{0, time.Millisecond} {
+		together, apart, g := ticking(t, step), ticking(t, 0), newGenerator(testkit.Seed, nil)
+		a, b := together.session(), apart.session()
+		run := func(lines ...string) (got, want string) {
+			var replies []any
+			for _, line := range lines {
+				replies = append(replies, apart.replies(t, b, batchOf(line))...)
+			}
+			return fmt.Sprintf("%s", together.replies(t, a, batchOf(lines...))), fmt.Sprintf("%s", replies)
+		}
+		run("acl setuser default resetkeys ~? ~{a}f")
+		for range testkit.Rounds(400, 20_000) {
+			var lines []string
+			for range 12 {
+				lines = append(lines, g.batchedLines()...)
+			}
+			if got, want := run(lines...); got != want {
+				t.Fatalf("seed %d, %q:\n%s, want\n%s", testkit.Seed, lines, got, want)
+			}
+		}
+		run("discard")
+		got, want := run("info everything")
+		ours, theirs := counts.FindAllString(got, -1), counts.FindAllString(want, -1)
+		if len(ours) < 20 || !slices.Equal(ours, theirs) || together.cluster.txns >= apart.cluster.txns {
+			t.Errorf("%d for %d transactions:\n%s, want\n%s", together.cluster.txns, apart.cluster.txns, ours, theirs)
+		}
+	}
+}
