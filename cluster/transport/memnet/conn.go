@@ -35,11 +35,15 @@ type conn struct {
 	in, out       *pipe
 	local, remote address
 	closed        atomic.Bool
+	crashed       atomic.Pointer[atomic.Bool] // shared by the ends that Crash closes; nil before
 }
 
 func (c *conn) Read(p []byte) (int, error) { return c.in.read(p) }
 
 func (c *conn) Write(p []byte) (int, error) {
+	if crashed := c.crashed.Load(); crashed != nil && crashed.Load() {
+		return 0, opError("write", c.local, net.ErrClosed)
+	}
 	n, err := c.out.write(p)
 	c.pair.network.sent.Add(uint64(n))
 	return n, err

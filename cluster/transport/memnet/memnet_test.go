@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -173,6 +174,30 @@ func TestCrash(t *testing.T) {
 			t.Errorf("accept: %v", err)
 		}
 		a.Close()
+	})
+}
+
+func TestACrashedHostCannotReactToItsCrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, ends := memnet.New(), make([]net.Conn, 2000)
+		for i := range ends {
+			_, ends[i] = connect(t, n)
+		}
+		var written atomic.Int32
+		for i, end := range ends {
+			go func() {
+				_, _ = end.Read(make([]byte, 1))
+				if _, err := ends[(i+1)%len(ends)].Write([]byte("x")); err == nil {
+					written.Add(1)
+				}
+			}()
+		}
+		synctest.Wait()
+		n.Crash("b")
+		synctest.Wait()
+		if written.Load() > 0 {
+			t.Errorf("%d writes have followed the end of another connection", written.Load())
+		}
 	})
 }
 

@@ -153,18 +153,20 @@ func (n *Network) apply(p *pair) {
 }
 
 // Crash closes all connections and listeners of a host, as if its process had exited. Other hosts see the connections
-// end, if the links allow.
+// end, if the links allow. All refuse writes from the same moment on, so the host cannot react to the end of one.
 func (n *Network) Crash(host string) {
 	n.mu.Lock()
 	var ends []interface{ Close() error }
+	var crashed atomic.Bool
 	for p := range n.pairs {
-		if p.dialer == host {
-			ends = append(ends, p.dialed)
-		}
-		if p.acceptor == host {
-			ends = append(ends, p.accepted)
+		for _, end := range []*conn{p.dialed, p.accepted} {
+			if end.local.host == host {
+				end.crashed.CompareAndSwap(nil, &crashed)
+				ends = append(ends, end)
+			}
 		}
 	}
+	crashed.Store(true)
 	for at, l := range n.listeners {
 		if at.host == host {
 			ends = append(ends, l)
