@@ -125,7 +125,7 @@ func (d *drafted) check() {
 		if k != object.ZSet && k != object.List || n == 0 {
 			continue
 		}
-		order := func(o *object.Object) []kind.SortKey { return slices.Collect(kind.Ascend(o, k, "")) }
+		order := func(o *object.Object) []kind.SortKey { return slices.Collect(kind.Between(o, k, kind.AllSortKeys, false, 0, -1)) }
 		same("the order", order(got), order(want))
 		sortKey, _ := kind.SortKeyAt(want, k, rapid.Int64Range(0, n-1).Draw(d.t, "rank"))
 		same("the rank", kind.RankOf(got, k, sortKey), kind.RankOf(want, k, sortKey))
