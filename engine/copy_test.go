@@ -124,8 +124,8 @@ func checkStored(t *rapid.T, s *Store, key object.Key, want *object.Object) {
 		t.Fatalf("it shows %s, want %s", held.Kind(), other.Kind())
 	}
 	for _, k := range []object.Kind{object.List, object.ZSet} {
-		a := slices.Collect(kind.Between(held, k, kind.AllSortKeys, false, 0, -1))
-		if b := slices.Collect(kind.Between(other, k, kind.AllSortKeys, false, 0, -1)); !slices.Equal(a, b) {
+		a := slices.Collect(ascend(held, k, ""))
+		if b := slices.Collect(ascend(other, k, "")); !slices.Equal(a, b) {
 			t.Fatalf("%s is in the order %q, want %q", k, a, b)
 		}
 		for i, sortKey := range a {

@@ -125,13 +125,13 @@ func (d *drafted) check() {
 		if k != object.ZSet && k != object.List || n == 0 {
 			continue
 		}
-		order := func(o *object.Object) []kind.SortKey { return slices.Collect(kind.Between(o, k, kind.AllSortKeys, false, 0, -1)) }
+		order := func(o *object.Object) []kind.SortKey { return slices.Collect(ascend(o, k, "")) }
 		same("the order", order(got), order(want))
 		sortKey, _ := kind.SortKeyAt(want, k, rapid.Int64Range(0, n-1).Draw(d.t, "rank"))
 		same("the rank", kind.RankOf(got, k, sortKey), kind.RankOf(want, k, sortKey))
 		at, _ := kind.SortKeyAt(got, k, kind.RankOf(want, k, sortKey))
 		same("the spot", at, sortKey)
-		same("down", slices.Collect(kind.Descend(got, k, sortKey)), slices.Collect(kind.Descend(want, k, sortKey)))
+		same("down", slices.Collect(descend(got, k, sortKey)), slices.Collect(descend(want, k, sortKey)))
 	}
 }
 

@@ -106,10 +106,10 @@ func (c *ends) remove(e *object.Edit, name object.CellName) {
 	}
 }
 
-func (c *ends) removeFirst() { c.removeEnd(0, kind.Ascend, "") }
+func (c *ends) removeFirst() { c.removeEnd(0, ascend, "") }
 
 func (c *ends) removeLast() {
-	c.removeEnd(len(c.held)-1, kind.Descend, "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff")
+	c.removeEnd(len(c.held)-1, descend, "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff")
 }
 
 // removeEnd removes the first element of a scan, which must have the given index.
@@ -175,9 +175,9 @@ func (c *ends) look() {
 		var got []int
 		inView(c.tb, c.store, c.key, func(access *Access) {
 			got = nil
-			walk, from := kind.Ascend, kind.SortKey("")
+			walk, from := ascend, kind.SortKey("")
 			if back {
-				walk, from = kind.Descend, kind.MaxSortKey
+				walk, from = descend, kind.MaxSortKey
 			}
 			for sortKey := range walk(access.Object(c.key), c.kind, from) {
 				if len(got) == n {
@@ -269,4 +269,12 @@ func testScansAreConsistent(t *testing.T, options optionsFunc) {
 	}
 	close(stop)
 	readers.Wait()
+}
+
+func ascend(o *object.Object, of object.Kind, from kind.SortKey) iter.Seq[kind.SortKey] {
+	return kind.Between(o, of, kind.SortKeyRange{From: from, Below: kind.MaxSortKey}, false, 0, -1)
+}
+
+func descend(o *object.Object, of object.Kind, below kind.SortKey) iter.Seq[kind.SortKey] {
+	return kind.Between(o, of, kind.SortKeyRange{Below: below}, true, 0, -1)
 }
