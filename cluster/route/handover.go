@@ -151,7 +151,7 @@ func (s *Handover) Down(id ring.NodeID) {
 	delete(s.up, id)
 	drained := s.beginMove(id)
 	s.options.SetActive(id, false)
-	s.markDrained(anyNode, id) // it never will
+	s.markDrained(anyNode, id) // a lost node sends no notification
 	s.mu.Unlock()
 	s.afterDrain(s.options.Txns, drained)
 }

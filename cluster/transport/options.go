@@ -25,7 +25,7 @@ type Events struct {
 	Up func(id string)
 	// Closing is called when that connection has ended, before calls or [Transport.Up] reveal it.
 	Closing func(id string)
-	// Down is called next, when the peer is no longer up, before its calls in flight end.
+	// Down is called next, when the peer counts as down, before its calls in flight end.
 	Down func(id string)
 	// DuplicateRefused is called when this node refuses a second process with a connected peer's id. It is rate-limited
 	// like the log. detail describes both processes.

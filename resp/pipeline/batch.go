@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// A transaction takes along those that directly follow it: see transaction.Batch. They count as read only once they
-// have run, so any that do not are gathered later as usual.
+// A transaction takes along those that directly follow it: see transaction.Batch. The pipeline advances past them after
+// they have run, so any that do not are gathered later as usual.
 
 // runBatch runs the transaction that ended the segment, together with those that may join it.
 func (p *pipeline) runBatch() flow {
