@@ -47,7 +47,7 @@ func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 // StandaloneStore returns the store if commands with this quorum need no peer, region or consensus, and otherwise nil.
 // The store itself stops running them in place before it serves a new peer or starts a journal.
 func (n *Node) StandaloneStore(choice ring.Quorum) *engine.Store {
-	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() || n.serial.Possible(choice) {
+	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() || n.consensus.Serial.Possible(choice) {
 		return nil
 	}
 	return n.store
@@ -112,7 +112,7 @@ func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }
 
 // SwapDatabases exchanges two databases, by the numbers that clients know.
 func (n *Node) SwapDatabases(ctx context.Context, a, b uint8) error {
-	if n.serial.Possible(ring.Quorum{}) && !n.Standalone() {
+	if n.consensus.Serial.Possible(ring.Quorum{}) && !n.Standalone() {
 		return ErrSwapSerial
 	}
 	return n.databases.Swap(ctx, a, b)
@@ -165,7 +165,7 @@ func (n *Node) Transfers() (list []rebalance.Transfer, keys, bytes int64) {
 }
 
 // Quiet reports whether this node is coordinating no write and no transaction.
-func (n *Node) Quiet() bool { return n.coordinator.Quiet() && n.serial.Quiet() && n.ordered.Quiet() }
+func (n *Node) Quiet() bool { return n.coordinator.Quiet() && n.consensus.Quiet() }
 
 // Joining reports whether this node has yet to become a member.
 func (n *Node) Joining() bool { return n.peers.Joining() }

@@ -67,7 +67,7 @@ func stateOf(r *membership.Record) string {
 
 // Stats returns the replication counters.
 func (n *Node) Stats() Stats {
-	c, hints, ordered := &n.coordinator.Stats, n.hints.Stats(), n.ordered.Counters()
+	c, hints, ordered := &n.coordinator.Stats, n.hints.Stats(), n.consensus.Ordered.Counters()
 	return Stats{
 		HintsReplayed: hints.Replayed,
 		HintsDropped:  hints.Aged + c.HintsDropped.Load(),

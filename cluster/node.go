@@ -107,8 +107,7 @@ type Node struct {
 	coordinator *coordinator.Coordinator // runs commands under their quorums
 	router      *route.Router            // sends commands to their coordinators
 	txns        *transaction.Runner      // multi-key transactions
-	serial      *serial.Service          // serial keys
-	ordered     *serial.Service          // ordered writes of ordinary keys
+	consensus   *serial.Consensus        // serial keys and ordered writes
 	keyspace    *keyspace.Keyspace       // SCAN, DBSIZE, FLUSHALL and similar commands
 	sweeper     *keyspace.Sweeper        // expiry and eviction
 	waiting     *blocking.Service        // clients that wait for keys
@@ -155,7 +154,7 @@ func Start(o Options) (*Node, error) {
 	n.peers.Go(n.guard.WatchClock)
 	n.peers.Go(n.guard.WatchLineages)
 	for _, run := range []func(context.Context){
-		n.repair.Run, n.hints.Run, n.waiting.Run, n.register.Run, n.serial.Run, n.ordered.Run, n.outliers.Run,
+		n.repair.Run, n.hints.Run, n.waiting.Run, n.register.Run, n.consensus.Run, n.outliers.Run,
 	} {
 		n.peers.Go(func() { run(n.peers.Context()) })
 	}
@@ -181,8 +180,7 @@ func (n *Node) initPeers(o *Options) error {
 		OnUpdate: func(records []membership.Record) {
 			oddities.Check(records)
 			if n.waiting != nil {
-				n.serial.Update(n.peers.Ring(), records)
-				n.ordered.Update(n.peers.Ring(), records)
+				n.consensus.Update(n.peers.Ring(), records)
 				n.waiting.Kick()
 			}
 		},
@@ -221,20 +219,18 @@ func (n *Node) build(o *Options) (err error) {
 	})
 	n.router = route.New(route.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator})
 	n.txns = n.newTxnRunner()
-	if n.serial, err = n.newSerial(o, false); err != nil {
+	if n.consensus, err = n.newConsensus(o); err != nil {
 		return err
 	}
-	if n.ordered, err = n.newSerial(o, true); err != nil {
-		return err
-	}
-	n.coordinator.Votes = n.ordered
+	n.coordinator.Votes = n.consensus.Ordered
 	n.channels = n.newChannels(o.Deliveries)
 	if n.regions, err = n.newRegions(o); err != nil {
 		return err
 	}
 	n.copies.Peers = n.regions // it also reaches the nodes of other regions
 	n.keyspace = keyspace.New(keyspace.Options{
-		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Serial: n.serial, Now: o.Now,
+		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
+		Serial:   n.consensus.Serial,
 		Flushing: func() { n.feed.InvalidateAll() }, // at once, rather than key by key
 	})
 	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
@@ -265,8 +261,8 @@ func (n *Node) build(o *Options) (err error) {
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
-		CopyRegisters: n.copyRegisters, CloseSlots: n.serial.CloseSlots, Founder: o.Founder, Removed: o.Removed,
-		Planner: n.planner, AutoRemoval: o.AutoRemoval, Logger: o.Logger,
+		CopyRegisters: n.consensus.CopyFrom, CloseSlots: n.consensus.Serial.CloseSlots, Founder: o.Founder,
+		Removed: o.Removed, Planner: n.planner, AutoRemoval: o.AutoRemoval, Logger: o.Logger,
 	})
 	n.guard = peers.NewGuard(peers.GuardOptions{
 		Peers: n.peers, Store: o.Store, MaxDrift: o.Transport.MaxClockDrift, Duplicate: o.Duplicate, Logger: o.Logger,
@@ -331,8 +327,7 @@ func (n *Node) Close() error {
 	n.peers.Stop()
 	err := n.peers.Members.Close()
 	n.peers.Close()
-	n.serial.Close()
-	n.ordered.Close()
+	n.consensus.Close()
 	n.peers.Wait()
 	n.coordinator.Close()
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -59,7 +58,7 @@ func (n *Node) executeOrdered(batch []*Command, done func()) bool {
 			ran = afterBoth(ran)
 			n.executeLeaderless(others, ran)
 		}
-		n.ordered.Execute(ordered, func() { n.executeLeaderless(takeUnordered(ordered), ran) })
+		n.consensus.Ordered.Execute(ordered, func() { n.executeLeaderless(takeUnordered(ordered), ran) })
 		return false
 	})
 }
@@ -122,19 +121,11 @@ func (n *Node) isOrderedTxn(s *Txn) bool {
 }
 
 func (n *Node) runOrderedTxn(ctx context.Context, s *Txn, done func()) {
-	n.ordered.RunTxn(s, func() {
+	n.consensus.Ordered.RunTxn(s, func() {
 		if !errors.Is(s.Err, coordinator.ErrUnordered) {
 			done()
 		} else if finished := n.txns.Start(ctx, s, done); finished {
 			done()
 		}
 	})
-}
-
-// copyRegisters merges a primary's registers of some slots into this node's.
-func (n *Node) copyRegisters(from ring.NodeID, slots *engine.SlotSet) error {
-	if err := n.serial.CopyFrom(from, slots); err != nil {
-		return err
-	}
-	return n.ordered.CopyFrom(from, slots)
 }

@@ -34,7 +34,7 @@ func (n *Node) newRepairer(
 func (n *Node) hasUnapplied(key object.Key) bool {
 	slot := key.Slot()
 	return n.store.HintsOf(slot) > 0 || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
-		n.serial.Holds(key) || n.ordered.Holds(key) || n.peers.HasSlowTransfer(2*n.oldestMessage())
+		n.consensus.Holds(key) || n.peers.HasSlowTransfer(2*n.oldestMessage())
 }
 
 // oldestMessage bounds the age of objects in messages when they are merged, except for messages that the transport

@@ -13,36 +13,36 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-func (n *Node) newSerial(o *Options, ordinary bool) (*serial.Service, error) {
-	s, err := serial.New(serial.Options{
+func (n *Node) newConsensus(o *Options) (*serial.Consensus, error) {
+	c, err := serial.New(serial.Options{
 		Peers: n.peers, Store: o.Store, Runner: o.Runner, PublishEvents: n.events.PublishEvents, Logger: o.Logger,
 		Self: n.peers.Self, Settings: o.Settings, ExpireCommand: keyspace.ExpireCommand, Journal: &n.journal,
 		ReplicaJournal: &n.replicaJournal, Coordinator: n.coordinator, InFlight: &n.coordinator.InFlight,
-		Ordinary: ordinary, Missed: n.coordinator.Missed, Routed: n.router.Routed,
+		Missed: n.coordinator.Missed, Routed: n.router.Routed,
 		KeepsExpired: func() bool { return n.sweeper.KeepsExpired() },
 	})
 	if err == nil {
-		s.Update(n.peers.Ring(), n.peers.Records())
+		c.Update(n.peers.Ring(), n.peers.Records())
 	}
-	return s, err
+	return c, err
 }
 
 // SerialStatus is the state of serial keys as one node sees it.
 type SerialStatus = serial.Status
 
 // SerialStatus returns this node's SerialStatus.
-func (n *Node) SerialStatus() SerialStatus { return n.serial.Status() }
+func (n *Node) SerialStatus() SerialStatus { return n.consensus.Serial.Status() }
 
 // SerialLeader returns the node that leads a slot's serial commands, or "" if this one reaches no majority.
-func (n *Node) SerialLeader(slot object.Slot) string { return string(n.serial.Leader(slot)) }
+func (n *Node) SerialLeader(slot object.Slot) string { return string(n.consensus.Serial.Leader(slot)) }
 
 // AcceptLoss reopens the slots whose serial keys have lost a majority of their stores.
-func (n *Node) AcceptLoss() error { return n.serial.AcceptLoss() }
+func (n *Node) AcceptLoss() error { return n.consensus.Serial.AcceptLoss() }
 
 // IsSerial reports whether a command on the named keys is serial.
 func (n *Node) IsSerial(choice ring.Quorum, names [][]byte) bool {
-	matches := func(name []byte) bool { return n.serial.Matches(object.Key{Name: string(name)}) }
-	return n.serial.Possible(choice) && (choice.Strict == ring.Serial || slices.ContainsFunc(names, matches))
+	matches := func(name []byte) bool { return n.consensus.Serial.Matches(object.Key{Name: string(name)}) }
+	return n.consensus.Serial.Possible(choice) && (choice.Strict == ring.Serial || slices.ContainsFunc(names, matches))
 }
 
 // ErrSwapSerial refuses SWAPDB, which nodes apply at different times, so that a lock could be taken twice.
@@ -67,7 +67,7 @@ func (n *Node) SetSerialKeys(list []string) error {
 }
 
 func (n *Node) isSerial(c *Command) bool {
-	if !n.serial.Possible(c.Quorum) || (c.Mode&Read == 0 && mutant.Breaks("unordered-write")) {
+	if !n.consensus.Serial.Possible(c.Quorum) || (c.Mode&Read == 0 && mutant.Breaks("unordered-write")) {
 		return false
 	}
 	for i := c.FirstKey; i <= c.LastKey && i < len(c.Args); i += max(1, c.KeyStep) {
@@ -118,31 +118,33 @@ func inTurns(
 }
 
 func (n *Node) executeSerial(batch []*Command, done func()) {
-	standalone := n.serial.Standalone(func(ran func()) bool { return n.executeOrdinary(batch, ran) }, func(err error) {
+	run := func(ran func()) bool { return n.executeOrdinary(batch, ran) }
+	standalone := n.consensus.Serial.Standalone(run, func(err error) {
 		for i := 0; err != nil && i < len(batch); i++ {
 			batch[i].Err = err
 		}
 		done()
 	})
 	if !standalone {
-		n.serial.Execute(batch, done)
+		n.consensus.Serial.Execute(batch, done)
 	}
 }
 
 // HasSerialKey reports whether a transaction on some keys is serial.
 func (n *Node) HasSerialKey(choice ring.Quorum, keys []object.Key) bool {
-	return n.serial.Possible(choice) && len(keys) > 0 &&
-		(choice.Strict == ring.Serial || slices.ContainsFunc(keys, n.serial.Matches))
+	return n.consensus.Serial.Possible(choice) && len(keys) > 0 &&
+		(choice.Strict == ring.Serial || slices.ContainsFunc(keys, n.consensus.Serial.Matches))
 }
 
 func (n *Node) runSerialTxn(ctx context.Context, s *Txn, done func()) {
-	standalone := n.serial.Standalone(func(ran func()) bool { return n.txns.Start(ctx, s, ran) }, func(err error) {
+	run := func(ran func()) bool { return n.txns.Start(ctx, s, ran) }
+	standalone := n.consensus.Serial.Standalone(run, func(err error) {
 		if err != nil {
 			s.Err = err
 		}
 		done()
 	})
 	if !standalone {
-		n.serial.RunTxn(s, done)
+		n.consensus.Serial.RunTxn(s, done)
 	}
 }

@@ -115,10 +115,8 @@ func (n *Node) dispatch(from ring.NodeID, r *transport.Request) {
 	switch {
 	case blocking.Handles(r.Kind):
 		n.waiting.Serve(from, r)
-	case serial.Handles(r.Kind) && serial.IsOrdinary(r.Kind):
-		n.ordered.Serve(r)
 	case serial.Handles(r.Kind):
-		n.serial.Serve(r)
+		n.consensus.Serve(r)
 	case pubsub.Handles(r.Kind):
 		n.channels.Serve(from, r)
 	case feed.KeysHandles(r.Kind):

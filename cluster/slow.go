@@ -40,7 +40,7 @@ func (n *Node) newOutliers() *outlier.Detector {
 }
 
 // DiskWait returns for how long writes have been waiting for this node's disk.
-func (n *Node) DiskWait() time.Duration { return n.store.DiskWait(n.serial.AwaitsSync()) }
+func (n *Node) DiskWait() time.Duration { return n.store.DiskWait(n.consensus.Serial.AwaitsSync()) }
 
 func (n *Node) serveOutliers(r *transport.Request) {
 	if response, ok := n.outliers.Serve(ring.NodeID(r.From), r.Payload); ok {

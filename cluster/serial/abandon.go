@@ -24,7 +24,7 @@ func (s *Service) isLostWithout(g *group, silent []ring.NodeID) bool {
 			answered = append(answered, voter{id, id == s.Self && s.Peers.NeedsBootstrap()}) // others refuse meanwhile
 		}
 	}
-	return len(silent) == 0 || (s.Ordinary && g.isQuorum(answered) && !s.Coordinator.Lagging())
+	return len(silent) == 0 || (s.ordinary && g.isQuorum(answered) && !s.Coordinator.Lagging())
 }
 
 func (g *gaps) markLost(key object.Key, upTo causal.Time, keep time.Duration) {

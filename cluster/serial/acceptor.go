@@ -77,7 +77,7 @@ func (s *Service) decideAndApply(p *pendingVote) {
 		}
 		// A bootstrap may have copied the store under a later view, before it had the changes.
 		p.vote.missing, p.vote.granted = missing, err == nil && s.hasView(p.viewID)
-		if s.Ordinary || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
+		if s.ordinary || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
 			(p.phase == phaseAccept && mutant.Breaks("accept-not-synced")) {
 			s.sendVote(p)
 		} else if first := s.unsynced.add(p); first {

@@ -123,7 +123,7 @@ func (c *slotChanges) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
-	if c.a.s.Ordinary {
+	if c.a.s.ordinary {
 		access.UseReservedSpace() // the vote reports a full disk, and then no more changes follow
 	}
 	for i := range c.changes {

@@ -96,7 +96,7 @@ func (t *term) propose(b *batch) {
 		return
 	case s.clock.jumped(offset) && len(t.Replicas) > 1 && !mutant.Breaks("votes-first-after-jump"):
 		r.order = votesLast
-	case s.Ordinary && b.needsEntry && t.anyPairIsQuorum():
+	case s.ordinary && b.needsEntry && t.anyPairIsQuorum():
 		r.order = votesFirst
 	}
 	if mutant.Breaks("applies-before-majority") {
@@ -164,7 +164,7 @@ func (b *batch) lost() {
 	if b.needsEntry {
 		why = statusUnknown
 	}
-	if b.s.Ordinary {
+	if b.s.ordinary {
 		b.journal(journal.Omitted) // an acceptor may have applied them
 	}
 	b.term.batch = nil

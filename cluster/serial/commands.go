@@ -17,10 +17,7 @@ func (s *Service) Possible(choice ring.Quorum) bool {
 func (s *Service) Matches(key object.Key) bool { return s.view.Load().matches(key) }
 
 // excludesOthers reports whether the gate or a pattern keeps leaderless writes of a key apart from this Service's.
-func (s *Service) excludesOthers(key object.Key) bool { return s.Ordinary || s.Matches(key) }
-
-// Quiet reports whether this node is the origin of no running command or transaction that may write.
-func (s *Service) Quiet() bool { return s.writing.Load() == 0 }
+func (s *Service) excludesOthers(key object.Key) bool { return s.ordinary || s.Matches(key) }
 
 // Execute runs at least one command, those of each slot in order. They must have the same quorum. It does not block,
 // and calls done once, but not from within this call.

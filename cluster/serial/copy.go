@@ -11,9 +11,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// CopyFrom merges a primary's registers of some slots into this node's. A bootstrap calls it before it fetches that
-// primary's objects. The primary responds only under this node's view, and so votes in no earlier view afterwards.
-func (s *Service) CopyFrom(id ring.NodeID, slots *engine.SlotSet) error {
+func (s *Service) copyFrom(id ring.NodeID, slots *engine.SlotSet) error {
 	if s.Peers.SpeaksOnlyBelow(string(id), s.versionFor(kindCopy)) {
 		return nil // it has never voted
 	}

@@ -13,7 +13,7 @@ import (
 const maxChanges, maxOrdinaryChanges = 32 << 20, 4 << 20
 
 func (s *Service) maxChanges() int {
-	if s.Ordinary {
+	if s.ordinary {
 		return maxOrdinaryChanges
 	}
 	return maxChanges

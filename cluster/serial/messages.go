@@ -23,11 +23,8 @@ const (
 	ordinaryKinds uint8 = 10
 )
 
-// Handles reports whether a kind of request is for Service.Serve.
+// Handles reports whether a kind of request is for Consensus.Serve.
 func Handles(kind uint8) bool { return kind >= kindSlotRequest && kind <= kindPages+ordinaryKinds }
-
-// IsOrdinary reports whether such a kind is for the Service for ordinary keys.
-func IsOrdinary(kind uint8) bool { return kind >= kindSlotRequest+ordinaryKinds }
 
 // op is what a request asks of a leader.
 type op uint8

@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Options are the dependencies of a Service.
+// Options are the dependencies of a Consensus.
 type Options struct {
 	Self        ring.NodeID
 	Settings    func() coordinator.Settings
@@ -24,8 +24,6 @@ type Options struct {
 	Store       Store
 	Runner      coordinator.Runner
 	Coordinator Coordinator
-	// Ordinary makes this the Service for ordinary keys.
-	Ordinary bool
 	// InFlight counts writes from before they get their dots until they are in the journal.
 	InFlight *coordinator.InFlight
 	// Missed is as in coordinator.Options.
@@ -44,7 +42,7 @@ type Options struct {
 	Logger                  *slog.Logger
 }
 
-// Coordinator is what a Service needs of a coordinator.Coordinator.
+// Coordinator is what a Consensus needs of a coordinator.Coordinator.
 type Coordinator interface {
 	Hold()
 	Release()
@@ -62,7 +60,7 @@ type Coordinator interface {
 	Block(keys []object.Key) (unblock func())
 }
 
-// Peers is what a Service needs of a peers.Peers.
+// Peers is what a Consensus needs of a peers.Peers.
 type Peers interface {
 	Context() context.Context
 	Sleep(time.Duration) bool
@@ -84,7 +82,7 @@ type Peers interface {
 	Suspect(id string, after time.Duration)
 }
 
-// Store is what a Service needs of an engine.Store.
+// Store is what a Consensus needs of an engine.Store.
 type Store interface {
 	Node() causal.Node
 	Standalone() bool

@@ -68,7 +68,7 @@ func (l *leader) noteFull(id ring.NodeID, full bool) {
 // get hints, they also go through the replicate phase of a leaderless write.
 func (t *term) replicate(p *pending) {
 	waits := int(p.quorum.W) > t.majority()
-	hints := t.s.Ordinary && len(t.fallbacks(p.request)) > 0 && t.s.countConnected(t.Replicas) < len(t.Replicas)
+	hints := t.s.ordinary && len(t.fallbacks(p.request)) > 0 && t.s.countConnected(t.Replicas) < len(t.Replicas)
 	if !waits && (!hints || t.stopped) {
 		t.answer(p, response{})
 		return
@@ -100,19 +100,19 @@ func (g *group) fallbacks(q *request) []ring.NodeID {
 // mayGoUnordered reports whether a request could meet its quorums as a leaderless write while no majority answers. With
 // the defaults on three nodes it cannot, and trying would only let two nodes run it concurrently.
 func (s *Service) mayGoUnordered(g *group, q *request) bool {
-	return s.Ordinary && q.readsKeys() && !q.retry && (len(g.fallbacks(q)) > 0 || int(q.quorum.R) < g.majority() ||
+	return s.ordinary && q.readsKeys() && !q.retry && (len(g.fallbacks(q)) > 0 || int(q.quorum.R) < g.majority() ||
 		(q.quorum.W > 0 && int(q.quorum.W) < g.majority()))
 }
 
 // leavesUnordered reports whether a leaderless write may succeed where a proposal has failed.
 func (s *Service) leavesUnordered(err error) bool {
-	return s.Ordinary &&
+	return s.ordinary &&
 		(errors.Is(err, errTooLarge) || errors.Is(err, engine.ErrTooLarge) || errors.Is(err, engine.ErrDiskFull))
 }
 
 // quorumOf returns what a request needs besides a majority. W is 0 unless it may write.
 func (s *Service) quorumOf(choice ring.Quorum, writes bool) ring.Quorum {
-	if !s.Ordinary {
+	if !s.ordinary {
 		return ring.Quorum{R: 1}
 	}
 	choice = choice.Or(s.Settings().Quorum).Within(len(s.view.Load().table.Primaries(0)))
@@ -130,7 +130,7 @@ func (s *Service) quorumOf(choice ring.Quorum, writes bool) ring.Quorum {
 // which may lose unsynced votes, or when its store drops keys.
 func (l *leader) dotNode() causal.Node {
 	s := l.s
-	if !s.Ordinary || mutant.Breaks("leaders-share-actor") {
+	if !s.ordinary || mutant.Breaks("leaders-share-actor") {
 		return engine.SerialNode
 	}
 	if counts := s.Store.Forgotten(); counts.All.Load() != l.forgotten.inAll {

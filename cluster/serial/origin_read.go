@@ -23,7 +23,7 @@ const maxOriginReads = 1024
 
 // readAtOrigin reads a request's keys for another node, if that can save it a round.
 func (s *Service) readAtOrigin(g *group, q *request) originRead {
-	if !s.Ordinary || !q.readsKeys() || q.retry || q.quorum.R > 2 || len(q.commands)+len(q.keys) > maxOriginReads ||
+	if !s.ordinary || !q.readsKeys() || q.retry || q.quorum.R > 2 || len(q.commands)+len(q.keys) > maxOriginReads ||
 		!g.anyPairIsQuorum() || !slices.Contains(g.Primaries, s.Self) || !s.Coordinator.CountsForReads() {
 		return originRead{}
 	}

@@ -17,7 +17,7 @@ func (s *Service) call(v *view, to ring.NodeID, kind uint8, payload []byte, done
 		return
 	}
 	timeout := s.timeout() + transport.TransferTime(len(payload))
-	if s.Ordinary {
+	if s.ordinary {
 		kind += ordinaryKinds
 	}
 	s.Peers.CallBy(string(to), kind, v.id, payload, timeout, func(r transport.Reply) {
@@ -36,7 +36,7 @@ func (s *Service) call(v *view, to ring.NodeID, kind uint8, payload []byte, done
 
 // versionFor returns the first protocol version with a kind of request.
 func (s *Service) versionFor(kind uint8) uint8 {
-	if s.Ordinary || kind >= kindRequest {
+	if s.ordinary || kind >= kindRequest {
 		return transport.VersionOrdered
 	}
 	return transport.VersionSerial

@@ -19,7 +19,7 @@ var noChange = object.Append(nil, &object.Object{})
 // readIntents returns one for each slot of a part that has no change. The home's part needs none, since it stays
 // locked until the commit.
 func (a *attempt) readIntents(p *part, changes []engine.Proposal, home object.Slot) (intents []engine.Proposal) {
-	if !a.s.Ordinary || a.partOf[home] == p || !a.s.Peers.AllSpeak(transport.VersionReadIntents) ||
+	if !a.s.ordinary || a.partOf[home] == p || !a.s.Peers.AllSpeak(transport.VersionReadIntents) ||
 		mutant.Breaks("releases-reads-early") {
 		return nil
 	}

@@ -22,8 +22,8 @@ const (
 	acceptorDelay = 500 * time.Millisecond
 )
 
-// Run makes the registers of unused groups idle, until ctx is canceled.
-func (s *Service) Run(ctx context.Context) {
+// settleRegisters makes the registers of unused groups idle, until ctx is canceled.
+func (s *Service) settleRegisters(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -182,8 +182,7 @@ func (s *Service) serveRunning(payload []byte, respond func(response)) error {
 	return err
 }
 
-// Holds reports whether a register has a change of a key that may yet be applied. Its tombstone must then stay.
-func (s *Service) Holds(key object.Key) bool {
+func (s *Service) holds(key object.Key) bool {
 	r, _ := s.registers.get(key.Slot())
 	return r.accepted.names(key)
 }

@@ -97,7 +97,7 @@ func (s *Service) forget(g *group) {
 
 func (d *delivery) start() {
 	d.err = errNoMajority
-	if !d.s.Ordinary && !d.s.Peers.AllSpeak(transport.VersionOrdered) {
+	if !d.s.ordinary && !d.s.Peers.AllSpeak(transport.VersionOrdered) {
 		d.fail(errOldNodes)
 		return
 	}
@@ -146,7 +146,7 @@ func (d *delivery) next() {
 // are worth waiting for unless there is another way.
 func (d *delivery) hopeless() bool {
 	s := d.s
-	if !s.Ordinary || !d.readsKeys() {
+	if !s.ordinary || !d.readsKeys() {
 		return time.Since(d.began) > majorityTicks*s.tick() && s.cutOff(d.group)
 	}
 	return (!d.hopeful && (len(d.tried) > 0 || s.cutOff(d.group))) ||
@@ -238,7 +238,7 @@ func (d *delivery) giveUp() {
 	switch {
 	case d.s.mayGoUnordered(d.group, &d.request) && !d.s.stopping():
 		d.fail(coordinator.ErrUnordered)
-	case d.s.Ordinary && errors.Is(d.err, errNoMajority):
+	case d.s.ordinary && errors.Is(d.err, errNoMajority):
 		d.fail(coordinator.ErrClusterDown)
 	default:
 		d.fail(d.err)

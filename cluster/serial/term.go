@@ -129,7 +129,7 @@ func (t *term) admit(p *pending) {
 	switch {
 	case !p.readsKeys():
 		t.enqueue(p)
-	case t.s.Ordinary:
+	case t.s.ordinary:
 		t.admitOrdinary(p)
 	case t.owns(p.request):
 		t.enqueue(p)
@@ -146,7 +146,7 @@ func (t *term) owns(q *request) bool {
 
 // exclusive reports whether a request's keys take only this Service's commands.
 func (t *term) exclusive(q *request) bool {
-	if t.s.Ordinary {
+	if t.s.ordinary {
 		return false
 	}
 	for key := range q.allKeys {

@@ -118,7 +118,7 @@ func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
 	if !p.counted {
 		p.counted, p.phase = true, s.InFlight.Begin()
 	}
-	first := !s.Ordinary || r.t.Primaries[0] == s.Self
+	first := !s.ordinary || r.t.Primaries[0] == s.Self
 	for _, c := range commands {
 		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, first
 		if c.Late() {
@@ -226,7 +226,7 @@ func (r *commandRun) Run(access *engine.Access) {
 // removeExpired deletes what has expired of a serial key, and appends the events. Merely hiding it would let a node
 // with a slower clock show it again.
 func (s *Service) removeExpired(events []pubsub.Event, access *engine.Access, key object.Key) []pubsub.Event {
-	if s.Ordinary || mutant.Breaks("expiry-not-written") {
+	if s.ordinary || mutant.Breaks("expiry-not-written") {
 		return events
 	}
 	for isDue(access, key) && access.Refused() == nil && !s.KeepsExpired() {

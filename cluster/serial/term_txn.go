@@ -243,7 +243,7 @@ func (t *term) updateBlocked() {
 		}
 	}
 	for id, changes := range open {
-		if txn := t.txn(id); txn.unblock == nil && t.s.Ordinary && len(changes) > 0 {
+		if txn := t.txn(id); txn.unblock == nil && t.s.ordinary && len(changes) > 0 {
 			txn.unblock = t.s.Coordinator.Block(keysOf(changes))
 		}
 	}

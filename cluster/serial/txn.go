@@ -123,7 +123,7 @@ func (a *attempt) run() error {
 	} else if err = a.validate(); err == nil {
 		a.announce()
 	}
-	if a.s.Ordinary && errors.Is(err, coordinator.ErrClusterDown) {
+	if a.s.ordinary && errors.Is(err, coordinator.ErrClusterDown) {
 		return errConflict // the next attempt finds out whether it can do without a majority
 	}
 	return err
@@ -142,7 +142,7 @@ func (a *attempt) commit() error {
 		s.Journal.AddProposals(journal.Written, a.Changes)
 	}
 	a.announce()
-	if s.applyIntents(d, request{quorum: a.quorum, by: a.by}) != nil && s.Ordinary {
+	if s.applyIntents(d, request{quorum: a.quorum, by: a.by}) != nil && s.ordinary {
 		return coordinator.ErrNoQuorum // a leaderless read may miss a part
 	}
 	return err
@@ -200,7 +200,7 @@ func (a *attempt) execute() (err error) {
 func (a *attempt) extend(txn *transaction.Txn) bool {
 	extended := txn.Extend != nil && txn.Extend()
 	return extended && !slices.ContainsFunc(txn.Keys, func(key object.Key) bool {
-		return a.partOf[key.Slot()] == nil || (a.s.Ordinary && a.s.Matches(key))
+		return a.partOf[key.Slot()] == nil || (a.s.ordinary && a.s.Matches(key))
 	})
 }
 
@@ -239,7 +239,7 @@ func (a *attempt) Run(access *engine.Access) {
 	a.refused, a.events = nil, nil
 	first := true
 	for _, p := range a.parts {
-		first = first && (p.atFirstPrimary || !a.s.Ordinary)
+		first = first && (p.atFirstPrimary || !a.s.ordinary)
 		for i := range p.overlay {
 			mergeWhole(access, &p.overlay[i], nil)
 		}

@@ -3,6 +3,7 @@ package serial
 import (
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,6 +54,9 @@ func (s *Service) newView(table *ring.Table, records []membership.Record) *view 
 	v.id = hash.Sum64()
 	return v
 }
+
+// equal accepts nil.
+func (v *view) equal(o *view) bool { return o != nil && v.id == o.id && maps.Equal(v.nodes, o.nodes) }
 
 // matches reports whether a key is under a pattern, and so takes only serial writes.
 func (v *view) matches(key object.Key) bool {

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -83,7 +84,7 @@ type world struct {
 	t            *testing.T
 	nodes        [machines]*node
 	scripted     bool // there is no recovery in the background
-	ordinary     bool // Options.Ordinary
+	ordinary     bool // requests go to Consensus.Ordered
 	keepsExpired atomic.Bool
 	noFetches    atomic.Bool
 
@@ -182,9 +183,9 @@ func (w *world) start(n *node) {
 	p := &process{Store: n.store, w: w, n: n}
 	w.locked(func() { p.id, p.number, p.meta = n.storeID, w.rng.Uint64(), maps.Clone(n.synced) })
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	s, err := New(Options{
+	c, err := New(Options{
 		Self: idOf(n.index), Settings: func() coordinator.Settings { return settings }, Peers: p, Store: p,
-		Runner: toyRunner{}, Coordinator: p, Ordinary: w.ordinary,
+		Runner: toyRunner{}, Coordinator: p,
 		InFlight: &coordinator.InFlight{}, Missed: func(ring.NodeID, *engine.SlotSet) {},
 		Routed:        func([]*coordinator.Command, ring.NodeID, bool) {},
 		PublishEvents: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
@@ -193,6 +194,10 @@ func (w *world) start(n *node) {
 	})
 	if err != nil {
 		w.t.Error(err)
+	}
+	s := c.Serial
+	if w.ordinary {
+		s = c.Ordered
 	}
 	w.locked(func() {
 		p.service, n.process = s, p
@@ -235,9 +240,9 @@ type process struct {
 
 func (p *process) Node() causal.Node { return p.id }
 
-func (p *process) EachMeta(_ string, visit func(string, []byte) error) error {
+func (p *process) EachMeta(prefix string, visit func(string, []byte) error) error {
 	for name, value := range p.meta {
-		if value == nil {
+		if value == nil || !strings.HasPrefix(name, prefix) {
 			continue
 		}
 		if err := visit(name, value); err != nil {
