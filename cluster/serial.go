@@ -18,7 +18,7 @@ func (n *Node) newConsensus(o *Options) (*serial.Consensus, error) {
 		Peers: n.peers, Store: o.Store, Runner: o.Runner, PublishEvents: n.events.PublishEvents, Logger: o.Logger,
 		Self: n.peers.Self, Settings: o.Settings, ExpireCommand: keyspace.ExpireCommand, Journal: &n.journal,
 		ReplicaJournal: &n.replicaJournal, Coordinator: n.coordinator, InFlight: &n.coordinator.InFlight,
-		Missed: n.coordinator.Missed, Routed: n.router.Routed,
+		Gate: n.coordinator.Gate(), Missed: n.coordinator.Missed, Routed: n.router.Routed,
 		KeepsExpired: func() bool { return n.sweeper.KeepsExpired() },
 	})
 	if err == nil {

@@ -27,6 +27,7 @@ var scenarios = map[string]string{
 	"subscribes-early":            "TestMessagesAmongFaults$",
 	"reads-before-own-votes":      "TestReadsFollowOrderedWrites$",
 	"answers-before-votes":        "TestReadsFollowOrderedWrites$",
+	"reads-before-serial-votes":   "TestReadsFollowSerialWrites$",
 	"releases-reads-early":        "TestNoWritePassesARaisedFence$",
 	"keeps-caches":                "TestCachesAmongFaults$",
 	"runs-with-lost-locks":        "TestLocksWhileANodeDiesAndComesBack$/leaderless",

@@ -36,7 +36,11 @@ func (c *clients) whileLinksVary(lasts time.Duration, loops ...func()) {
 }
 
 // Keys that are incremented together are equal, so no read may return less than an earlier read of any of them.
-func TestReadsFollowOrderedWrites(t *testing.T) {
+func TestReadsFollowOrderedWrites(t *testing.T) { readsFollowWrites(t, "SLOPPY") }
+
+func TestReadsFollowSerialWrites(t *testing.T) { readsFollowWrites(t, "SERIAL") }
+
+func readsFollowWrites(t *testing.T, quorum string) {
 	lasts := 15 * time.Second
 	if testkit.Soak { // as for the mutants, which need a rare race
 		lasts *= 3
@@ -44,7 +48,8 @@ func TestReadsFollowOrderedWrites(t *testing.T) {
 	for _, keys := range [][]string{{"a"}, {"{a}1", "{a}2"}, {"a", "b", "c"}} {
 		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
 			var seen atomic.Int64
-			loops := []func(){func() { c.pipeline(0, commandsOf("MULTI;INCR "+strings.Join(keys, ";INCR ")+";EXEC")) }}
+			txn := commandsOf("QUORUM " + quorum + ";MULTI;INCR " + strings.Join(keys, ";INCR ") + ";EXEC")
+			loops := []func(){func() { c.pipeline(0, txn) }}
 			for i := range 9 {
 				loops = append(loops, func() {
 					before, key := seen.Load(), keys[i/3%len(keys)]
@@ -143,7 +148,7 @@ func TestReadsOfAnUndecidedTransaction(t *testing.T) {
 func TestNoWritePassesARaisedFence(t *testing.T) {
 	const guarded = "if not redis.call('get', KEYS[1]) then redis.call('set', KEYS[2], 'v') end"
 	for _, raise := range []string{"SET # 1", "INCR #"} {
-		for _, w := range []string{"2", "3"} {
+		for _, quorum := range []string{"QUORUM W 2", "QUORUM W 3", "QUORUM SERIAL"} {
 			outcomes := map[string]bool{}
 			for after := time.Duration(0); after < 200*time.Millisecond; after += 20 * time.Millisecond {
 				onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
@@ -151,9 +156,9 @@ func TestNoWritePassesARaisedFence(t *testing.T) {
 					c.delayFrom(0, 50*time.Millisecond)
 					var running sync.WaitGroup
 					running.Go(func() {
-						got := c.pipeline(0, [][]string{{"QUORUM", "W", w}, {"EVAL", guarded, "2", fence, data}})
+						got := c.pipeline(0, [][]string{strings.Fields(quorum), {"EVAL", guarded, "2", fence, data}})
 						if !slices.Equal(got, []string{"OK", "(nil)"}) {
-							t.Errorf("W=%s: the script returns %q", w, got)
+							t.Errorf("%s: the script returns %q", quorum, got)
 						}
 					})
 					time.Sleep(after)

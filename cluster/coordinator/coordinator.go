@@ -134,7 +134,7 @@ type Coordinator struct {
 	hintBudget throttle.RateLimiter // see hintOf
 	locks      LockTable
 	drains     drains
-	gate       gate
+	gate       Gate
 	blocks     atomic.Uint64 // calls of Block
 	takeover   takeover
 	contacts   firstContacts

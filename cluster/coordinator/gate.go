@@ -8,31 +8,33 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// side is one of the two ways in which a node writes a slot.
-type side uint8
+// Side is one of the ways in which a node writes a slot.
+type Side uint8
 
 const (
-	// leaderless writes enter the local store first, and are replicated afterwards.
-	leaderless side = iota
-	// ordered writes are computed from the local store, and enter it after a vote: see package serial.
-	ordered
+	// Leaderless writes enter the local store first, and are replicated afterwards.
+	Leaderless Side = iota
+	// Ordered writes are computed from the local store, and enter it after a vote: see package serial.
+	Ordered
+	// Serial writes are like ordered ones, but have their own votes. They need the gate only for keys that the other
+	// sides may write.
+	Serial
+	sides
 )
 
-func (s side) other() side { return 1 - s }
-
-// gate lets only one side at a time use a slot. Otherwise a SET could fall between the run of an INCR and its vote, and
-// the two would be concurrent. Any number of users of one side share a slot, and under contention the sides alternate.
+// Gate lets only one side at a time use a slot. Otherwise a SET could fall between the run of an INCR and its vote, and
+// the two would be concurrent. Any number of users of one side share a slot, and under contention the sides take turns.
 //
-// Like key locks it is advisory: every wait is bounded, and writes that then overlap are merged.
-type gate struct {
+// Like key locks it is advisory: every wait is bounded, and writes that then overlap are merged. The zero value is open.
+type Gate struct {
 	mu      sync.Mutex // guards the fields below
-	holders [object.Slots][2]int32
-	queued  [2]map[object.Slot]int // counts the waiters
+	holders [object.Slots][sides]int32
+	queued  map[object.Slot][sides]int32 // counts the waiters
 	waiters []*gateWaiter
 }
 
 type gateWaiter struct {
-	side      side
+	side      Side
 	slots     []object.Slot
 	entered   func(inTime bool)
 	timer     *time.Timer
@@ -41,35 +43,30 @@ type gateWaiter struct {
 	missedTurn bool
 }
 
-// tryEnter enters slots unless the other side holds or awaits one of them. Slots may repeat.
-func (g *gate) tryEnter(s side, slots []object.Slot) bool {
+// TryEnter enters slots unless another side holds or awaits one of them. Slots may repeat.
+func (g *Gate) TryEnter(s Side, slots []object.Slot) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	free := !g.held(s.other(), slots) && !g.awaited(s.other(), slots)
+	free := !g.heldByOthers(s, slots) && !g.awaitedByOthers(s, slots)
 	if free {
 		g.count(s, slots, 1)
 	}
 	return free
 }
 
-// enter calls entered once it has entered the slots, which it does after patience in any case. A caller that others may
+// Enter calls entered once it has entered the slots, which it does after patience in any case. A caller that others may
 // be waiting for sets overtakes, and then waits for holders only.
-func (g *gate) enter(s side, slots []object.Slot, overtakes bool, patience time.Duration, entered func(inTime bool)) {
+func (g *Gate) Enter(s Side, slots []object.Slot, overtakes bool, patience time.Duration, entered func(inTime bool)) {
 	g.mu.Lock()
-	if !g.held(s.other(), slots) && (overtakes || !g.awaited(s.other(), slots)) {
+	if !g.heldByOthers(s, slots) && (overtakes || !g.awaitedByOthers(s, slots)) {
 		g.count(s, slots, 1)
 		g.mu.Unlock()
 		entered(true)
 		return
 	}
 	defer g.mu.Unlock()
-	if g.queued[s] == nil {
-		g.queued[s] = map[object.Slot]int{}
-	}
-	for _, slot := range slots {
-		g.queued[s][slot]++
-	}
 	w := &gateWaiter{side: s, slots: slots, entered: entered, overtakes: overtakes}
+	g.countWaiter(w, 1)
 	g.waiters = append(g.waiters, w)
 	w.timer = time.AfterFunc(patience, func() {
 		g.mu.Lock()
@@ -77,77 +74,115 @@ func (g *gate) enter(s side, slots []object.Slot, overtakes bool, patience time.
 	})
 }
 
-// leave undoes an entry, and admits the waiters that it has kept out.
-func (g *gate) leave(s side, slots []object.Slot) {
+// Leave undoes an entry, and admits the waiters that it has kept out.
+func (g *Gate) Leave(s Side, slots []object.Slot) {
 	g.mu.Lock()
 	g.count(s, slots, -1)
-	if !g.awaited(s.other(), slots) {
+	if !g.awaitedByOthers(s, slots) {
 		g.mu.Unlock()
 		return
 	}
-	var freed, reserved object.SlotSet
+	var freed object.SlotSet
 	for _, slot := range slots {
 		if g.holders[slot][s] == 0 {
 			freed.Add(slot)
 		}
 	}
+	var closedTo [sides]object.SlotSet // by earlier waiters that have missed their turn
 	g.admitAndUnlock(true, func(w *gateWaiter) bool {
-		for i := 0; w.side == s && w.missedTurn && i < len(w.slots); i++ {
-			reserved.Add(w.slots[i])
+		if w.side != s && slices.ContainsFunc(w.slots, freed.Has) {
+			w.missedTurn = true
+			behind := !w.overtakes && slices.ContainsFunc(w.slots, closedTo[w.side].Has)
+			if !behind && !g.heldByOthers(w.side, w.slots) {
+				return true
+			}
 		}
-		if w.side == s || !slices.ContainsFunc(w.slots, freed.Has) {
-			return false
+		for i := 0; w.missedTurn && i < len(w.slots); i++ {
+			closedTo[(w.side+1)%sides].Add(w.slots[i])
+			closedTo[(w.side+2)%sides].Add(w.slots[i])
 		}
-		w.missedTurn = true
-		return !g.held(s, w.slots) && (w.overtakes || !slices.ContainsFunc(w.slots, reserved.Has))
+		return false
 	})
 }
 
-func (g *gate) admitAndUnlock(inTime bool, admits func(*gateWaiter) bool) {
+// Holds reports whether a side has entered one of the slots.
+func (g *Gate) Holds(s Side, slots []object.Slot) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.ContainsFunc(slots, func(slot object.Slot) bool { return g.holders[slot][s] > 0 })
+}
+
+// Delays reports whether another side waits for one of the slots.
+func (g *Gate) Delays(s Side, slots []object.Slot) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.awaitedByOthers(s, slots)
+}
+
+// force enters slots at once, whoever holds them.
+func (g *Gate) force(s Side, slots []object.Slot) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.count(s, slots, 1)
+}
+
+// voters counts the holders of a slot whose writes need a vote.
+func (g *Gate) voters(slot object.Slot) int32 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return others(Leaderless, g.holders[slot])
+}
+
+// The remaining methods need mu.
+
+// admitAndUnlock asks about each waiter in order, when those admitted before it have entered.
+func (g *Gate) admitAndUnlock(inTime bool, admits func(*gateWaiter) bool) {
 	var admitted []*gateWaiter
 	g.waiters = slices.DeleteFunc(g.waiters, func(w *gateWaiter) bool {
 		if !admits(w) {
 			return false
 		}
+		w.timer.Stop()
+		g.count(w.side, w.slots, 1)
+		g.countWaiter(w, -1)
 		admitted = append(admitted, w)
 		return true
 	})
-	for _, w := range admitted {
-		w.timer.Stop()
-		g.count(w.side, w.slots, 1)
-		for _, slot := range w.slots {
-			g.queued[w.side][slot]--
-			if g.queued[w.side][slot] == 0 {
-				delete(g.queued[w.side], slot)
-			}
-		}
-	}
 	g.mu.Unlock()
 	for _, w := range admitted {
 		w.entered(inTime)
 	}
 }
 
-// users counts the holders of a slot.
-func (g *gate) users(s side, slot object.Slot) int32 {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.holders[slot][s]
-}
-
-// The remaining methods need mu.
-
-func (g *gate) count(s side, slots []object.Slot, by int32) {
+func (g *Gate) count(s Side, slots []object.Slot, by int32) {
 	for _, slot := range slots {
 		g.holders[slot][s] += by
 	}
 }
 
-func (g *gate) held(by side, slots []object.Slot) bool {
-	return slices.ContainsFunc(slots, func(slot object.Slot) bool { return g.holders[slot][by] > 0 })
+func (g *Gate) countWaiter(w *gateWaiter, by int32) {
+	if g.queued == nil {
+		g.queued = map[object.Slot][sides]int32{}
+	}
+	for _, slot := range w.slots {
+		counts := g.queued[slot]
+		counts[w.side] += by
+		if g.queued[slot] = counts; counts == [sides]int32{} {
+			delete(g.queued, slot)
+		}
+	}
 }
 
-func (g *gate) awaited(by side, slots []object.Slot) bool {
+func (g *Gate) heldByOthers(s Side, slots []object.Slot) bool {
+	return slices.ContainsFunc(slots, func(slot object.Slot) bool { return others(s, g.holders[slot]) > 0 })
+}
+
+func (g *Gate) awaitedByOthers(s Side, slots []object.Slot) bool {
 	return len(g.waiters) > 0 &&
-		slices.ContainsFunc(slots, func(slot object.Slot) bool { return g.queued[by][slot] > 0 })
+		slices.ContainsFunc(slots, func(slot object.Slot) bool { return others(s, g.queued[slot]) > 0 })
+}
+
+// others sums the counts of all sides but one.
+func others(s Side, counts [sides]int32) int32 {
+	return counts[Leaderless] + counts[Ordered] + counts[Serial] - counts[s]
 }

@@ -12,10 +12,10 @@ import (
 
 func TestGateAlternatesItsSides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, one, both := &gate{}, []object.Slot{1}, []object.Slot{1, 2}
+		g, one, both := &Gate{}, []object.Slot{1}, []object.Slot{1, 2}
 		entered := make(chan string, 8)
-		enter := func(name string, s side, slots []object.Slot, overtakes bool) {
-			g.enter(s, slots, overtakes, time.Second, func(inTime bool) { entered <- fmt.Sprint(name, " ", inTime) })
+		enter := func(name string, s Side, slots []object.Slot, overtakes bool) {
+			g.Enter(s, slots, overtakes, time.Second, func(inTime bool) { entered <- fmt.Sprint(name, " ", inTime) })
 		}
 		want := func(names ...string) {
 			t.Helper()
@@ -28,19 +28,19 @@ func TestGateAlternatesItsSides(t *testing.T) {
 				t.Fatalf("%q have entered, want %q", got, names)
 			}
 		}
-		enter("set", leaderless, one, false)
-		enter("incr", ordered, both, false)
-		enter("later set", leaderless, both[1:], false)
-		enter("later incr", ordered, one, false)
-		enter("mset", leaderless, one, true)
+		enter("set", Leaderless, one, false)
+		enter("incr", Ordered, both, false)
+		enter("later set", Leaderless, both[1:], false)
+		enter("later incr", Ordered, one, false)
+		enter("mset", Leaderless, one, true)
 		want("set true", "mset true")
-		g.leave(leaderless, one)
+		g.Leave(Leaderless, one)
 		want()
-		g.leave(leaderless, one)
+		g.Leave(Leaderless, one)
 		want("incr true", "later incr true")
-		g.leave(ordered, both)
+		g.Leave(Ordered, both)
 		want("later set true")
-		enter("last set", leaderless, one, false)
+		enter("last set", Leaderless, one, false)
 		time.Sleep(time.Second)
 		want("last set false")
 	})
@@ -48,21 +48,41 @@ func TestGateAlternatesItsSides(t *testing.T) {
 
 // Two busy slots that alternate out of step must not starve a waiter that needs both.
 func TestGateAdmitsWaiterForSeveralSlots(t *testing.T) {
-	g, a, b := &gate{}, []object.Slot{1}, []object.Slot{2}
+	g, a, b := &Gate{}, []object.Slot{1}, []object.Slot{2}
 	var entered []string
-	enter := func(name string, s side, slots ...object.Slot) {
-		g.enter(s, slots, false, time.Hour, func(bool) { entered = append(entered, name) })
+	enter := func(name string, s Side, slots ...object.Slot) {
+		g.Enter(s, slots, false, time.Hour, func(bool) { entered = append(entered, name) })
 	}
-	enter("incr a", ordered, a...)
-	enter("incr b", ordered, b...)
-	enter("mset", leaderless, a[0], b[0])
-	enter("set a", leaderless, a...)
-	enter("incr a again", ordered, a...)
-	g.leave(ordered, a)
-	g.leave(leaderless, a)
-	g.leave(ordered, b)
-	g.leave(leaderless, slices.Concat(a, b))
+	enter("incr a", Ordered, a...)
+	enter("incr b", Ordered, b...)
+	enter("mset", Leaderless, a[0], b[0])
+	enter("set a", Leaderless, a...)
+	enter("incr a again", Ordered, a...)
+	g.Leave(Ordered, a)
+	g.Leave(Leaderless, a)
+	g.Leave(Ordered, b)
+	g.Leave(Leaderless, slices.Concat(a, b))
 	if want := []string{"incr a", "incr b", "set a", "mset", "incr a again"}; !slices.Equal(entered, want) {
 		t.Errorf("%q have entered, want %q", entered, want)
+	}
+}
+
+// Two sides that keep a slot busy must not starve the third.
+func TestGateAdmitsThreeSidesInOrder(t *testing.T) {
+	g, slots := &Gate{}, []object.Slot{1}
+	var entered []Side
+	enter := func(s Side) { g.Enter(s, slots, false, time.Hour, func(bool) { entered = append(entered, s) }) }
+	enter(Leaderless)
+	enter(Ordered)
+	enter(Serial)
+	for i := range 6 {
+		if len(entered) != i+1 {
+			t.Fatalf("after %d turns, %v have entered", i, entered)
+		}
+		enter(entered[i])
+		g.Leave(entered[i], slots)
+	}
+	if want := []Side{Leaderless, Ordered, Serial, Leaderless, Ordered, Serial}; !slices.Equal(entered[:6], want) {
+		t.Errorf("%v have entered, want %v", entered, want)
 	}
 }

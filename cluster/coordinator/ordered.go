@@ -83,33 +83,17 @@ func (c *Coordinator) Replicate(changes []engine.Proposal, choice ring.Quorum, d
 // Merging counts a peer's changes that are on their way into the local store. Its later reads are served behind them.
 func (c *Coordinator) Merging(peer ring.NodeID, by int64) { c.replica.mergingOf(string(peer)).Add(by) }
 
-// TryEnter keeps this package's writes out of slots until Leave. It reports false if it would have to wait for one.
-func (c *Coordinator) TryEnter(slots []object.Slot) bool { return c.gate.tryEnter(ordered, slots) }
-
-// Enter is TryEnter, but calls entered instead of failing. again means that the caller has entered the slots before.
-func (c *Coordinator) Enter(slots []object.Slot, again bool, entered func()) {
-	c.gate.enter(ordered, slots, again, c.Settings().Timeout/2, func(bool) { entered() })
-}
-
-// Awaited reports whether a write of this package waits for one of the slots.
-func (c *Coordinator) Awaited(slots []object.Slot) bool {
-	c.gate.mu.Lock()
-	defer c.gate.mu.Unlock()
-	return c.gate.awaited(leaderless, slots)
-}
-
-// Leave undoes one TryEnter or Enter.
-func (c *Coordinator) Leave(slots []object.Slot) { c.gate.leave(ordered, slots) }
+// Gate returns the gate that this package's writes pass.
+func (c *Coordinator) Gate() *Gate { return &c.gate }
 
 // Block delays this package's commands on distinct keys, reads too, until unblock is called or the timeout has passed.
-func (c *Coordinator) Block(keys []object.Key) (unblock func()) {
+// Meanwhile the caller's side holds their slots.
+func (c *Coordinator) Block(by Side, keys []object.Key) (unblock func()) {
 	id := LockID{Began: math.MaxUint64 - c.blocks.Add(1)} // younger than any transaction, so those wait
 	slots := slotsOf(keys)
-	c.gate.mu.Lock()
-	c.gate.count(ordered, slots, 1) // for a transaction that already has the key locks
-	c.gate.mu.Unlock()
+	c.gate.force(by, slots) // for a transaction that already has the key locks
 	c.locks.Acquire(id, keys, true, func() {})
-	c.locks.OnRelease(id, func() { c.Leave(slots) })
+	c.locks.OnRelease(id, func() { c.gate.Leave(by, slots) })
 	timer := time.AfterFunc(c.Settings().Timeout, func() { c.locks.Release(id) })
 	return func() {
 		timer.Stop()
@@ -144,10 +128,10 @@ func (c *Coordinator) passGate(commands []*Command, done func()) bool {
 	ended := func() { callIfFinished(left.Add(-1) == 0, done) }
 	for _, part := range bySlot {
 		slots, run := appendWrittenSlots(nil, part), func() { callIfFinished(c.passLocks(part, ended), ended) }
-		if entered := c.gate.tryEnter(leaderless, slots); entered {
+		if entered := c.gate.TryEnter(Leaderless, slots); entered {
 			run()
 		} else {
-			c.gate.enter(leaderless, slots, false, c.Settings().Timeout/2, func(bool) {
+			c.gate.Enter(Leaderless, slots, false, c.Settings().Timeout/2, func(bool) {
 				c.running.resume(part, ended, run)
 			})
 		}
@@ -159,7 +143,7 @@ func (c *Coordinator) passGate(commands []*Command, done func()) bool {
 func (c *Coordinator) tryPass(commands []*Command) bool {
 	slots := appendWrittenSlots(make([]object.Slot, 0, usualWrites), commands)
 	if len(slots) > 0 {
-		if entered := c.gate.tryEnter(leaderless, slots); !entered {
+		if entered := c.gate.TryEnter(Leaderless, slots); !entered {
 			return false
 		}
 	}
@@ -173,7 +157,7 @@ func (c *Coordinator) tryPass(commands []*Command) bool {
 		c.drains.planned[slot].Add(-1)
 	}
 	c.drains.notify()
-	c.gate.leave(leaderless, slots)
+	c.gate.Leave(Leaderless, slots)
 	return false
 }
 
@@ -185,7 +169,7 @@ func (b *batch) leaveGate() {
 			slots = append(slots, o.Slot)
 		}
 	}
-	b.c.gate.leave(leaderless, slots)
+	b.c.gate.Leave(Leaderless, slots)
 }
 
 // passGateLocked enters the slots of a transaction that holds its key locks, until they are released. An ordered
@@ -195,8 +179,8 @@ func (c *Coordinator) passGateLocked(id LockID, keys []object.Key, answer func(L
 	if id.InOrder {
 		patience = c.Settings().Timeout / 2
 	}
-	c.gate.enter(leaderless, slots, true, patience, func(inTime bool) {
-		c.locks.OnRelease(id, func() { c.gate.leave(leaderless, slots) })
+	c.gate.Enter(Leaderless, slots, true, patience, func(inTime bool) {
+		c.locks.OnRelease(id, func() { c.gate.Leave(Leaderless, slots) })
 		if inTime {
 			c.drains.await(keys, func() { answer(LockGranted) })
 		} else {

@@ -264,7 +264,7 @@ func (b *batch) noteStale(l staleReplica) {
 			others--
 		}
 	}
-	voting := b.c.gate.users(ordered, slot)
+	voting := b.c.gate.voters(slot)
 	if b.refreshes {
 		voting--
 	}

@@ -139,10 +139,12 @@ func (s *Service) incumbent(g *group, challenger ring.NodeID) ring.NodeID {
 	if len(preferred) == 0 {
 		return ""
 	}
-	r, heard := s.registers.get(g.Slots[0])
-	leader := g.view.nodes[r.promised.store]
-	if !slices.Contains(preferred, leader) || time.Since(heard) >= active || !s.fit(leader) {
-		return ""
+	for _, of := range s.both() {
+		r, heard := of.registers.get(g.Slots[0])
+		leader := g.view.nodes[r.promised.store]
+		if slices.Contains(preferred, leader) && time.Since(heard) < active && s.fit(leader) {
+			return leader
+		}
 	}
-	return leader
+	return ""
 }

@@ -24,6 +24,7 @@ type batch struct {
 	newest     causal.Time         // no change or new intent is later
 	runs       []*commandRun
 	entered    []object.Slot // see handOver
+	then       func()        // if set, it is called when the batch has ended
 }
 
 // A batch takes no more requests beyond these limits.
@@ -171,11 +172,29 @@ func (b *batch) lost() {
 	b.end()
 	b.leaveGate()
 	b.fail(why, b.requests...)
+	b.finish()
+}
+
+// finish lets the term go on after the batch.
+func (b *batch) finish() {
+	switch t := b.term; {
+	case t.ended:
+	case t.deposed:
+		t.end()
+	case len(t.queue) > 0 || t.entryDue:
+		t.schedule()
+		fallthrough
+	default:
+		t.watch()
+	}
+	if b.then != nil {
+		b.then()
+	}
 }
 
 func (b *batch) leaveGate() {
 	if len(b.entered) > 0 {
-		b.s.Coordinator.Leave(b.entered)
+		b.s.leaveGate(b.entered)
 	}
 }
 
@@ -219,10 +238,7 @@ func (b *batch) committed(r *round, missing []object.Slot) {
 	for _, p := range b.requests {
 		t.settle(p, offered)
 	}
-	if len(t.queue) > 0 || t.entryDue {
-		t.schedule()
-	}
-	t.watch()
+	b.finish()
 }
 
 // carry keeps those changes for the next entry that are not known to be in a majority of the stores.

@@ -42,10 +42,8 @@ func (c *Consensus) both() [2]*Service { return [2]*Service{c.Serial, c.Ordered}
 
 // Update adopts the member records, and the ring that was built from them.
 func (c *Consensus) Update(table *ring.Table, records []membership.Record) {
-	for _, s := range c.both() {
-		if v := s.newView(table, records); !v.equal(s.view.Load()) {
-			s.view.Store(v)
-		}
+	if v := newView(table, records); !v.equal(c.Serial.view.Load()) {
+		c.install(v)
 	}
 }
 

@@ -108,13 +108,22 @@ func (toyRunner) Run(access *engine.Access, c *coordinator.Command) {
 	c.Reply = append(c.Reply, step{string(c.Args[0]), c.Key(1), string(c.Args[2])}.run(access)...)
 }
 
+// serviceFor chooses the Service for some steps.
+func (p *process) serviceFor(steps []step) *Service {
+	serial := func(s step) bool { return p.service.Matches(s.key) }
+	if p.w.level != mixed || slices.ContainsFunc(steps, serial) {
+		return p.service
+	}
+	return pick(p.w, p.service.Serial, p.service.Ordered, p.service.Ordered)
+}
+
 // pipeline runs steps as one batch of commands.
 func (p *process) pipeline(steps []step) (batch []*coordinator.Command) {
 	for _, s := range steps {
 		batch = append(batch, s.command())
 	}
 	done := make(chan struct{})
-	p.service.Execute(batch, func() { close(done) })
+	p.serviceFor(steps).Execute(batch, func() { close(done) })
 	<-done
 	return batch
 }
@@ -138,7 +147,7 @@ func (p *process) do(steps ...step) (replies []string, err error) {
 			txn.Keys = append(txn.Keys, s.key)
 		}
 	}
-	p.service.RunTxn(txn, func() { close(done) })
+	p.serviceFor(steps).RunTxn(txn, func() { close(done) })
 	<-done
 	return replies, txn.Err
 }

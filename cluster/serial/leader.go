@@ -10,22 +10,20 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// leader serves the requests for one replica group. It has no goroutine: events are posted to it, and whoever posts the
-// first runs all. Only steps that may block get a worker.
+// leader serves a Service's requests for one replica group. It has no goroutine: events are posted to it, and whoever
+// posts the first runs all. Only steps that may block get a worker.
 type leader struct {
 	s *Service
 	*group
-	events mailbox[func()]
+	*leadership
+	other *leader // that of the other Service
 	// rival is the counter of a promise for which an acceptor has refused its vote, even after its round; or 0.
 	rival atomic.Uint64
 	full  atomic.Uint64 // a bit for each replica whose latest vote has reported a full disk
 
 	// Only events use the remaining fields, and those of the term.
-	term     *term      // nil unless this node leads
-	early    []*pending // those that wait for a takeover, which is under way exactly if there are any
-	counter  uint64     // of the latest ballot that this node has tried
-	abstains time.Time  // until when this node leaves the group to others
-	stopped  bool       // the store must not be used
+	term    *term  // nil unless this node leads
+	counter uint64 // of the latest ballot that this node has tried
 	// forgotten caches sums of engine.Forgotten.
 	forgotten struct {
 		inAll   uint64
@@ -33,9 +31,20 @@ type leader struct {
 	}
 }
 
+// leadership is what the two leaders of a group share.
+type leadership struct {
+	events mailbox[func()]
+
+	// Only events use the remaining fields.
+	early    []*pending // those that wait for a takeover, which is under way exactly if there are any
+	abstains time.Time  // until when this node leaves the group to others
+	stopped  bool       // the store must not be used
+}
+
 // pending is a request at a leader.
 type pending struct {
 	*request
+	to       *leader
 	local    bool // the commands are the client's own, so the response needs no payload
 	arrived  time.Time
 	deadline time.Time // it is not started afterwards
@@ -71,7 +80,7 @@ func (s *Service) submit(p *pending, deadline time.Time) {
 		return
 	}
 	p.alone = p.op == opRun && (p.size() > largeEntry || p.commands[0].Mode&coordinator.Replay != 0)
-	p.arrived = time.Now()
+	p.to, p.arrived = g.leader, time.Now()
 	p.deadline = deadline.Add(-s.timeout() / 4) // so that its origin still listens to a refusal
 	g.leader.post(func() { g.leader.arrive(p) })
 }
@@ -137,7 +146,7 @@ func (l *leader) mayLead() status {
 // answer ends a request. Its origin may reuse it at once.
 func (l *leader) answer(p *pending, r response) {
 	if p.entered {
-		l.s.Coordinator.Leave(p.slots)
+		l.s.leaveGate(p.slots)
 	}
 	if p.counted {
 		l.s.InFlight.End(p.phase)

@@ -22,14 +22,15 @@ func TestMutants(t *testing.T) {
 			"takes-own-entry", "trusts-own-store", "read-not-confirmed", "expiry-not-written", "retry-ignores-result",
 			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers",
 			"commit-without-lock", "intent-does-not-block", "takeover-drops-intent", "aborts-without-asking",
-			"split-drops-entry", "sends-before-own-vote",
+			"split-drops-entry", "sends-before-own-vote", "serial-passes-gate", "ignores-other-intents",
+			"term-outlives-partner", "leads-one-register",
 		}},
 		{"Scenarios$", "--- FAIL", []string{
 			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded", "votes-first-after-jump",
 			"intent-without-lock", "reads-not-validated", "outcome-keeps-lock", "outcome-not-confirmed",
 			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
 			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",
-			"abandons-within-epoch", "acknowledges-abandoned",
+			"abandons-within-epoch", "acknowledges-abandoned", "gate-times-out",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

@@ -24,6 +24,7 @@ type Options struct {
 	Store       Store
 	Runner      coordinator.Runner
 	Coordinator Coordinator
+	Gate        *coordinator.Gate // the coordinator's
 	// InFlight counts writes from before they get their dots until they are in the journal.
 	InFlight *coordinator.InFlight
 	// Missed is as in coordinator.Options.
@@ -53,11 +54,7 @@ type Coordinator interface {
 	Fetch(request coordinator.Fetch, done func(error))
 	Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool))
 	Merging(peer ring.NodeID, by int64)
-	TryEnter(slots []object.Slot) bool
-	Enter(slots []object.Slot, again bool, entered func())
-	Awaited(slots []object.Slot) bool
-	Leave(slots []object.Slot)
-	Block(keys []object.Key) (unblock func())
+	Block(by coordinator.Side, keys []object.Key) (unblock func())
 }
 
 // Peers is what a Consensus needs of a peers.Peers.

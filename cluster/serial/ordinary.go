@@ -10,11 +10,10 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// The Service for ordinary keys shares them with the leaderless writes of package coordinator. It syncs only as
-// appendfsync says, always reads from a majority first, and answers only when W stores have a change. What it cannot
-// order ends with coordinator.ErrUnordered, and the caller runs that as a leaderless write.
+// The Service for ordinary keys syncs only as appendfsync says, and answers only when W stores have a change. What it
+// cannot order ends with coordinator.ErrUnordered, and the caller runs that as a leaderless write.
 
-// admitOrdinary lets a request wait for the leaderless writes of its slots, and then refreshes its keys.
+// admitOrdinary refuses a request that cannot be stored as often as it must be.
 func (t *term) admitOrdinary(p *pending) {
 	switch w := int(p.quorum.W); {
 	case !p.retry && (t.full.Load() != 0 || t.s.Store.DiskNearlyFull()):
@@ -24,33 +23,8 @@ func (t *term) admitOrdinary(p *pending) {
 	case w > t.majority() && t.s.countConnected(t.Primaries)+t.s.countConnected(t.fallbacks(p.request)) < w:
 		t.fail(statusDown, p)
 	default:
-		p.entered = t.s.Coordinator.TryEnter(p.slots)
-		if p.entered {
-			t.enterQueue(p)
-		} else if p.op == opTryLock || p.separable() {
-			t.fail(statusConflict, p)
-		} else {
-			t.awaitGate(p)
-		}
+		t.passGate(p)
 	}
-}
-
-// enterQueue queues a request that has entered the gate, after a round of reads unless its origin has saved that. One
-// that enters again does not read again: those that need no reads would overtake it each time.
-func (t *term) enterQueue(p *pending) {
-	if p.unchecked = !p.refreshed && t.countsRead(&p.read); p.unchecked || p.refreshed {
-		t.enqueue(p)
-	} else {
-		t.refresh(p)
-	}
-}
-
-func (t *term) awaitGate(p *pending) {
-	held := t.locks[p.slots[0]]
-	again := p.op == opLock && held != nil && held.txn == p.txn
-	p.entered = true
-	t.await(p)
-	t.s.Coordinator.Enter(p.slots, again, func() { t.resume(p, (*term).enterQueue) })
 }
 
 func (l *leader) noteFull(id ring.NodeID, full bool) {

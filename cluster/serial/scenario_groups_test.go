@@ -113,7 +113,7 @@ func TestOrdinaryScenarios(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-				w := newWorld(t, all, 0, test.table, true)
+				w := newWorld(t, all, 0, test.table, onlyOrdered)
 				defer w.close()
 				test.run(script{w})
 			})

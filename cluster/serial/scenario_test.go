@@ -45,7 +45,7 @@ func TestScenarios(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-				w := newWorld(t, all, 0, three, false)
+				w := newWorld(t, all, 0, three, onlySerial)
 				defer w.close()
 				run(script{w})
 			})
@@ -356,7 +356,7 @@ func blockedSlot(s script) {
 // TestSoleAcceptor has every round end within the call that starts it, or with this node's own vote.
 func TestSoleAcceptor(t *testing.T) {
 	onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-		h := &history{w: newWorld(t, all, 1, tableOf(1, 0, ring.Member, ring.Member), false)}
+		h := &history{w: newWorld(t, all, 1, tableOf(1, 0, ring.Member, ring.Member), onlySerial)}
 		var clients sync.WaitGroup
 		for range 4 {
 			clients.Go(func() {

@@ -91,7 +91,7 @@ func pick[T any](w *world, from ...T) T { return from[w.intN(len(from))] }
 
 func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	table := []*ring.Table{three, three, three, threeOfFive, five}[seed%5]
-	w := newWorld(t, all, seed, table, seed%3 == 0)
+	w := newWorld(t, all, seed, table, []level{onlyOrdered, onlySerial, onlySerial, mixed}[seed%4])
 	chosen := odds{pick(w, 0, 3, 10, 25), pick(w, 0, 0, 5, 20), pick(w, 0, 5, 20), pick(w, 0, 10, 60)}
 	w.locked(func() { w.odds = chosen })
 	h, end := &history{w: w}, time.Now().Add(faultyFor)
@@ -104,12 +104,13 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 		})
 	}
 	used, longest := pick(w, keys[:1], keys[:2], keys[1:3], keys[:3], keys[4:], keys[:]), pick(w, 1, 2, 3)
-	if w.ordinary { // a slower clock may revive an expired key
+	if w.level == onlyOrdered { // a slower clock may revive an expired key
 		used = slices.DeleteFunc(slices.Clone(used), func(key object.Key) bool { return key == lease })
 	}
 	for range 4 {
 		repeat(pick[time.Duration](w, 5, 30), func() { h.doRandom(used, longest) })
 	}
+	repeat(pick[time.Duration](w, 0, 5, 30), func() { w.processOf(w.intN(machines)).holdGate(pick(w, used...)) })
 	repeat(pick[time.Duration](w, 0, 40, 150), w.partition)
 	repeat(pick[time.Duration](w, 0, 0, 20, 100), func() { w.restart(pick(w, w.nodes[:]...), func() {}) })
 	repeat(pick[time.Duration](w, 0, 20), func() { pick(w, all[:]...).skew.Store(int64(w.upTo(4 * leaseTime))) })

@@ -62,8 +62,8 @@ type Status struct {
 func (s *Service) Status() Status {
 	v := s.view.Load()
 	status := Status{Patterns: v.patterns, Busy: s.registers.countBusy(), Counters: s.Counters()}
-	for i := range v.groups() {
-		if g := &v.groups()[i]; !s.hasMajority(g) {
+	for i := range v.table.Groups().All {
+		if g := v.group(uint16(i)); !s.hasMajority(g) {
 			status.WithoutMajority += len(g.Slots)
 		}
 	}

@@ -3,6 +3,7 @@ package serial
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
@@ -10,27 +11,93 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// takeOver begins a term in the background, and passes it the early requests.
+// Shared keys have one order only if one node leads both registers of their group. So from a group's first serial
+// request on, every takeover is of both: it collects the promises for both, commits the adopted entry of both, and only
+// then serves. Of two nodes that have done so, the earlier has lost both registers.
+
+// jointBallots is the lowest counter in the ordinary register of such a group. A later ballot must be higher, and so
+// tells its own leader to take the serial register too. The ordinary register is never closed, so its epochs are free.
+const jointBallots = 2 << epochShift
+
+func (l *leader) newTerm() *term {
+	return &term{
+		leader: l, ballot: ballot{l.counter, l.s.Store.Node()}, began: time.Now(), locks: map[object.Slot]*lock{},
+		finished: map[requestID]bool{}, txns: map[requestID]*openTxn{}, admitting: map[*pending]bool{},
+	}
+}
+
+// takeOver begins a term and its partner in the background, and passes them the early requests.
 func (l *leader) takeOver() {
-	t := &term{leader: l, ballot: ballot{l.counter, l.s.Store.Node()}, began: time.Now()}
-	t.locks, t.finished = map[object.Slot]*lock{}, map[requestID]bool{}
-	t.txns, t.admitting = map[requestID]*openTxn{}, map[*pending]bool{}
+	t, other := l.newTerm(), l.other.newTerm()
 	l.s.resume(func() {
-		why := t.prepare()
+		why := t.prepareWith(other)
 		l.post(func() {
-			early := l.early
-			l.early, l.counter = nil, t.ballot.counter
-			if why != statusOK || l.stopped {
-				l.fail(cmp.Or(why, statusNotDone), early...)
-				return
-			}
-			l.term = t
-			t.begin()
-			for _, p := range early {
-				t.admit(p)
+			l.counter, l.other.counter = t.ballot.counter, other.ballot.counter
+			switch {
+			case why != statusOK || l.stopped:
+				l.endTakeover(cmp.Or(why, statusNotDone))
+			case t.partner == nil:
+				l.begin(t)
+			default:
+				l.begin(t, t.partner)
 			}
 		})
 	})
+}
+
+// prepareWith prepares a term, and the other Service's as its partner if the group needs one. It blocks.
+func (t *term) prepareWith(other *term) status {
+	why := t.prepare()
+	if why != statusOK || (t.s.ordinary && (t.ballot.counter < jointBallots || mutant.Breaks("leads-one-register"))) {
+		return why
+	}
+	if other.s.ordinary {
+		other.ballot.counter = max(other.ballot.counter, jointBallots)
+	}
+	switch why = other.prepare(); why {
+	case statusOK:
+		t.partner, other.partner = other, t
+	case statusClosed: // so no node runs serial commands
+		return statusOK
+	}
+	return why
+}
+
+// begin replaces the current terms, once the new ones have committed their adopted entries.
+func (l *leader) begin(terms ...*term) {
+	left := len(terms)
+	for _, t := range terms {
+		t.leader.term.depose()
+		t.commitAdopted(func() {
+			if left--; left > 0 {
+				return
+			}
+			if slices.ContainsFunc(terms, func(t *term) bool { return t.deposed }) {
+				l.endTakeover(statusNotDone)
+				return
+			}
+			for _, t := range terms {
+				t.leader.term = t
+			}
+			l.endTakeover(statusOK)
+		})
+	}
+}
+
+// endTakeover continues the early requests. Those for the other leader may need a takeover of their own.
+func (l *leader) endTakeover(why status) {
+	early := l.early
+	l.early = nil
+	for _, p := range early {
+		switch {
+		case why == statusOK && p.to.term != nil:
+			p.to.term.admit(p)
+		case p.to == l:
+			l.fail(cmp.Or(why, statusNotDone), p)
+		default:
+			p.to.arrive(p)
+		}
+	}
 }
 
 // rivalMargin is by how much a leader passes a ballot that has outbid it. A challenger raises its own promise with each
@@ -79,12 +146,12 @@ func (t *term) adopt(votes []vote) {
 	}
 }
 
-// begin commits the adopted entry under the term's ballot. A minority may hold another proposal, which a later leader
-// would otherwise prefer.
-func (t *term) begin() {
+// commitAdopted commits the adopted entry under the term's ballot. A minority may hold another proposal, which a later
+// leader would otherwise prefer.
+func (t *term) commitAdopted(then func()) {
 	t.s.counters.takeovers.Add(1)
 	b := &batch{term: t, changes: t.state.changes, needsEntry: t.state.hasChanges() || !mutant.Breaks("no-rewrite")}
-	b.newest, b.journaled = newestOf(b.changes), [][]engine.Proposal{t.state.previous, b.changes}
+	b.then, b.newest, b.journaled = then, newestOf(b.changes), [][]engine.Proposal{t.state.previous, b.changes}
 	t.state.ballot, t.state.changes, t.behind = t.ballot, nil, true
 	addAll(&t.changing, t.Slots)
 	t.propose(b)
@@ -97,8 +164,9 @@ func (t *term) outbid() bool { return t.rival.Load() >= t.ballot.counter }
 // so the term is then renewed, but not so often that no transaction could keep its locks.
 func (t *term) valid() bool {
 	s := t.s
-	return !t.stopped && t.view == s.view.Load() && t.ballot.compare(s.registers.promised(t.Slots[0])) >= 0 &&
-		!t.yields() && (!t.outbid() || (len(t.locks) > 0 && time.Since(t.began) < s.timeout()/4))
+	return !t.stopped && !t.deposed && t.view == s.view.Load() && !t.yields() &&
+		t.ballot.compare(s.registers.promised(t.Slots[0])) >= 0 &&
+		(!t.outbid() || (len(t.locks) > 0 && time.Since(t.began) < s.timeout()/4))
 }
 
 // yields reports whether slots wait for this node to catch up, while another could lead.

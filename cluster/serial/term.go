@@ -17,11 +17,16 @@ import (
 //	  │         │         │           └ until a majority of the stores has its changes, if others may read them there
 //	  │         │         └ runs, and shares a round of votes; one batch at a time
 //	  │         └ while its slots are blocked
-//	  └ waits for leaderless writes, and reads its keys from a majority, unless the leader is known to have them
+//	  └ waits for other writers, and reads its keys from a majority, unless the leader is known to have them
 type term struct {
 	*leader
 	ballot ballot
 	began  time.Time
+	// partner is the other Service's term, which begins and ends with this one. It is nil while the group has had no
+	// serial request, or is closed.
+	partner *term
+	deposed bool // it starts no further batch
+	ended   bool
 
 	// state is the next entry, without its new changes.
 	state    entry
@@ -36,12 +41,13 @@ type term struct {
 	grants uint64 // counts them
 	txns   map[requestID]*openTxn
 
-	current  object.SlotSet // the local store has all committed changes
-	changing object.SlotSet // the batch may change them
-	blocked  object.SlotSet // by an intent, or because they are stuck
-	stuck    object.SlotSet // too few stores could apply their committed changes
-	behind   bool           // the local store may miss some of state.previous
-	offers   int            // for how many rounds there have been stuck slots
+	current    object.SlotSet // the local store has all committed changes
+	changing   object.SlotSet // the batch may change them
+	blocked    object.SlotSet // by an intent, or because they are stuck
+	stuck      object.SlotSet // too few stores could apply their committed changes
+	unresolved object.SlotSet // they are stuck, or an intent has a shared key of them
+	behind     bool           // the local store may miss some of state.previous
+	offers     int            // for how many rounds there have been stuck slots
 
 	asked      time.Time // when the latest request arrived
 	contested  bool      // see noteContest
@@ -50,11 +56,26 @@ type term struct {
 	entryDue, scheduled, watched bool
 }
 
-func (t *term) ended() bool { return t.leader.term != t }
+// depose ends a term and its partner, each as soon as it has no batch. It accepts nil.
+func (t *term) depose() {
+	if t == nil || t.deposed {
+		return
+	}
+	if t.deposed = true; t.leader.term == t {
+		t.leader.term = nil
+	}
+	if !mutant.Breaks("term-outlives-partner") {
+		t.partner.depose()
+	}
+	if t.batch == nil && !t.ended {
+		t.end()
+	}
+}
 
 // end ends the term, which must have no batch. Requests that are elsewhere for the moment fail when they return.
 func (t *term) end() {
-	t.leader.term = nil
+	t.ended = true
+	t.depose()
 	for _, held := range t.locks {
 		t.release(held)
 	}
@@ -96,7 +117,7 @@ func (t *term) await(p *pending) {
 func (t *term) resume(p *pending, next func(*term, *pending)) {
 	t.post(func() {
 		delete(t.admitting, p)
-		if t.ended() || t.stopped {
+		if t.ended || t.stopped {
 			t.fail(statusNotDone, p)
 		} else {
 			next(t, p)
@@ -133,8 +154,10 @@ func (t *term) admit(p *pending) {
 		t.admitOrdinary(p)
 	case t.owns(p.request):
 		t.enqueue(p)
-	default:
+	case t.exclusive(p.request):
 		t.refresh(p)
+	default:
+		t.passGate(p)
 	}
 }
 
@@ -142,19 +165,6 @@ func (t *term) admit(p *pending) {
 func (t *term) owns(q *request) bool {
 	stale := func(slot object.Slot) bool { return !t.current.Has(slot) && !mutant.Breaks("trusts-own-store") }
 	return !slices.ContainsFunc(q.slots, stale) && t.exclusive(q)
-}
-
-// exclusive reports whether a request's keys take only this Service's commands.
-func (t *term) exclusive(q *request) bool {
-	if t.s.ordinary {
-		return false
-	}
-	for key := range q.allKeys {
-		if !t.view.matches(key) {
-			return false
-		}
-	}
-	return true
 }
 
 // refresh reads a request's keys from a majority into the local store, and then queues it.
@@ -210,7 +220,7 @@ func (t *term) schedule() {
 func (t *term) step() {
 	t.scheduled = false
 	switch {
-	case t.ended():
+	case t.ended:
 		return
 	case t.batch == nil && !t.valid():
 		t.end()
@@ -236,7 +246,7 @@ func (t *term) take(b *batch) {
 	now, queue := time.Now(), t.queue
 	t.queue = queue[:0]
 	for _, p := range queue {
-		waits := p.readsKeys() && t.mustWait(p, &awaited)
+		waits := p.readsKeys() && (t.mustWait(p, &awaited) || t.awaitsOther(p))
 		alone := p.op == opRun && p.run == nil && p.runsAlone()
 		starts := !waits && (p.locksSlots() || alone || (b != nil && !b.full()))
 		switch {
@@ -244,8 +254,8 @@ func (t *term) take(b *batch) {
 			t.fail(statusNotDone, p)
 		case waits && p.op == opTryLock, p.separable() && (alone || (waits && b != nil && !b.full())):
 			t.fail(statusConflict, p)
-		case p.waited && p.entered && t.s.Coordinator.Awaited(p.slots): // by a leaderless write, which goes first
-			t.s.Coordinator.Leave(p.slots)
+		case p.waited && p.entered && t.s.Gate.Delays(t.s.side(), p.slots): // that write goes first
+			t.s.leaveGate(p.slots)
 			p.waited = false
 			t.awaitGate(p)
 		case !starts:
@@ -316,7 +326,7 @@ func (t *term) check() bool {
 		t.watched, t.contested = false, false
 		t.probeIfSlow()
 		switch why := t.mayLead(); {
-		case t.ended():
+		case t.ended:
 		case why == statusNoMajority && len(t.locks)+len(t.txns) == 0: // the acceptors may only be slow
 			t.refuseWaiting(why, func(p *pending) bool { return !p.local || t.s.mayGoUnordered(t.group, p.request) })
 			t.step()

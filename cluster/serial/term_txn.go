@@ -53,7 +53,7 @@ func (t *term) release(held *lock) {
 		delete(t.locks, slot)
 	}
 	if held.entered {
-		t.s.Coordinator.Leave(held.slots)
+		t.s.leaveGate(held.slots)
 	}
 }
 
@@ -158,7 +158,7 @@ func (t *term) requireBases(p *pending, held *lock) {
 }
 
 // addIntent turns a lock into an intent. If the lock includes the home slot, it is kept for the commit. A lock
-// that holds the gate is kept too, so that leaderless writes do not change what the transaction has read.
+// that holds the gate is kept too, so that other writers do not change what the transaction has read.
 func (b *batch) addIntent(p *pending) status {
 	held := b.lockOf(p.request)
 	if held == nil && mutant.Breaks("intent-without-lock") {
@@ -177,7 +177,7 @@ func (b *batch) addIntent(p *pending) status {
 	return statusOK
 }
 
-// handOver releases a lock, but keeps leaderless writes out of its slots until the batch has ended.
+// handOver releases a lock, but keeps other writers out of its slots until the batch has ended.
 func (b *batch) handOver(held *lock) {
 	if held != nil && held.entered {
 		b.entered, held.entered = append(b.entered, held.slots...), false
@@ -229,22 +229,29 @@ func okIf(ok bool) status {
 	return statusConflict
 }
 
-// updateBlocked makes the intents of the committed entry block their slots, and leaderless commands on their keys.
+// updateBlocked makes the intents of the committed entry block their slots, and others' commands on their shared keys.
 func (t *term) updateBlocked() {
-	t.blocked = t.stuck
+	t.blocked, t.unresolved = t.stuck, t.stuck
 	if len(t.state.intents)+len(t.txns) == 0 {
 		return
 	}
-	open := map[requestID][]engine.Proposal{}
+	open := map[requestID][]object.Key{}
 	for _, i := range t.state.intents {
-		open[i.txn] = append(open[i.txn], i.writes()...)
 		for j := 0; j < len(i.changes) && !mutant.Breaks("intent-does-not-block"); j++ {
-			t.blocked.Add(i.changes[j].Slot)
+			change := i.changes[j]
+			t.blocked.Add(change.Slot)
+			if !t.s.shares(change.Key) {
+				continue
+			}
+			t.unresolved.Add(change.Slot)
+			if !isReadIntent(change) {
+				open[i.txn] = append(open[i.txn], change.Key)
+			}
 		}
 	}
-	for id, changes := range open {
-		if txn := t.txn(id); txn.unblock == nil && t.s.ordinary && len(changes) > 0 {
-			txn.unblock = t.s.Coordinator.Block(keysOf(changes))
+	for id, keys := range open {
+		if txn := t.txn(id); txn.unblock == nil {
+			txn.unblock = t.s.Coordinator.Block(t.s.side(), keys)
 		}
 	}
 	for id, txn := range t.txns {

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"iter"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A committed change reaches the stores at different times, and leaderless reads see only stores. But a majority has
@@ -62,12 +65,21 @@ func (all *registers) mark(r *row) {
 }
 
 // Version implements coordinator.Votes.
-func (s *Service) Version(slot object.Slot) uint32 {
-	return s.registers.marks[slot].Load() &^ markUnapplied
+func (c *Consensus) Version(slot object.Slot) uint32 {
+	ordered, serial := c.Ordered.registers.marks[slot].Load(), c.Serial.registers.marks[slot].Load()
+	if ordered|serial == 0 {
+		return 0
+	}
+	return (ordered&^markUnapplied + serial&^markUnapplied) | 1
 }
 
 // Unapplied implements coordinator.Votes.
-func (s *Service) Unapplied(slot object.Slot, key object.Key) bool {
+func (c *Consensus) Unapplied(slot object.Slot, key object.Key) bool {
+	return c.Ordered.hasUnapplied(slot, key) ||
+		(c.Serial.hasUnapplied(slot, key) && c.Serial.shares(key) && !mutant.Breaks("reads-before-serial-votes"))
+}
+
+func (s *Service) hasUnapplied(slot object.Slot, key object.Key) bool {
 	all, mark := &s.registers, &s.registers.marks[slot]
 	if mark.Load()&markUnapplied == 0 {
 		return false
@@ -92,29 +104,41 @@ type awaitedChange struct {
 
 func (c *awaitedChange) is(encoding []byte) bool { return bytes.Equal(c.encoding, encoding) }
 
+// waitingRead waits for changes in the registers of both Services.
 type waitingRead struct {
-	left    int // changes
+	left atomic.Int32 // changes, and one while more may be added
+	done func(overdue coordinator.KeySet)
+
+	mu      sync.Mutex // guards overdue
 	overdue coordinator.KeySet
-	done    func(overdue coordinator.KeySet)
+}
+
+func (r *waitingRead) noteOverdue(key object.Key) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.overdue[key] = true
 }
 
 // isOverdue reports whether reads have stopped waiting for a change, such as an intent whose home slot has no majority.
 func (s *Service) isOverdue(c *awaitedChange) bool { return c.waited >= s.timeout()/2 || s.stopping() }
 
 // AwaitApplied implements coordinator.Votes.
-func (s *Service) AwaitApplied(keys iter.Seq[object.Key], done func(overdue coordinator.KeySet)) {
-	all, read := &s.registers, &waitingRead{done: done, overdue: coordinator.KeySet{}}
-	all.mu.Lock()
-	for key := range keys {
-		if slot := key.Slot(); all.marks[slot].Load()&markUnapplied != 0 {
-			for _, encoding := range all.of[slot].unapplied()[key] {
-				s.addWaitingRead(key, encoding, read)
+func (c *Consensus) AwaitApplied(keys iter.Seq[object.Key], done func(overdue coordinator.KeySet)) {
+	read := &waitingRead{done: done, overdue: coordinator.KeySet{}}
+	read.left.Store(1)
+	for _, s := range c.both() {
+		all := &s.registers
+		all.mu.Lock()
+		for key := range keys {
+			if slot := key.Slot(); all.marks[slot].Load()&markUnapplied != 0 && s.shares(key) {
+				for _, encoding := range all.of[slot].unapplied()[key] {
+					s.addWaitingRead(key, encoding, read)
+				}
 			}
 		}
+		all.mu.Unlock()
 	}
-	waits := read.left > 0
-	all.mu.Unlock()
-	if !waits {
+	if left := read.left.Add(-1); left == 0 {
 		done(read.overdue)
 	}
 }
@@ -132,10 +156,10 @@ func (s *Service) addWaitingRead(key object.Key, encoding []byte, read *waitingR
 		all.awaited[key] = list
 	}
 	if c := list[i]; s.isOverdue(c) {
-		read.overdue[key] = true
+		read.noteOverdue(key)
 	} else {
 		c.reads = append(c.reads, read)
-		read.left++
+		read.left.Add(1)
 	}
 	if !all.watched {
 		all.watched = true
@@ -186,10 +210,9 @@ func (s *Service) resumeReadsAndUnlock(only *row) {
 func (c *awaitedChange) release(resumed []*waitingRead, key object.Key, overdue bool) []*waitingRead {
 	for _, read := range c.reads {
 		if overdue {
-			read.overdue[key] = true
+			read.noteOverdue(key)
 		}
-		read.left--
-		if read.left == 0 {
+		if left := read.left.Add(-1); left == 0 {
 			resumed = append(resumed, read)
 		}
 	}

@@ -24,19 +24,11 @@ type view struct {
 	table    *ring.Table
 	nodes    map[causal.Node]ring.NodeID // by their stores
 	patterns []string                    // of all nodes, sorted
-	groups   func() []group              // in the order of the table's
+	group    func(uint16) *group         // by its index in the table
 }
 
-func (s *Service) newView(table *ring.Table, records []membership.Record) *view {
+func newView(table *ring.Table, records []membership.Record) *view {
 	v := &view{table: table, nodes: map[causal.Node]ring.NodeID{}}
-	v.groups = sync.OnceValue(func() []group {
-		groups := make([]group, len(table.Groups().All))
-		for i := range groups {
-			g := &groups[i]
-			g.Group, g.view, g.leader = &table.Groups().All[i], v, &leader{s: s, group: g}
-		}
-		return groups
-	})
 	hash := fnv.New64a()
 	for i := range records {
 		r := &records[i]
@@ -53,6 +45,25 @@ func (s *Service) newView(table *ring.Table, records []membership.Record) *view 
 	fmt.Fprintf(hash, "%d %q", table.Version(), v.patterns)
 	v.id = hash.Sum64()
 	return v
+}
+
+// install gives each Service a copy of a view. Their groups are made together, when one is first needed.
+func (c *Consensus) install(v *view) {
+	serial, ordered := *v, *v
+	groups := sync.OnceValue(func() [][2]group {
+		pairs := make([][2]group, len(v.table.Groups().All))
+		for i := range pairs {
+			g, a, b, shared := &v.table.Groups().All[i], &pairs[i][0], &pairs[i][1], &leadership{}
+			a.Group, a.view, a.leader = g, &serial, &leader{s: c.Serial, group: a, leadership: shared}
+			b.Group, b.view, b.leader = g, &ordered, &leader{s: c.Ordered, group: b, leadership: shared}
+			a.leader.other, b.leader.other = b.leader, a.leader
+		}
+		return pairs
+	})
+	serial.group = func(i uint16) *group { return &groups()[i][0] }
+	ordered.group = func(i uint16) *group { return &groups()[i][1] }
+	c.Serial.view.Store(&serial)
+	c.Ordered.view.Store(&ordered)
 }
 
 // equal accepts nil.
@@ -79,7 +90,7 @@ type group struct {
 	settling   atomic.Bool               // this node has an opSettle under way
 }
 
-func (v *view) groupOf(slot object.Slot) *group { return &v.groups()[v.table.Groups().Of[slot]] }
+func (v *view) groupOf(slot object.Slot) *group { return v.group(v.table.Groups().Of[slot]) }
 
 // groupOfAll returns the group of some slots, or nil if they are in several.
 func (v *view) groupOfAll(slots []object.Slot) *group {

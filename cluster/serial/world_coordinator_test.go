@@ -50,23 +50,18 @@ func (p *process) Refresh(commands []*coordinator.Command, done func()) {
 func (p *process) Replicate(_ []engine.Proposal, _ ring.Quorum, done func(bool)) { done(true) }
 func (p *process) Merging(ring.NodeID, int64)                                    {}
 
-func (p *process) TryEnter(slots []object.Slot) bool {
-	free := !p.w.chance(&p.w.odds.late)
-	if free {
-		p.entered.Add(int64(len(slots)))
-	}
-	return free
+// holdGate does what a leaderless write of a key does to the others of its slot.
+func (p *process) holdGate(key object.Key) {
+	slots := []object.Slot{key.Slot()}
+	await(func(entered func(bool)) {
+		p.gate.Enter(coordinator.Leaderless, slots, false, settings.Timeout/2, entered)
+	})
+	time.Sleep(p.w.upTo(10 * time.Millisecond))
+	p.gate.Leave(coordinator.Leaderless, slots)
 }
 
-func (p *process) Enter(slots []object.Slot, _ bool, entered func()) {
-	p.entered.Add(int64(len(slots)))
-	time.AfterFunc(p.w.upTo(10*time.Millisecond), entered)
-}
-
-func (p *process) Awaited([]object.Slot) bool { return p.w.chance(&p.w.odds.late) }
-func (p *process) Leave(slots []object.Slot)  { p.entered.Add(-int64(len(slots))) }
-
-func (p *process) Block(keys []object.Key) func() {
+// Block does not hold the gate, as if its timeout had passed at once.
+func (p *process) Block(_ coordinator.Side, keys []object.Key) func() {
 	p.blocked.Add(int64(len(keys)))
 	return func() { p.blocked.Add(-int64(len(keys))) }
 }
@@ -75,7 +70,13 @@ func (p *process) Block(keys []object.Key) func() {
 func (p *process) busy() bool {
 	var drained atomic.Bool
 	p.service.InFlight.AfterCurrent(func() { drained.Store(true) })
-	return p.service.registers.countBusy() > 0 || p.entered.Load() != 0 || p.blocked.Load() != 0 || !drained.Load()
+	slots := []object.Slot{keyA.Slot(), keyB.Slot(), neighbour.Slot()}
+	for _, s := range p.service.both() {
+		if s.registers.countBusy() > 0 || p.gate.Holds(s.side(), slots) {
+			return true
+		}
+	}
+	return p.blocked.Load() != 0 || !drained.Load()
 }
 
 func (p *process) CountsForReads() bool { return !p.NeedsBootstrap() }

@@ -79,12 +79,21 @@ func (m *machine) mergeFrom(other *machine, key object.Key) {
 // odds are the probabilities of faults, in percent.
 type odds struct{ late, lost, suspected, misrouted int }
 
+// level says to which Service a world's clients send their requests.
+type level uint8
+
+const (
+	onlySerial level = iota
+	onlyOrdered
+	mixed // to either, unless a pattern decides
+)
+
 // world is one cluster.
 type world struct {
 	t            *testing.T
 	nodes        [machines]*node
 	scripted     bool // there is no recovery in the background
-	ordinary     bool // requests go to Consensus.Ordered
+	level        level
 	keepsExpired atomic.Bool
 	noFetches    atomic.Bool
 
@@ -118,8 +127,8 @@ func idOf(index int) ring.NodeID { return ring.NodeID(strconv.Itoa(index)) }
 func indexOf[T ~string](id T) int { return int(id[0] - '0') }
 
 // newWorld starts the nodes. The seed 0 is for scripted tests.
-func newWorld(t *testing.T, all [machines]*machine, seed uint64, table *ring.Table, ordinary bool) *world {
-	w := &world{t: t, ordinary: ordinary, scripted: seed == 0, rng: rand.New(rand.NewPCG(seed, 0))}
+func newWorld(t *testing.T, all [machines]*machine, seed uint64, table *ring.Table, to level) *world {
+	w := &world{t: t, level: to, scripted: seed == 0, rng: rand.New(rand.NewPCG(seed, 0))}
 	for i, m := range all {
 		m.erase()
 		m.skew.Store(0)
@@ -166,9 +175,12 @@ func (w *world) processOf(index int) (p *process) {
 
 // addView adds a view with the current stores, which no node knows yet. mu must be held, if there are goroutines.
 func (w *world) addView(table *ring.Table) {
-	v := viewOf{table: table}
+	v, patterns := viewOf{table: table}, membership.PatternsOf([]string{"p*"})
+	if w.level == mixed {
+		patterns = membership.PatternsOf([]string{keyA.Name, lease.Name})
+	}
 	for _, n := range w.nodes {
-		v.records = append(v.records, membership.Record{ID: idOf(n.index), Store: n.storeID, SerialKeys: "p*"})
+		v.records = append(v.records, membership.Record{ID: idOf(n.index), Store: n.storeID, SerialKeys: patterns})
 	}
 	w.views = append(w.views, v)
 }
@@ -185,7 +197,7 @@ func (w *world) start(n *node) {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	c, err := New(Options{
 		Self: idOf(n.index), Settings: func() coordinator.Settings { return settings }, Peers: p, Store: p,
-		Runner: toyRunner{}, Coordinator: p,
+		Runner: toyRunner{}, Coordinator: p, Gate: &p.gate,
 		InFlight: &coordinator.InFlight{}, Missed: func(ring.NodeID, *engine.SlotSet) {},
 		Routed:        func([]*coordinator.Command, ring.NodeID, bool) {},
 		PublishEvents: func([]pubsub.Event) {}, Logger: slog.New(slog.DiscardHandler),
@@ -196,7 +208,7 @@ func (w *world) start(n *node) {
 		w.t.Error(err)
 	}
 	s := c.Serial
-	if w.ordinary {
+	if w.level == onlyOrdered {
 		s = c.Ordered
 	}
 	w.locked(func() {
@@ -226,16 +238,17 @@ func (w *world) restart(n *node, whileDown func()) {
 // process is one run of a node. It implements Peers, Store and Coordinator.
 type process struct {
 	*engine.Store
-	w                *world
-	n                *node
-	id               causal.Node
-	number           uint64
-	entered, blocked atomic.Int64 // slots and keys that are held at the coordinator
-	refreshes        atomic.Int64
-	meta             map[string][]byte
-	service          *Service
-	ctx              context.Context
-	cancel           func()
+	w         *world
+	n         *node
+	id        causal.Node
+	number    uint64
+	gate      coordinator.Gate
+	blocked   atomic.Int64 // keys
+	refreshes atomic.Int64
+	meta      map[string][]byte
+	service   *Service
+	ctx       context.Context
+	cancel    func()
 }
 
 func (p *process) Node() causal.Node { return p.id }
@@ -264,7 +277,7 @@ func (p *process) Sync() error {
 
 // Do makes the votes on ordinary keys survive a crash of the process.
 func (p *process) Do(tasks []*engine.Task, done func()) bool {
-	if p.w.ordinary && p.flush() != nil {
+	if p.w.level != onlySerial && p.flush() != nil {
 		tasks[0].Err = engine.ErrClosed
 		return true
 	}

@@ -35,7 +35,7 @@ type Batch struct {
 	ends   []int        // where each ends in out
 	keys   []object.Key // named by Requests
 	writes bool
-	serial bool       // all requests are or none, since a serial transaction does not keep ordinary writers out
+	serial bool       // all requests are or none, since a serial transaction costs syncs, and has no fallback
 	lead   int        // the request whose mode the transaction takes, which is blind only if all are
 	fits   int        // how many requests have fitted into every run so far
 	fn     func(*Txn) // run, bound once

@@ -104,18 +104,19 @@ type serialHistory struct {
 
 // group returns the group that clients use now. They move on after a few unknown outcomes, because each doubles the
 // cost of the check. Groups that begin with p are under a pattern, with q use QUORUM SERIAL, and with o are ordinary.
-// Those with d also have the default quorum, and leaderless writes.
+// Those with d also have the default quorum, and leaderless writes. A third of the commands are serial in those that
+// end with a plus sign.
 func (h *serialHistory) group() keyGroup {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := h.counts[indeterminate]/3 + h.counts[acknowledged]/200
-	prefixes := []string{"p", "q"}
+	names := []string{"p#", "q#"}
 	if h.w.plan.healthy {
-		prefixes = []string{"d"}
+		names = []string{"d#", "d#+"}
 	} else if h.w.plan.ordersAll {
-		prefixes = []string{"p", "o", "q", "o"}
+		names = []string{"p#", "o#", "q#", "o#+"}
 	}
-	return keyGroup(fmt.Sprint(prefixes[n%len(prefixes)], n))
+	return keyGroup(strings.Replace(names[n%len(names)], "#", strconv.Itoa(n), 1))
 }
 
 // do sends one command, or several as a transaction, and records the outcome.
@@ -131,7 +132,7 @@ func (h *serialHistory) do(node int, g keyGroup, commands []serialCommand) outco
 	if len(all) > 1 {
 		all = slices.Concat([][]string{{"multi"}}, all, [][]string{{"exec"}})
 	}
-	if g[0] == 'q' {
+	if g[0] == 'q' || (g[len(g)-1] == '+' && h.w.nextOp()%3 == 0) {
 		all = slices.Insert(all, 0, []string{"quorum", "serial"})
 	} else if g[0] == 'o' {
 		all = slices.Insert(all, 0, []string{"quorum", "r", "2", "w", "2", "strict"})

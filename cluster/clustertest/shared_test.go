@@ -1,0 +1,68 @@
+package clustertest
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+)
+
+// An ordinary key has one order, whether a command on it is serial or not. The reply of each line ends with a number.
+func TestSerialAndOrderedWritesShareAnOrder(t *testing.T) {
+	const guardedIncr = "EVAL redis.call('get',KEYS[1])return(redis.call('incr',KEYS[2])) 2 "
+	for _, line := range []string{
+		"QUORUM SERIAL -- INCR n",
+		guardedIncr + "lock n",
+		guardedIncr + "lock{n} n",
+		"MULTI;SET lock 1;INCR n;EXEC",
+		"MULTI;SET lock{n} 1;INCR n;EXEC",
+	} {
+		t.Run(line, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := DefaultConfig()
+				config.Nodes, config.SerialKeys = 3, []string{"lock*"}
+				c := newClients(t, config)
+				defer c.Close()
+				c.slowLinks(time.Millisecond)
+				nodes := c.preferred("n")
+				numbers := c.countFrom(t, nodes[0], line, nodes[1], "INCR n")
+				// Each of the two now prefers another leader, and both have a majority.
+				c.Net.Partition(memnet.Reset, []string{c.Nodes[nodes[0]].Host}, []string{c.Nodes[nodes[1]].Host})
+				numbers = append(numbers, c.countFrom(t, nodes[0], line, nodes[1], "INCR n")...)
+				numbers = append(numbers, c.countFrom(t, nodes[1], line, nodes[0], "INCR n")...)
+				slices.Sort(numbers)
+				if len(slices.Compact(slices.Clone(numbers))) != len(numbers) {
+					t.Errorf("a number was returned twice: %v", numbers)
+				}
+			})
+		})
+	}
+}
+
+// countFrom sends two nodes a line each, repeatedly and at the same time, and returns the numbers in the replies.
+func (c *clients) countFrom(t *testing.T, a int, lineA string, b int, lineB string) []int {
+	t.Helper()
+	const rounds = 30
+	var numbers [2][]int
+	count := func(into *[]int, node int, line string) {
+		for range rounds {
+			words := strings.Fields(strings.Join(c.pipeline(node, commandsOf(line)), " "))
+			if n, err := strconv.Atoi(words[len(words)-1]); err == nil {
+				*into = append(*into, n)
+			}
+		}
+		if len(*into) < rounds-2 {
+			t.Errorf("%s at node %d: only %d of %d have succeeded", line, node, len(*into), rounds)
+		}
+	}
+	var both sync.WaitGroup
+	both.Go(func() { count(&numbers[0], a, lineA) })
+	both.Go(func() { count(&numbers[1], b, lineB) })
+	both.Wait()
+	return slices.Concat(numbers[:]...)
+}

@@ -1,0 +1,95 @@
+package serial
+
+import (
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// TestSharedScenarios has both Services write the same key.
+func TestSharedScenarios(t *testing.T) {
+	for name, run := range map[string]func(script){
+		"a write never passes the other Service's lock":  longLockOfOther,
+		"ordered writes alone need no serial register":   noSerialRegister,
+		"a takeover for ordered writes ends serial ones": takeoverOfBoth,
+		"a closed slot keeps its ordered writes":         closedToSerialOnly,
+	} {
+		t.Run(name, func(t *testing.T) {
+			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
+				w := newWorld(t, all, 0, three, mixed)
+				defer w.close()
+				run(script{w})
+			})
+		})
+	}
+}
+
+var getB, setB = step{get, keyB, ""}, step{swap, keyB, "x"}
+
+// tryOrdered is try for a command of the other Service. It returns the reply too.
+func (s script) tryOrdered(leader int, c step) (status, string) {
+	time.Sleep(2 * silentTicks * settings.HedgeDelay) // until there is no incumbent
+	q := s.command(leader, c)
+	r := await(func(done func(response)) { s.service(leader).Ordered.attempt(idOf(leader), &q, done) })
+	return r.status, string(q.commands[0].Reply)
+}
+
+func (s script) wantOrdered(leader int, c step, want string) {
+	s.t.Helper()
+	if status, got := s.tryOrdered(leader, c); status != statusOK || got != want {
+		s.t.Fatalf("%v at node %d: %q, status %d; want %q", c, leader, got, status, want)
+	}
+}
+
+func longLockOfOther(s script) {
+	q := request{op: opLock, slots: []object.Slot{keyB.Slot()}, txn: s.id(0), keys: []object.Key{keyB}}
+	s.service(0).running.Store(q.txn, true)
+	s.want(0, q, statusOK)
+	if status, _ := s.tryOrdered(0, setB); status != statusNotDone {
+		s.t.Fatalf("a write of a locked key ends with status %d", status)
+	}
+	s.service(0).running.Delete(q.txn)
+	s.wantOrdered(0, setB, "")
+}
+
+func noSerialRegister(s script) {
+	s.wantOrdered(0, setB, "")
+	s.wantOrdered(1, getB, "x")
+	for i := range 3 {
+		if rows := s.service(i).registers.rows(); len(rows) > 0 {
+			s.t.Errorf("node %d has voted in %d serial registers", i, len(rows))
+		}
+	}
+}
+
+// takeoverOfBoth has node 2 miss the group's first serial request.
+func takeoverOfBoth(s script) {
+	s.isolate(2)
+	s.wantReply(0, setB, "")
+	s.isolate(0)
+	s.tryOrdered(2, getB) // which tells it the ballots
+	s.wantOrdered(2, step{swap, keyB, "y"}, "x")
+	if r, _ := s.service(1).registers.get(keyB.Slot()); r.accepted.ballot.store != s.nodes[2].storeID {
+		s.t.Error("node 0 still leads the serial register")
+	}
+}
+
+func closedToSerialOnly(s script) {
+	s.wantReply(0, setB, "")
+	for _, node := range []int{1, 2} {
+		if err := s.service(node).CloseSlots([]object.Slot{keyB.Slot()}); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	s.wantOrdered(1, step{swap, keyB, "y"}, "x")
+	s.want(1, s.command(1, getB), statusClosed)
+	s.wantOrdered(1, getB, "y")
+	if got := s.service(1).Ordered.Counters().Takeovers; got != 1 {
+		s.t.Errorf("%d takeovers: a refused serial command has ended the term", got)
+	}
+	if err := s.service(1).AcceptLoss(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.wantReply(1, getB, "y")
+}

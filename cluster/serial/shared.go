@@ -1,0 +1,80 @@
+package serial
+
+import (
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// A key under no pattern is shared: both Services may write it, and so may the coordinator. Their writes take turns at
+// the gate of the leader's node, which leads both registers (see takeover.go), and each reads from a majority first.
+
+// shares reports whether others than this Service may write a key.
+func (s *Service) shares(key object.Key) bool { return s.ordinary || !s.Matches(key) }
+
+// exclusive reports whether a request's keys take only this Service's commands.
+func (t *term) exclusive(q *request) bool {
+	if t.s.ordinary {
+		return false
+	}
+	for key := range q.allKeys {
+		if !t.view.matches(key) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Service) side() coordinator.Side {
+	if s.ordinary || mutant.Breaks("serial-passes-gate") {
+		return coordinator.Ordered
+	}
+	return coordinator.Serial
+}
+
+// passGate lets a request wait for the other writers of its slots, and then refreshes its keys.
+func (t *term) passGate(p *pending) {
+	switch p.entered = t.s.Gate.TryEnter(t.s.side(), p.slots); {
+	case p.entered:
+		t.enterQueue(p)
+	case p.op == opTryLock || p.separable():
+		t.fail(statusConflict, p)
+	default:
+		t.awaitGate(p)
+	}
+}
+
+// awaitGate waits for a request's turn. If that takes too long, it overlaps with leaderless writes, which are merged,
+// but never with those of the other Service.
+func (t *term) awaitGate(p *pending) {
+	held, gate := t.locks[p.slots[0]], t.s.Gate
+	again := p.op == opLock && held != nil && held.txn == p.txn
+	p.entered = true
+	t.await(p)
+	gate.Enter(t.s.side(), p.slots, again, t.s.timeout()/2, func(inTime bool) {
+		if !inTime && gate.Holds(t.other.s.side(), p.slots) && !mutant.Breaks("gate-times-out") {
+			t.refuseLater(p, statusNotDone)
+		} else {
+			t.resume(p, (*term).enterQueue)
+		}
+	})
+}
+
+// enterQueue queues a request that has entered the gate, after a round of reads unless its origin has saved that. One
+// that enters again does not read again: those that need no reads would overtake it each time.
+func (t *term) enterQueue(p *pending) {
+	if p.unchecked = !p.refreshed && t.countsRead(&p.read); p.unchecked || p.refreshed {
+		t.enqueue(p)
+	} else {
+		t.refresh(p)
+	}
+}
+
+func (s *Service) leaveGate(slots []object.Slot) { s.Gate.Leave(s.side(), slots) }
+
+// awaitsOther reports whether the other register has a change for a request's shared keys that the local store may
+// miss. That can last longer than anything holds the gate.
+func (t *term) awaitsOther(p *pending) bool {
+	return p.entered && t.partner != nil && hasAny(&t.partner.unresolved, p.slots) &&
+		!mutant.Breaks("ignores-other-intents")
+}
