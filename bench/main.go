@@ -1,8 +1,8 @@
 // Command bench compares Kindred with Redis, Valkey and a Redis Cluster on the same machine.
 //
 // All systems run at the same time and are measured alternately, so that background noise affects them equally. Every
-// figure is the median of the repeats. The results go to figures.md in the output directory. NOTES.md,
-// which is not generated, explains the figures and is appended to figures.md.
+// figure is the median of the repeats. The results go to figures.md in the output directory. The part of
+// docs/figures.md that explains them is not generated, and is kept.
 //
 // With -brief it prints only the main tables, in ten minutes: see brief.go.
 //

@@ -46,15 +46,23 @@ func report(s settings, peers programs, p page) error {
 	for _, l := range p.limits {
 		fmt.Fprintf(&b, "| %s | %.0f |\n", l.name, l.rate)
 	}
-	if notes, err := os.ReadFile("bench/NOTES.md"); err == nil {
-		b.WriteString("\n")
-		b.Write(notes)
+	if before, err := os.ReadFile("docs/figures.md"); err == nil {
+		b.WriteString(notesIn(string(before)))
 	}
 	if err := os.WriteFile(filepath.Join(s.out, "figures.md"), []byte(b.String()), 0o644); err != nil {
 		return err
 	}
 	fmt.Println("written:", filepath.Join(s.out, "figures.md"))
 	return nil
+}
+
+// notesIn returns the end of a page of figures, which is not generated.
+func notesIn(page string) string {
+	const heading = "\n## What bounds the figures\n"
+	if i := strings.Index(page, heading); i >= 0 {
+		return page[i:]
+	}
+	return ""
 }
 
 // reportAllRows writes the tables of rows, and returns those to plot.

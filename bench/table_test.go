@@ -94,3 +94,15 @@ func TestOverallRate(t *testing.T) {
 		t.Errorf("the rate is %v, want 300", got)
 	}
 }
+
+// A full run rewrites the manual's page, and must keep what it does not measure.
+func TestNotesAreKept(t *testing.T) {
+	page, err := os.ReadFile("../docs/figures.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	notes := notesIn(string(page))
+	if !strings.Contains(notes, "\n## Measure it yourself\n") || strings.Contains(notes, "\n## Components\n") {
+		t.Errorf("the notes begin with %.80q", notes)
+	}
+}
