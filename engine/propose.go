@@ -26,8 +26,8 @@ type (
 	OversizedError = txn.OversizedError
 )
 
-// SerialNode stands in for a store in the dots of serial writes.
-const SerialNode = txn.SerialNode
+// SerialNode and SerialTxnNode stand in for a store in the dots of serial writes.
+const SerialNode, SerialTxnNode = txn.SerialNode, txn.SerialTxnNode
 
 // OrderedNode returns what stands in for a store in the dots of ordered writes: its id with a random lower half.
 func OrderedNode(store causal.Node, random uint32) causal.Node {
@@ -119,7 +119,7 @@ func (p *proposalScope) PartOf(key object.Key) txn.Part {
 	return txn.Part{}
 }
 
-// WrittenSerially reports whether a serial write was ever applied to an object, which may be nil.
+// WrittenSerially reports whether an object, which may be nil, was ever written as a serial key.
 func WrittenSerially(o *object.Object) bool { return txn.NewestOf(o, SerialNode).Time != 0 }
 
 // Timestamp returns a time later than all that the store has issued, including before a crash.

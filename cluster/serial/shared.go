@@ -2,6 +2,8 @@ package serial
 
 import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -23,6 +25,15 @@ func (t *term) exclusive(q *request) bool {
 		}
 	}
 	return true
+}
+
+// nodeOf returns what stands in for the store in the dots of a key, given that of the leader. requested means that the
+// client has asked for serial commands. Without that, a shared key stays ordinary, and so can be evicted.
+func (s *Service) nodeOf(key object.Key, leader causal.Node, requested bool) causal.Node {
+	if leader == engine.SerialNode && !requested && s.shares(key) {
+		return engine.SerialTxnNode
+	}
+	return leader
 }
 
 func (s *Service) side() coordinator.Side {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -101,9 +102,10 @@ func (t *term) abstain(p *pending) {
 
 // commandRun is the function that runs commands in order.
 type commandRun struct {
-	t        *term
-	node     causal.Node
-	commands []*coordinator.Command
+	t         *term
+	node      causal.Node
+	commands  []*coordinator.Command
+	requested map[object.Key]bool // the keys of commands under QUORUM SERIAL
 
 	refused *coordinator.Command // the one that failed the latest run
 	engine.Proposed
@@ -124,8 +126,20 @@ func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
 		if c.Late() {
 			c.Err = coordinator.ErrLate
 		}
+		if c.Quorum.Strict == ring.Serial {
+			r.noteRequested(c)
+		}
 	}
 	r.commands = append(r.commands, commands...)
+}
+
+func (r *commandRun) noteRequested(c *coordinator.Command) {
+	if r.requested == nil {
+		r.requested = map[object.Key]bool{}
+	}
+	for key := range c.Keys {
+		r.requested[key] = true
+	}
 }
 
 func (r *commandRun) propose(how func(engine.Proposer) (engine.Proposed, error)) (err error) {
@@ -182,7 +196,9 @@ func isLocal(err error) bool {
 }
 
 // NodeOf implements engine.Proposer.
-func (r *commandRun) NodeOf(object.Key) causal.Node { return r.node }
+func (r *commandRun) NodeOf(key object.Key) causal.Node {
+	return r.t.s.nodeOf(key, r.node, r.requested[key])
+}
 
 // Exclusive implements engine.Proposer.
 func (r *commandRun) Exclusive(key object.Key) bool { return r.t.s.excludesOthers(key) }

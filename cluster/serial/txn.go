@@ -219,7 +219,7 @@ func (a *attempt) assignKeys() {
 // NodeOf implements engine.Proposer.
 func (a *attempt) NodeOf(key object.Key) causal.Node {
 	if p := a.keys[key]; p != nil {
-		return p.node
+		return a.s.nodeOf(key, p.node, a.txns[0].Quorum.Strict == ring.Serial) // they have the same quorum
 	}
 	return 0
 }

@@ -12,8 +12,14 @@ import (
 // Committed proposals of a key form one chain, whichever nodes made them, so they share an actor. A proposal that is
 // never committed then leaves no gap in a store's own dots.
 
-// SerialNode stands in for the store in the dots of serial writes.
-const SerialNode causal.Node = 0x5e21a1 << 40
+// SerialNode stands in for the store in the dots of serial writes, and so marks their keys as serial. SerialTxnNode is
+// for the ordinary keys of a transaction that is serial only because of another key.
+const (
+	SerialNode    causal.Node = 0x5e21a1 << 40
+	SerialTxnNode             = SerialNode + 1
+)
+
+func isSerial(node causal.Node) bool { return node == SerialNode || node == SerialTxnNode }
 
 // NewestOf returns the newest entry of a node in an object's context, or the zero Entry.
 func NewestOf(o *object.Object, node causal.Node) (newest causal.Entry) {
@@ -127,7 +133,7 @@ func (OversizedError) Error() string { return "the change is too large for a vot
 // EditMany is Edit for a change of about so many cells. If it returns nil, the function must return, and runs again in
 // a way that suits its size.
 func (access *Access) EditMany(key object.Key, cells int) *object.Edit {
-	if cells > maxProposed && access.opts.Propose && access.opts.Scope.PartOf(key).Node != SerialNode {
+	if cells > maxProposed && access.opts.Propose && !isSerial(access.opts.Scope.PartOf(key).Node) {
 		access.fail(OversizedError{key})
 	}
 	if ok := access.mayTouch(cells); !ok {
@@ -139,7 +145,7 @@ func (access *Access) EditMany(key object.Key, cells int) *object.Edit {
 func (access *Access) refuseLongPatches() {
 	for _, e := range access.writes {
 		whole := e.edit != nil && e.edit.Patched() && !access.proposesDelta(e)
-		if whole && e.part.Node != SerialNode && e.result.Size() > maxPatched {
+		if whole && !isSerial(e.part.Node) && e.result.Size() > maxPatched {
 			access.fail(OversizedError{e.Key.Key})
 		}
 	}
@@ -148,7 +154,7 @@ func (access *Access) refuseLongPatches() {
 // Writer returns the store that makes an edit, or SerialNode for a serial write. Unlike the node in the dot of a
 // proposal, it outlasts restarts.
 func (access *Access) Writer(e *object.Edit) causal.Node {
-	if e.Dot().Node == SerialNode {
+	if isSerial(e.Dot().Node) {
 		return SerialNode
 	}
 	return access.base.DB.Node()

@@ -65,7 +65,7 @@ func (c *WhereCommand) Run(out io.Writer) error {
 	if err := node.scan(&result, "RING", "WHERE", c.Key); err != nil {
 		return err
 	}
-	stores := map[string]string{fmt.Sprintf("%016x", uint64(engine.SerialNode)): "serial"}
+	stores := map[string]string{storePrefix(fmt.Sprintf("%016x", uint64(engine.SerialNode))): "serial"}
 	for i := range members {
 		stores[members[i].Store] = short(members[i].ID)
 		stores[storePrefix(members[i].Store)] = short(members[i].ID)

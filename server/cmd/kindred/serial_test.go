@@ -60,6 +60,27 @@ func TestSerialKeysAreNotEvicted(t *testing.T) {
 	c.want("first", "GET", "lock:report")
 }
 
+// TestGuardedWritesAreEvicted fills a cluster's cache by transactions that also use a serial key, in one or two slots.
+func TestGuardedWritesAreEvicted(t *testing.T) {
+	t.Parallel()
+	c := threeZones(t, "--dir", "", "--serial-keys", "lock:*", "--maxmemory", "32mb",
+		"--maxmemory-policy", "allkeys-lru")[0].client()
+	c.takeLock("first")
+	c.want("OK", "QUORUM", "SERIAL", "--", "SET", "ticket", "1")
+	c.want("OK", "QUORUM", "SERIAL", "--", "MSET", "a", "1", "b", "1")
+	const pages = 600
+	for i := range pages {
+		page := "page:{" + strconv.Itoa(i) + "}"
+		lock := []string{"lock:" + page, "lock:" + strconv.Itoa(-i-1)}[i%2]
+		c.want("OK", "MSET", lock, "held", page, strings.Repeat("x", 100<<10))
+	}
+	if n, err := strconv.Atoi(c.do("DBSIZE")); err != nil || n > pages+pages*2/3 {
+		t.Errorf("%d keys are left of %d locks and as many pages: %v", n, pages, err)
+	}
+	c.want("3", "EXISTS", "ticket", "a", "b")
+	c.want("first", "GET", "lock:report")
+}
+
 // TestSerialKeysReachRedis checks that a Redis replica gets serial writes at the cost of the change.
 func TestSerialKeysReachRedis(t *testing.T) {
 	t.Parallel()
