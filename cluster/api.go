@@ -44,10 +44,10 @@ func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	return n.router.Execute(batch, done)
 }
 
-// StandaloneStore returns the store if commands with this quorum need no peer, region or consensus, and otherwise nil.
+// StandaloneStore returns the store if commands that are not serial need no peer or region, and otherwise nil.
 // The store itself stops running them in place before it serves a new peer or starts a journal.
-func (n *Node) StandaloneStore(choice ring.Quorum) *engine.Store {
-	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() || n.consensus.Serial.Possible(choice) {
+func (n *Node) StandaloneStore() *engine.Store {
+	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() {
 		return nil
 	}
 	return n.store

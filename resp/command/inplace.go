@@ -76,7 +76,7 @@ func (r *Run) Failed() bool { return r.flush.Err != nil }
 
 func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	settings, full := h.Settings(), h.MemoryFull() || h.DiskFull()
-	store := h.Cluster.StandaloneStore(s.Quorum)
+	store := h.Cluster.StandaloneStore()
 	if store == nil || settings.Events != 0 {
 		return 0
 	}

@@ -33,8 +33,8 @@ type Cluster interface {
 	Standalone() bool
 	// LeavesRegion reports whether a batch will wait for another region.
 	LeavesRegion(batch []*cluster.Command) bool
-	// StandaloneStore returns the store if commands may run on it in place, and otherwise nil.
-	StandaloneStore(choice ring.Quorum) *engine.Store
+	// StandaloneStore returns the store if commands that are not serial may run on it in place, and otherwise nil.
+	StandaloneStore() *engine.Store
 	// EvictInPlace makes up for what they have written, if the store is full.
 	EvictInPlace()
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called

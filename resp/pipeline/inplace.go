@@ -22,11 +22,10 @@ func (p *pipeline) mayRunInPlace(spec *command.Spec, args [][]byte, choice ring.
 	if p.used > 0 || p.muted || !spec.MayRunInPlace(args) {
 		return false
 	}
-	if p.inPlace.Len() > 0 {
-		return true // the session has not changed since the run began
-	}
-	return p.h.Cluster.Standalone() && !s.Multi && s.Tracker == nil && !s.Replay && !s.NoTouch && choice == s.Quorum &&
-		len(s.Out.Buf) <= writeSize
+	running := p.inPlace.Len() > 0 // then the session has not changed since the run began
+	fits := running || (p.h.Cluster.Standalone() && !s.Multi && s.Tracker == nil && !s.Replay && !s.NoTouch &&
+		choice == s.Quorum && len(s.Out.Buf) <= writeSize)
+	return fits && !p.h.Cluster.IsSerial(choice, args[1:2])
 }
 
 // runInPlace executes the current run, if there is one.

@@ -93,7 +93,11 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }
 func (c *fakeCluster) LagsForTxns(ring.Quorum) bool  { return false }
 
-func (c *fakeCluster) IsSerial(ring.Quorum, [][]byte) bool         { return false }
+// IsSerial is true for the key "serial", unless it comes with others.
+func (c *fakeCluster) IsSerial(_ ring.Quorum, names [][]byte) bool {
+	return len(names) == 1 && string(names[0]) == "serial"
+}
+
 func (c *fakeCluster) HasSerialKey(ring.Quorum, []object.Key) bool { return false }
 func (c *fakeCluster) AcceptLoss() error                           { return nil }
 func (c *fakeCluster) SerialLeader(object.Slot) string             { return "" }

@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -29,7 +28,7 @@ func standaloneOn(t *testing.T, fs disk.FS, inlineBytes int) *node {
 	return n
 }
 
-func (c *fakeCluster) StandaloneStore(ring.Quorum) *engine.Store {
+func (c *fakeCluster) StandaloneStore() *engine.Store {
 	if c.tasksOnly {
 		return nil
 	}
@@ -126,6 +125,8 @@ func TestWhatRunsInPlace(t *testing.T) {
 		{[]string{"set a 1", "lpop a", "nosuch", "get", "select 1", "get a"}, 0},
 		{[]string{"set a 1", "lrange l 0 0", "get a"}, 2},
 		{[]string{"get a", "get long", "get a"}, 2},
+		{[]string{"set a 1", "set serial 1", "get a"}, 2},
+		{[]string{"get serial"}, 1},
 		{[]string{"hset h c 3", "hget h long"}, 1},
 		{[]string{"lpop l", "lpop l 200", "llen l"}, 2},
 		{[]string{"set a 1", "renamenx a {a}b", "get a"}, 2},
