@@ -25,7 +25,7 @@ const (
 // Gate lets only one side at a time use a slot. Otherwise a SET could fall between the run of an INCR and its vote, and
 // the two would be concurrent. Any number of users of one side share a slot, and under contention the sides take turns.
 //
-// Like key locks it is advisory: every wait is bounded, and writes that then overlap are merged. The zero value is open.
+// Like key locks it is advisory: every wait is bounded, and writes that then overlap are merged.
 type Gate struct {
 	mu      sync.Mutex // guards the fields below
 	holders [object.Slots][sides]int32

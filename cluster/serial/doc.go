@@ -8,6 +8,6 @@
 //	leader    runs it, proposes its changes: leader.go, term.go, term_commands.go or term_txn.go, batch.go, round.go
 //	acceptor  votes, and applies the changes: acceptor.go, registers.go, apply.go
 //
-// takeover.go begins a term, shared.go keeps the writers of one key apart, recovery.go finishes what failed nodes have
+// takeover.go begins a term, turns.go keeps the writers of one key apart, recovery.go finishes what failed nodes have
 // left, and copy.go serves ring changes.
 package serial

@@ -16,11 +16,11 @@ import (
 
 var noChange = object.Append(nil, &object.Object{})
 
-// readIntents returns one for each slot of a part that has no change, if the attempt changes a shared key. The home's
-// part needs none, since it stays locked until the commit.
+// readIntents returns one for each slot of a part that has no change, if the attempt changes an ordinary key. The
+// home's part needs none, since it stays locked until the commit.
 func (a *attempt) readIntents(p *part, changes []engine.Proposal, home object.Slot) (intents []engine.Proposal) {
-	shared := func(change engine.Proposal) bool { return a.s.shares(change.Key) }
-	if a.partOf[home] == p || !slices.ContainsFunc(a.Changes, shared) ||
+	ordinary := func(change engine.Proposal) bool { return a.s.isOrdinary(change.Key) }
+	if a.partOf[home] == p || !slices.ContainsFunc(a.Changes, ordinary) ||
 		!a.s.Peers.AllSpeak(transport.VersionReadIntents) || mutant.Breaks("releases-reads-early") {
 		return nil
 	}

@@ -111,13 +111,7 @@ func TestOrdinaryScenarios(t *testing.T) {
 		"a patch applies beside a sibling":                {three, patchOfSibling},
 		"a patch needs no tombstone":                      {three, patchAfterReaping},
 	} {
-		t.Run(name, func(t *testing.T) {
-			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-				w := newWorld(t, all, 0, test.table, onlyOrdered)
-				defer w.close()
-				test.run(script{w})
-			})
-		})
+		runScenario(t, name, test.table, onlyOrdered, test.run)
 	}
 }
 

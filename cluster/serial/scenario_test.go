@@ -43,14 +43,18 @@ func TestScenarios(t *testing.T) {
 		"a tombstone stays while an entry names it":        entryHoldsTombstone,
 		"a minority acknowledges nothing":                  minorityRefuses,
 	} {
-		t.Run(name, func(t *testing.T) {
-			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-				w := newWorld(t, all, 0, three, onlySerial)
-				defer w.close()
-				run(script{w})
-			})
-		})
+		runScenario(t, name, three, onlySerial, run)
 	}
+}
+
+func runScenario(t *testing.T, name string, table *ring.Table, to level, run func(script)) {
+	t.Run(name, func(t *testing.T) {
+		onFakeTime(t, func(t *testing.T, all [machines]*machine) {
+			w := newWorld(t, all, 0, table, to)
+			defer w.close()
+			run(script{w})
+		})
+	})
 }
 
 // script sends single attempts to chosen leaders.

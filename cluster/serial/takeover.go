@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Shared keys have one order only if one node leads both registers of their group. So from a group's first serial
+// Ordinary keys have one order only if one node leads both registers of their group. So from a group's first serial
 // request on, every takeover is of both: it collects the promises for both, commits the adopted entry of both, and only
 // then serves. Of two nodes that have done so, the earlier has lost both registers.
 

@@ -45,7 +45,7 @@ type term struct {
 	changing   object.SlotSet // the batch may change them
 	blocked    object.SlotSet // by an intent, or because they are stuck
 	stuck      object.SlotSet // too few stores could apply their committed changes
-	unresolved object.SlotSet // they are stuck, or an intent has a shared key of them
+	unresolved object.SlotSet // they are stuck, or an intent has an ordinary key of them
 	behind     bool           // the local store may miss some of state.previous
 	offers     int            // for how many rounds there have been stuck slots
 

@@ -229,7 +229,7 @@ func okIf(ok bool) status {
 	return statusConflict
 }
 
-// updateBlocked makes the intents of the committed entry block their slots, and others' commands on their shared keys.
+// updateBlocked makes the intents of the committed entry block their slots, and all use of their ordinary keys.
 func (t *term) updateBlocked() {
 	t.blocked, t.unresolved = t.stuck, t.stuck
 	if len(t.state.intents)+len(t.txns) == 0 {
@@ -240,7 +240,7 @@ func (t *term) updateBlocked() {
 		for j := 0; j < len(i.changes) && !mutant.Breaks("intent-does-not-block"); j++ {
 			change := i.changes[j]
 			t.blocked.Add(change.Slot)
-			if !t.s.shares(change.Key) {
+			if !t.s.isOrdinary(change.Key) {
 				continue
 			}
 			t.unresolved.Add(change.Slot)

@@ -76,7 +76,7 @@ func (c *Consensus) Version(slot object.Slot) uint32 {
 // Unapplied implements coordinator.Votes.
 func (c *Consensus) Unapplied(slot object.Slot, key object.Key) bool {
 	return c.Ordered.hasUnapplied(slot, key) ||
-		(c.Serial.hasUnapplied(slot, key) && c.Serial.shares(key) && !mutant.Breaks("reads-before-serial-votes"))
+		(c.Serial.hasUnapplied(slot, key) && c.Serial.isOrdinary(key) && !mutant.Breaks("reads-before-serial-votes"))
 }
 
 func (s *Service) hasUnapplied(slot object.Slot, key object.Key) bool {
@@ -130,7 +130,7 @@ func (c *Consensus) AwaitApplied(keys iter.Seq[object.Key], done func(overdue co
 		all := &s.registers
 		all.mu.Lock()
 		for key := range keys {
-			if slot := key.Slot(); all.marks[slot].Load()&markUnapplied != 0 && s.shares(key) {
+			if slot := key.Slot(); all.marks[slot].Load()&markUnapplied != 0 && s.isOrdinary(key) {
 				for _, encoding := range all.of[slot].unapplied()[key] {
 					s.addWaitingRead(key, encoding, read)
 				}

@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// A key under no pattern is shared: both Services may write it, and so may the coordinator. Their writes take turns at
-// the gate of the leader's node, which leads both registers (see takeover.go), and each reads from a majority first.
+// Both Services may write an ordinary key, and so may the coordinator. Their writes take turns at the gate of the
+// leader's node, which leads both registers (see takeover.go). Each Service reads from a majority first.
 
-// shares reports whether others than this Service may write a key.
-func (s *Service) shares(key object.Key) bool { return s.ordinary || !s.Matches(key) }
+// isOrdinary reports whether a key is under no pattern, and so has other writers than this Service.
+func (s *Service) isOrdinary(key object.Key) bool { return s.ordinary || !s.Matches(key) }
 
 // exclusive reports whether a request's keys take only this Service's commands.
 func (t *term) exclusive(q *request) bool {
@@ -28,9 +28,9 @@ func (t *term) exclusive(q *request) bool {
 }
 
 // nodeOf returns what stands in for the store in the dots of a key, given that of the leader. requested means that the
-// client has asked for serial commands. Without that, a shared key stays ordinary, and so can be evicted.
+// client has asked for serial commands. Without that, an ordinary key stays ordinary, and so can be evicted.
 func (s *Service) nodeOf(key object.Key, leader causal.Node, requested bool) causal.Node {
-	if leader == engine.SerialNode && !requested && s.shares(key) {
+	if leader == engine.SerialNode && !requested && s.isOrdinary(key) {
 		return engine.SerialTxnNode
 	}
 	return leader
@@ -83,7 +83,7 @@ func (t *term) enterQueue(p *pending) {
 
 func (s *Service) leaveGate(slots []object.Slot) { s.Gate.Leave(s.side(), slots) }
 
-// awaitsOther reports whether the other register has a change for a request's shared keys that the local store may
+// awaitsOther reports whether the other register has a change for a request's ordinary keys that the local store may
 // miss. That can last longer than anything holds the gate.
 func (t *term) awaitsOther(p *pending) bool {
 	return p.entered && t.partner != nil && hasAny(&t.partner.unresolved, p.slots) &&

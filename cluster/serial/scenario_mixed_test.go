@@ -7,21 +7,15 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestSharedScenarios has both Services write the same key.
-func TestSharedScenarios(t *testing.T) {
+// TestMixedScenarios has both Services write the same key.
+func TestMixedScenarios(t *testing.T) {
 	for name, run := range map[string]func(script){
 		"a write never passes the other Service's lock":  longLockOfOther,
 		"ordered writes alone need no serial register":   noSerialRegister,
 		"a takeover for ordered writes ends serial ones": takeoverOfBoth,
 		"a closed slot keeps its ordered writes":         closedToSerialOnly,
 	} {
-		t.Run(name, func(t *testing.T) {
-			onFakeTime(t, func(t *testing.T, all [machines]*machine) {
-				w := newWorld(t, all, 0, three, mixed)
-				defer w.close()
-				run(script{w})
-			})
-		})
+		runScenario(t, name, three, mixed, run)
 	}
 }
 
