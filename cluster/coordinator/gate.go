@@ -97,9 +97,10 @@ func (g *Gate) Leave(s Side, slots []object.Slot) {
 				return true
 			}
 		}
-		for i := 0; w.missedTurn && i < len(w.slots); i++ {
-			closedTo[(w.side+1)%sides].Add(w.slots[i])
-			closedTo[(w.side+2)%sides].Add(w.slots[i])
+		for other := range sides {
+			for i := 0; w.missedTurn && other != w.side && i < len(w.slots); i++ {
+				closedTo[other].Add(w.slots[i])
+			}
 		}
 		return false
 	})
@@ -130,7 +131,7 @@ func (g *Gate) force(s Side, slots []object.Slot) {
 func (g *Gate) voters(slot object.Slot) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return others(Leaderless, g.holders[slot])
+	return sumExcept(Leaderless, g.holders[slot])
 }
 
 // The remaining methods need mu.
@@ -167,22 +168,23 @@ func (g *Gate) countWaiter(w *gateWaiter, by int32) {
 	for _, slot := range w.slots {
 		counts := g.queued[slot]
 		counts[w.side] += by
-		if g.queued[slot] = counts; counts == [sides]int32{} {
+		g.queued[slot] = counts
+		if counts == [sides]int32{} {
 			delete(g.queued, slot)
 		}
 	}
 }
 
 func (g *Gate) heldByOthers(s Side, slots []object.Slot) bool {
-	return slices.ContainsFunc(slots, func(slot object.Slot) bool { return others(s, g.holders[slot]) > 0 })
+	return slices.ContainsFunc(slots, func(slot object.Slot) bool { return sumExcept(s, g.holders[slot]) > 0 })
 }
 
 func (g *Gate) awaitedByOthers(s Side, slots []object.Slot) bool {
 	return len(g.waiters) > 0 &&
-		slices.ContainsFunc(slots, func(slot object.Slot) bool { return others(s, g.queued[slot]) > 0 })
+		slices.ContainsFunc(slots, func(slot object.Slot) bool { return sumExcept(s, g.queued[slot]) > 0 })
 }
 
-// others sums the counts of all sides but one.
-func others(s Side, counts [sides]int32) int32 {
+// sumExcept sums the counts of all sides but one.
+func sumExcept(s Side, counts [sides]int32) int32 {
 	return counts[Leaderless] + counts[Ordered] + counts[Serial] - counts[s]
 }

@@ -181,10 +181,10 @@ func (b *batch) finish() {
 	case t.ended:
 	case t.deposed:
 		t.end()
-	case len(t.queue) > 0 || t.entryDue:
-		t.schedule()
-		fallthrough
 	default:
+		if len(t.queue) > 0 || t.entryDue {
+			t.schedule()
+		}
 		t.watch()
 	}
 	if b.then != nil {

@@ -16,9 +16,9 @@ func (s *Service) Possible(choice ring.Quorum) bool {
 // Matches reports whether a key is under a pattern.
 func (s *Service) Matches(key object.Key) bool { return s.view.Load().matches(key) }
 
-// excludesOthers reports whether a key may get patches, which a concurrent leaderless write would void. Ordered writes
+// allowsPatches reports whether a key may get patches, which a concurrent leaderless write would void. Ordered writes
 // accept that during a fault, and serial ones only where a pattern rules it out.
-func (s *Service) excludesOthers(key object.Key) bool { return s.ordinary || s.Matches(key) }
+func (s *Service) allowsPatches(key object.Key) bool { return s.ordinary || s.Matches(key) }
 
 // Execute runs at least one command, those of each slot in order. They must have the same quorum. It does not block,
 // and calls done once, but not from within this call.

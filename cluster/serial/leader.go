@@ -44,8 +44,8 @@ type leadership struct {
 // pending is a request at a leader.
 type pending struct {
 	*request
-	to       *leader
-	local    bool // the commands are the client's own, so the response needs no payload
+	to       *leader // of its Service
+	local    bool    // the commands are the client's own, so the response needs no payload
 	arrived  time.Time
 	deadline time.Time // it is not started afterwards
 	respond  func(response)

@@ -13,7 +13,7 @@ import (
 // The Service for ordinary keys syncs only as appendfsync says, and answers only when W stores have a change. What it
 // cannot order ends with coordinator.ErrUnordered, and the caller runs that as a leaderless write.
 
-// admitOrdinary refuses a request that cannot be stored as often as it must be.
+// admitOrdinary passes a request to the gate, unless a disk is full or too few nodes are connected for its W.
 func (t *term) admitOrdinary(p *pending) {
 	switch w := int(p.quorum.W); {
 	case !p.retry && (t.full.Load() != 0 || t.s.Store.DiskNearlyFull()):

@@ -16,14 +16,15 @@ import (
 
 var noChange = object.Append(nil, &object.Object{})
 
-// readIntents returns one for each slot of a part that has no change, if the attempt changes an ordinary key. The
-// home's part needs none, since it stays locked until the commit.
-func (a *attempt) readIntents(p *part, changes []engine.Proposal, home object.Slot) (intents []engine.Proposal) {
+// needsReadIntents reports whether leaderless reads could miss a write of the attempt.
+func (a *attempt) needsReadIntents() bool {
 	ordinary := func(change engine.Proposal) bool { return a.s.isOrdinary(change.Key) }
-	if a.partOf[home] == p || !slices.ContainsFunc(a.Changes, ordinary) ||
-		!a.s.Peers.AllSpeak(transport.VersionReadIntents) || mutant.Breaks("releases-reads-early") {
-		return nil
-	}
+	return slices.ContainsFunc(a.Changes, ordinary) && a.s.Peers.AllSpeak(transport.VersionReadIntents) &&
+		!mutant.Breaks("releases-reads-early")
+}
+
+// readIntents returns one for each slot of a part that has no change.
+func (p *part) readIntents(changes []engine.Proposal) (intents []engine.Proposal) {
 	covered := setOf(slotsOf(changes))
 	for _, key := range p.keys {
 		if slot := key.Slot(); !covered.Has(slot) {

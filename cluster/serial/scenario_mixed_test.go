@@ -2,7 +2,6 @@ package serial
 
 import (
 	"testing"
-	"time"
 
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -23,9 +22,8 @@ var getB, setB = step{get, keyB, ""}, step{swap, keyB, "x"}
 
 // tryOrdered is try for a command of the other Service. It returns the reply too.
 func (s script) tryOrdered(leader int, c step) (status, string) {
-	time.Sleep(2 * silentTicks * settings.HedgeDelay) // until there is no incumbent
 	q := s.command(leader, c)
-	r := await(func(done func(response)) { s.service(leader).Ordered.attempt(idOf(leader), &q, done) })
+	r := tryAt(s.service(leader).Ordered, q)
 	return r.status, string(q.commands[0].Reply)
 }
 

@@ -67,9 +67,11 @@ func (s script) id(origin int) requestID {
 	return id
 }
 
-func (s script) try(leader int, q request) response {
+func (s script) try(leader int, q request) response { return tryAt(s.service(leader), q) }
+
+func tryAt(leader *Service, q request) response {
 	time.Sleep(2 * silentTicks * settings.HedgeDelay) // until there is no incumbent
-	return await(func(done func(response)) { s.service(leader).attempt(idOf(leader), &q, done) })
+	return await(func(done func(response)) { leader.attempt(leader.Self, &q, done) })
 }
 
 func (s script) want(leader int, q request, want status) response {

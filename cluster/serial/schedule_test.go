@@ -31,9 +31,9 @@ func TestSchedules(t *testing.T) {
 	case testkit.Soak:
 		n = 100_000
 	case testing.Short():
-		n = 50
+		n = 70
 	default:
-		n = 500
+		n = 700
 	}
 	onFakeTime(t, func(t *testing.T, all [machines]*machine) {
 		var answered, unknown int64

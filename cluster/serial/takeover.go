@@ -54,7 +54,8 @@ func (t *term) prepareWith(other *term) status {
 	if other.s.ordinary {
 		other.ballot.counter = max(other.ballot.counter, jointBallots)
 	}
-	switch why = other.prepare(); why {
+	why = other.prepare()
+	switch why {
 	case statusOK:
 		t.partner, other.partner = other, t
 	case statusClosed: // so no node runs serial commands
@@ -63,13 +64,14 @@ func (t *term) prepareWith(other *term) status {
 	return why
 }
 
-// begin replaces the current terms, once the new ones have committed their adopted entries.
+// begin deposes the current terms. The new ones serve once all of them have committed their adopted entries.
 func (l *leader) begin(terms ...*term) {
 	left := len(terms)
 	for _, t := range terms {
 		t.leader.term.depose()
 		t.commitAdopted(func() {
-			if left--; left > 0 {
+			left--
+			if left > 0 {
 				return
 			}
 			if slices.ContainsFunc(terms, func(t *term) bool { return t.deposed }) {

@@ -61,7 +61,8 @@ func (t *term) depose() {
 	if t == nil || t.deposed {
 		return
 	}
-	if t.deposed = true; t.leader.term == t {
+	t.deposed = true
+	if t.leader.term == t {
 		t.leader.term = nil
 	}
 	if !mutant.Breaks("term-outlives-partner") {

@@ -102,10 +102,10 @@ func (t *term) abstain(p *pending) {
 
 // commandRun is the function that runs commands in order.
 type commandRun struct {
-	t         *term
-	node      causal.Node
-	commands  []*coordinator.Command
-	requested map[object.Key]bool // the keys of commands under QUORUM SERIAL
+	t            *term
+	node         causal.Node
+	commands     []*coordinator.Command
+	quorumSerial map[object.Key]bool // the keys of commands under QUORUM SERIAL
 
 	refused *coordinator.Command // the one that failed the latest run
 	engine.Proposed
@@ -127,18 +127,18 @@ func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
 			c.Err = coordinator.ErrLate
 		}
 		if c.Quorum.Strict == ring.Serial {
-			r.noteRequested(c)
+			r.noteQuorumSerial(c)
 		}
 	}
 	r.commands = append(r.commands, commands...)
 }
 
-func (r *commandRun) noteRequested(c *coordinator.Command) {
-	if r.requested == nil {
-		r.requested = map[object.Key]bool{}
+func (r *commandRun) noteQuorumSerial(c *coordinator.Command) {
+	if r.quorumSerial == nil {
+		r.quorumSerial = map[object.Key]bool{}
 	}
 	for key := range c.Keys {
-		r.requested[key] = true
+		r.quorumSerial[key] = true
 	}
 }
 
@@ -197,11 +197,11 @@ func isLocal(err error) bool {
 
 // NodeOf implements engine.Proposer.
 func (r *commandRun) NodeOf(key object.Key) causal.Node {
-	return r.t.s.nodeOf(key, r.node, r.requested[key])
+	return r.t.s.nodeOf(key, r.node, r.quorumSerial[key])
 }
 
 // Exclusive implements engine.Proposer.
-func (r *commandRun) Exclusive(key object.Key) bool { return r.t.s.excludesOthers(key) }
+func (r *commandRun) Exclusive(key object.Key) bool { return r.t.s.allowsPatches(key) }
 
 // Keys implements engine.Keyed.
 func (r *commandRun) Keys(yield func(object.Key) bool) {

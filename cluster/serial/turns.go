@@ -27,10 +27,10 @@ func (t *term) exclusive(q *request) bool {
 	return true
 }
 
-// nodeOf returns what stands in for the store in the dots of a key, given that of the leader. requested means that the
-// client has asked for serial commands. Without that, an ordinary key stays ordinary, and so can be evicted.
-func (s *Service) nodeOf(key object.Key, leader causal.Node, requested bool) causal.Node {
-	if leader == engine.SerialNode && !requested && s.isOrdinary(key) {
+// nodeOf returns what stands in for the store in the dots of a key, given that of the leader. An ordinary key becomes
+// serial, and exempt from eviction, only by a write under QUORUM SERIAL.
+func (s *Service) nodeOf(key object.Key, leader causal.Node, quorumSerial bool) causal.Node {
+	if leader == engine.SerialNode && !quorumSerial && s.isOrdinary(key) {
 		return engine.SerialTxnNode
 	}
 	return leader
@@ -45,7 +45,8 @@ func (s *Service) side() coordinator.Side {
 
 // passGate lets a request wait for the other writers of its slots, and then refreshes its keys.
 func (t *term) passGate(p *pending) {
-	switch p.entered = t.s.Gate.TryEnter(t.s.side(), p.slots); {
+	p.entered = t.s.Gate.TryEnter(t.s.side(), p.slots)
+	switch {
 	case p.entered:
 		t.enterQueue(p)
 	case p.op == opTryLock || p.separable():

@@ -225,7 +225,7 @@ func (a *attempt) NodeOf(key object.Key) causal.Node {
 }
 
 // Exclusive implements engine.Proposer.
-func (a *attempt) Exclusive(key object.Key) bool { return a.s.excludesOthers(key) }
+func (a *attempt) Exclusive(key object.Key) bool { return a.s.allowsPatches(key) }
 
 // DryRuns implements engine.DryRunner.
 func (a *attempt) DryRuns(to *engine.DryRuns) {

@@ -122,13 +122,16 @@ func (a *attempt) decide() (d decision, committed bool, err error) {
 	slots := slotsOf(a.Changes)
 	d = decision{a.id, slots[0], slots[1:]}
 	var prepares []request
+	needsReadIntents := a.needsReadIntents()
 	for i := range a.parts {
 		p := &a.parts[i]
 		q := a.request(opPrepare, p)
 		q.home = d.home
 		q.changes = changesIn(a.Changes, func(slot object.Slot) bool { return slot != d.home && a.partOf[slot] == p })
-		reads := a.readIntents(p, q.changes, d.home)
-		q.changes, d.slots = append(q.changes, reads...), append(d.slots, slotsOf(reads)...)
+		if needsReadIntents && p != a.partOf[d.home] { // which stays locked until the commit
+			reads := p.readIntents(q.changes)
+			q.changes, d.slots = append(q.changes, reads...), append(d.slots, slotsOf(reads)...)
+		}
 		onlyHome := len(p.slots) == 1 && p.slots[0] == d.home
 		if !onlyHome && (len(q.changes) > 0 || !mutant.Breaks("reads-not-validated")) {
 			prepares = append(prepares, q)

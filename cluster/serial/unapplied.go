@@ -64,7 +64,7 @@ func (all *registers) mark(r *row) {
 	}
 }
 
-// Version implements coordinator.Votes.
+// Version implements coordinator.Votes. A vote in either register changes the sum, and the set bit keeps it from 0.
 func (c *Consensus) Version(slot object.Slot) uint32 {
 	ordered, serial := c.Ordered.registers.marks[slot].Load(), c.Serial.registers.marks[slot].Load()
 	if ordered|serial == 0 {
