@@ -26,7 +26,7 @@ func TestANodeThatIsCutOffRemovesNobody(t *testing.T) {
 		}
 		c.Net.Partition(memnet.Silent, []string{c.Nodes[0].Host}, others)
 		// With five nodes, gossip declares all others dead well within a minute.
-		for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(50 * time.Millisecond) {
+		for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(50 * time.Millisecond) { // of fake time
 			for _, n := range c.Nodes[1:] {
 				err := c.Nodes[0].RingCommit(rebalance.Change{Kind: rebalance.Remove, Node: string(n.ID)})
 				if !errors.Is(err, rebalance.ErrChange) {

@@ -43,7 +43,7 @@ func TestAnExpensiveCommandOutlastsTheTimeout(t *testing.T) {
 			var runs atomic.Int32
 			c.afterRun.Store(new(func(access *engine.Access) {
 				if !access.Stopped() && runs.Add(1) == 1 {
-					time.Sleep(3 * config.Settings.Timeout)
+					time.Sleep(3 * config.Settings.Timeout) // of fake time: the run outlasts the timeout
 				}
 			}))
 			c.wantWords(t, origin, "ZREMRANGEBYRANK z 1 -1", "(integer) 19999")

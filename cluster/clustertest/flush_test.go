@@ -40,7 +40,7 @@ func TestNoKeyIsCountedAfterFlush(t *testing.T) {
 		if reply := c.do(flusher, []string{"FLUSHALL"})[0]; reply != "OK" {
 			t.Fatalf("FLUSHALL: %s", reply)
 		}
-		for flushed := time.Now(); time.Since(flushed) < 3*delay; time.Sleep(time.Millisecond) {
+		for flushed := time.Now(); time.Since(flushed) < 3*delay; time.Sleep(time.Millisecond) { // of fake time
 			if size := c.do(flusher, []string{"DBSIZE"})[0]; size != "(integer) 0" {
 				t.Fatalf("%s after FLUSHALL, DBSIZE is %s", time.Since(flushed), size)
 			}

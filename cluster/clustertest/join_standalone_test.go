@@ -33,7 +33,7 @@ func testPipelinesWhileNodesJoin(t *testing.T, delay time.Duration) {
 				for ; !stop.Load(); rounds[i]++ {
 					first.Store.Hold() // so that writes are nearly always in flight
 					wg.Go(func() {
-						time.Sleep(5 * time.Millisecond)
+						time.Sleep(5 * time.Millisecond) // of fake time, while the store is held
 						first.Store.Release()
 					})
 					batch, want := countingRound(i, rounds[i])
@@ -41,11 +41,11 @@ func testPipelinesWhileNodesJoin(t *testing.T, delay time.Duration) {
 						t.Errorf("client %d, round %d: %q, want %q", i, rounds[i], got, want)
 						return
 					}
-					time.Sleep(time.Duration(1+i) * time.Millisecond)
+					time.Sleep(time.Duration(1+i) * time.Millisecond) // fake think time
 				}
 			})
 		}
-		time.Sleep(200 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond) // of fake time, in which the first node is alone
 		for range 2 {
 			i := c.Reserve()
 			c.Net.SetDelay(c.Nodes[0].Host, c.Nodes[i].Host, delay)

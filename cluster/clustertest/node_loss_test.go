@@ -30,7 +30,7 @@ func eachLoss(t *testing.T, name string, test func(t *testing.T, c *clients, los
 				onOrderedCluster(t, nodes, func(t *testing.T, c *clients) {
 					test(t, c, func() { lose(c) })
 					for c.Stalled(lostNode) {
-						time.Sleep(time.Second)
+						time.Sleep(time.Second) // of fake time, until the pause ends
 					}
 				})
 			})
@@ -70,7 +70,7 @@ func TestCommandsOnAllNodesBypassALostOne(t *testing.T) {
 					}
 				}
 			})
-			time.Sleep(10500 * time.Microsecond)
+			time.Sleep(10500 * time.Microsecond) // of fake time, so that commands are in flight
 			lose()
 			running.Wait()
 		})
@@ -87,11 +87,11 @@ func TestFlushOutlivesANode(t *testing.T) {
 			c.pipeline(0, fill)
 			var running sync.WaitGroup
 			running.Go(func() { c.wantWords(t, 0, "FLUSHALL;"+exists, "OK", "(integer) 0") })
-			time.Sleep(1500 * time.Microsecond)
+			time.Sleep(1500 * time.Microsecond) // of fake time, so that the flush has begun
 			lose()
 			running.Wait()
 			c.pipeline(0, fill)
-			time.Sleep(lossLasts)
+			time.Sleep(lossLasts) // of fake time, in which no late delete may take effect
 			c.wantWords(t, 1, exists, fmt.Sprint("(integer) ", keys))
 		})
 	}
@@ -109,7 +109,7 @@ func TestLatePageOfAFlushDeletesNothing(t *testing.T) {
 			c.Net.SetDelay(c.Nodes[flusher].Host, c.Nodes[holder].Host, delay)
 			var running sync.WaitGroup
 			running.Go(func() { c.wantWords(t, flusher, "FLUSHALL;EXISTS k", "OK", "(integer) 0") })
-			time.Sleep(delay + 100*time.Millisecond)
+			time.Sleep(delay + 100*time.Millisecond) // of fake time, until the late page has arrived
 			c.wantWords(t, holder, "GET k", "v")
 			c.slowLinks(time.Millisecond)
 			running.Wait()
@@ -127,7 +127,7 @@ func TestWritesOutlastAPauseWhileANodeIsDown(t *testing.T) {
 					nodes := c.preferred("k")
 					c.Crash(nodes[2])
 					for passes := range 6 {
-						time.Sleep(4 * time.Second)
+						time.Sleep(4 * time.Second) // of fake time, between pauses
 						c.StallAt(nodes[0], point, passes%2, pause)
 						began := time.Now()
 						c.wantWords(t, nodes[1], "SET k "+itoa(passes)+";GET k", "OK", itoa(passes))
@@ -136,7 +136,7 @@ func TestWritesOutlastAPauseWhileANodeIsDown(t *testing.T) {
 						}
 					}
 					c.Unstall(nodes[0])
-					time.Sleep(pause)
+					time.Sleep(pause) // of fake time, until the last pause has ended
 				})
 			})
 		}
