@@ -1,15 +1,10 @@
 package record
 
 import (
-	"encoding/binary"
-	"slices"
-
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/storage"
-	"github.com/kindredkv/kindred/internal/mem"
-	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Limit can stop a reader that does too much work for where it runs.
@@ -24,13 +19,11 @@ type Limit interface {
 
 // Cells is the object.Tree of a large collection. It is not safe for concurrent use.
 //
-// An entry's key is the cell's name. Its value has, for each version: twice the index of its actor, plus 1 unless it is
-// the last; the time since the actor's birth; the payload, with its length unless it is the last. A dot thus takes
-// about 6 bytes instead of 24.
+// An entry's key is the cell's name, and its value the versions: see actors.
 type Cells struct {
 	id     storage.TreeID
 	tree   btree.Cursor
-	actors []causal.Actor // only ever appended to; stored in the record
+	actors actors
 	arena  *object.Arena
 	limit  Limit // may be nil
 	draft  bool  // tree is a private fork
@@ -73,14 +66,7 @@ func (c *Cells) Each(from object.CellName, visit func(*object.Cell) bool) {
 func (c *Cells) EachValue(from object.CellName, n int64, visit func([]byte) bool) {
 	c.tree.Ascend(string(from), func(name string, value []byte) bool {
 		n--
-		if value[0]&0x81 == 0 && len(value) <= storage.MaxPacked { // one version, of one of the first actors
-			_, size := wire.LongUvarint(value[1:])
-			value = value[1+size:]
-		} else {
-			versions := c.decode(nil, value)
-			value = versions[len(versions)-1].Payload
-		}
-		return c.mayScan(name) && visit(value) && n > 0
+		return c.mayRead(value) && c.mayScan(name) && visit(c.actors.newestPayload(value)) && n > 0
 	})
 }
 
@@ -123,44 +109,15 @@ func (c *Cells) newCell() *object.Cell {
 	return cell
 }
 
-func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version {
-	if len(value) > storage.MaxPacked && c.limit != nil && !c.limit.MayReadLargeCell() {
-		return append(versions, causal.Version{}) // the reader is stopped
-	}
-	for len(value) > 0 {
-		versions = append(versions, causal.Version{})
-		v, head, n := &versions[len(versions)-1], uint64(value[0]), 1
-		if head >= 0x80 {
-			head, n = binary.Uvarint(value)
-		}
-		age, m := wire.LongUvarint(value[n:])
-		actor := &c.actors[head/2]
-		v.Dot.Actor, v.Dot.Time = *actor, actor.Birth+causal.Time(age)
-		if head%2 == 0 {
-			v.Payload = value[n+m:]
-			break
-		}
-		r := wire.NewReader(value[n+m:])
-		v.Payload = r.Bytes()
-		value = r.Rest()
-	}
-	return versions
+func (c *Cells) mayRead(value []byte) bool {
+	return len(value) <= storage.MaxPacked || c.limit == nil || c.limit.MayReadLargeCell()
 }
 
-func (c *Cells) encode(b []byte, versions []causal.Version) []byte {
-	for i := range versions {
-		v, more := &versions[i], min(len(versions)-1-i, 1)
-		actor := slices.Index(c.actors, v.Dot.Actor)
-		if actor < 0 {
-			actor, c.actors = len(c.actors), append(c.actors, v.Dot.Actor)
-		}
-		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(2*actor+more)), uint64(v.Dot.Time-v.Dot.Birth))
-		if more > 0 {
-			b = binary.AppendUvarint(b, uint64(v.Len()))
-		}
-		b = mem.Append(b, v.Value())
+func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version {
+	if !c.mayRead(value) {
+		return append(versions, causal.Version{}) // the reader is stopped
 	}
-	return b
+	return c.actors.decode(versions, value)
 }
 
 func (c *Cells) copyTo(to storage.Entries) {

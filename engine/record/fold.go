@@ -42,7 +42,7 @@ func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *o
 	k.Replace(before, after)
 	switch {
 	case len(after.Versions) > 0:
-		f.value = k.Tree.(*Cells).encode(f.value[:0], after.Versions)
+		f.value = k.Tree.(*Cells).actors.encode(f.value[:0], after.Versions)
 		to.Set(string(after.Name), f.value)
 	case len(before.Versions) > 0:
 		to.Delete(string(after.Name))
