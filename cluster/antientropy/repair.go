@@ -139,7 +139,7 @@ func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Differe
 		if err != nil {
 			return nil, err
 		}
-		if own == nil || own.Outline == nil {
+		if own == nil || !own.Outline.External() {
 			rest = append(rest, d)
 			continue
 		}

@@ -36,6 +36,9 @@ func summarize(o *object.Object, now int64) Summary {
 	if o == nil {
 		return Summary{}
 	}
+	if !o.Outline.External() {
+		o = o.Whole()
+	}
 	h := Summary{
 		Context: slices.Clone(o.Context), Kind: o.Kind(), Deadline: o.Deadline(), Cells: o.NumCells(), Bytes: o.Size(),
 	}

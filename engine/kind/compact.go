@@ -23,7 +23,8 @@ func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
 // Compact returns the elements of a small collection in the order in which Redis returns them: see insertion.go. It
 // reports false for a collection that is kept in a tree and exceeds the limits of Redis's compact encodings.
 func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
-	if o.Outline == nil {
+	if !o.Outline.External() {
+		o = o.Whole()
 		all = slices.AppendSeq(make([]Element, 0, o.Count(kind)), Elements(o, kind, 0))
 	} else if all, ok = readCompact(o, kind); !ok {
 		return nil, false

@@ -282,7 +282,7 @@ func clearBut(e *object.Edit, o *object.Object, stay []SortKey) bool {
 	if o.Cell(object.ExpiryCell) != nil {
 		deadline = 1
 	}
-	if e.Changed() || o.Outline == nil || int64(o.NumCells()) != o.Count(object.List)+int64(deadline) {
+	if e.Changed() || !o.Outline.External() || int64(o.NumCells()) != o.Count(object.List)+int64(deadline) {
 		return false
 	}
 	e.Clear()

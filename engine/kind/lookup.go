@@ -53,7 +53,7 @@ func NewLookup(o *object.Object, kind object.Kind) *Lookup {
 
 // Has reports whether the collection has an element.
 func (l *Lookup) Has(name string) bool {
-	if l.o == nil || l.o.Outline == nil {
+	if l.o == nil || !l.o.Outline.External() {
 		return has(l.o, l.kind, []byte(name))
 	}
 	e := hashedName{hashOf([]byte(name)), name}

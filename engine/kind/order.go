@@ -175,7 +175,9 @@ func SortKeyAt(o *object.Object, kind object.Kind, rank int64) (SortKey, bool) {
 	case rank < 0 || rank >= total:
 		return "", false
 	case o.Outline == nil:
-		return inlineAt(o, kind, rank, total), true
+		var found SortKey
+		eachInline(o, kind, AllSortKeys, false, rank, 1, func(s SortKey) bool { found = s; return false })
+		return found, true
 	case len(o.Outline.Changed) == 0 && kind == object.ZSet: // the index follows all cells
 		return indexOf(o, kind).keyAt(o.Outline.Rest() + rank)
 	case len(o.Outline.Changed) == 0:

@@ -10,8 +10,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// An inline collection has no index. Its elements are ranked without building their sort keys, and a command that
-// needs only a few from one end does not sort the others.
+// A collection without an outline has no index, and usually only a few elements. They are sorted when needed.
 
 // splitKey is a sort key in two parts. Only sorted sets have a score.
 type splitKey struct {
@@ -19,8 +18,11 @@ type splitKey struct {
 	rest  string
 }
 
-func (a splitKey) less(b splitKey) bool {
-	return a.score < b.score || a.score == b.score && a.rest < b.rest
+func (a splitKey) compare(b splitKey) int {
+	if a.score != b.score {
+		return cmp.Compare(a.score, b.score)
+	}
+	return strings.Compare(a.rest, b.rest)
 }
 
 func split(kind object.Kind, s SortKey) splitKey {
@@ -30,9 +32,8 @@ func split(kind object.Kind, s SortKey) splitKey {
 	return splitKey{mem.PrefixOf(string(s)), string(s[min(len(s), sortKeyScoreSize):])}
 }
 
-// usualInline is the number of elements that are ranked without an allocation, and fewRanks the number up to which
-// selecting is faster than sorting.
-const usualInline, fewRanks = 128, 16
+// usualInline is the number of elements that are ranked without an allocation.
+const usualInline = 16
 
 // appendInline appends the inline elements of a range, in no order.
 func appendInline(keys []splitKey, o *object.Object, kind object.Kind, r SortKeyRange) []splitKey {
@@ -45,7 +46,7 @@ func appendInline(keys []splitKey, o *object.Object, kind object.Kind, r SortKey
 		} else if kind == object.ZSet || key.rest == "" {
 			continue
 		}
-		if !key.less(from) && key.less(below) {
+		if key.compare(from) >= 0 && key.compare(below) < 0 {
 			keys = append(keys, key)
 		}
 	}
@@ -57,26 +58,6 @@ func countInline(o *object.Object, kind object.Kind, r SortKeyRange) int64 {
 		return 0
 	}
 	return int64(len(appendInline(make([]splitKey, 0, usualInline), o, kind, r)))
-}
-
-// sortFirst overwrites the front of keys with the n lowest in ascending order, or the n highest in descending order.
-func sortFirst(keys []splitKey, n int, reverse bool) {
-	if n > fewRanks {
-		mem.SortByPrefix(keys, func(k splitKey) uint64 { return k.score }, func(a, b splitKey) int {
-			return cmp.Or(cmp.Compare(a.score, b.score), strings.Compare(a.rest, b.rest))
-		})
-		if reverse {
-			slices.Reverse(keys)
-		}
-		return
-	}
-	for i, key := range keys {
-		at := min(i, n)
-		for ; at > 0 && key.less(keys[at-1]) != reverse; at-- {
-			keys[at] = keys[at-1]
-		}
-		keys[at] = key
-	}
 }
 
 // eachInline is Between for an object without a tree.
@@ -91,7 +72,10 @@ func eachInline(
 	if limit >= 0 && limit < end-skip {
 		end = skip + limit
 	}
-	sortFirst(keys, int(end), reverse)
+	slices.SortFunc(keys, splitKey.compare)
+	if reverse {
+		slices.Reverse(keys)
+	}
 	for _, key := range keys[skip:end] {
 		size += sortKeyScoreSize + len(key.rest)
 	}
@@ -104,14 +88,4 @@ func eachInline(
 			return
 		}
 	}
-}
-
-// inlineAt returns the sort key with a rank among total elements, counting from the nearer end.
-func inlineAt(o *object.Object, kind object.Kind, rank, total int64) (found SortKey) {
-	skip := min(rank, total-1-rank)
-	eachInline(o, kind, AllSortKeys, skip < rank, skip, 1, func(s SortKey) bool {
-		found = s
-		return false
-	})
-	return found
 }

@@ -113,10 +113,9 @@ func TestRangesOfRanks(t *testing.T) {
 	})
 }
 
-// Windows near an end are selected, and the others sorted.
 func TestEveryWindowOfAnInlineSortedSet(t *testing.T) {
 	var h held
-	for i := range 2*fewRanks + 3 {
+	for i := range 2*usualInline + 3 {
 		h = append(h, ScoreSortKey(float64(i/3-5), fmt.Sprint(100+i)))
 	}
 	o, n := h.object(), int64(len(h))

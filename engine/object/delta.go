@@ -62,6 +62,6 @@ func Apply(o *Object, d *Delta) (*Object, bool) {
 			changed = append(changed, Cell{Name: their.Name, Versions: v})
 		}
 	}
-	out.Outline = o.Outline.with(changed)
+	out.Cells, out.Outline = o.Outline.with(out.Cells, changed)
 	return out, true
 }

@@ -374,9 +374,9 @@ func (e *Edit) cells() ([]Cell, *Outline) {
 	case e.base.Outline == nil:
 		return appendMerged(e.arena.Cells(len(e.base.Cells)+len(changed)), e.base.Cells, changed, false), nil
 	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InTree() }):
-		return e.base.Cells, e.base.Outline.with(changed)
+		return e.base.Outline.with(e.base.Cells, changed)
 	default:
 		inline, inTree := Part(changed)
-		return overlay(e.base.Cells, inline), e.base.Outline.with(inTree)
+		return e.base.Outline.with(overlay(e.base.Cells, inline), inTree)
 	}
 }

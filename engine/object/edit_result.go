@@ -62,8 +62,8 @@ type OutlineRoom struct {
 	versions [1]causal.Version
 }
 
-// InTree reports whether the result keeps the base's tree.
-func (e *Edit) InTree() bool { return !e.cleared && e.base.Outline != nil }
+// InTree reports whether the result keeps the base's external tree.
+func (e *Edit) InTree() bool { return !e.cleared && e.base.Outline.External() }
 
 // OnlyElements returns the touched cells, and reports whether the edit does nothing but set and remove elements of one
 // type, without siblings.

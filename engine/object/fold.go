@@ -42,9 +42,9 @@ func (o *Object) With(changed []Cell) *Object {
 		return out
 	}
 	inline, inTree := Part(changed)
-	out.Cells, out.Outline = o.Cells, o.Outline.with(inTree)
-	if len(inline) > 0 {
+	if out.Cells = o.Cells; len(inline) > 0 {
 		out.Cells = overlay(o.Cells, inline)
 	}
+	out.Cells, out.Outline = o.Outline.with(out.Cells, inTree)
 	return out
 }

@@ -25,6 +25,6 @@ func (o *Object) Without(names []CellName) *Object {
 			gone = append(gone, Cell{Name: name})
 		}
 	}
-	out.Outline = o.Outline.with(gone)
+	out.Cells, out.Outline = o.Outline.with(out.Cells, gone)
 	return out
 }

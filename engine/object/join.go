@@ -17,10 +17,10 @@ func Join(a, b *Object) *Object {
 		return &Object{Context: b.Context, Cells: b.Cells}
 	case a.Context.Equal(b.Context):
 		return a
-	case a.Outline != nil:
+	case a.Outline.External():
 		return a.Outline.join(a, b)
 	}
-	cells := joinCells(a.Cells, a.Context, b.Cells, b.Context)
+	cells := joinCells(a.Whole().Cells, a.Context, b.Cells, b.Context)
 	return &Object{Context: a.Context.Merge(b.Context), Cells: cells, Birth: a.Birth}
 }
 
@@ -110,7 +110,7 @@ func (k *Outline) join(a, b *Object) *Object {
 	for i := range theirs {
 		compare(theirs[i].Name, nil, theirs[i].Versions)
 	}
-	out.Outline = k.with(changed)
+	out.Cells, out.Outline = k.with(out.Cells, changed)
 	return out
 }
 

@@ -121,6 +121,9 @@ func (o *Object) Kind() Kind {
 	if o.Outline == nil && len(typed) > 0 && typed[0].Name.Kind() == typed[len(typed)-1].Name.Kind() {
 		return typed[0].Name.Kind()
 	}
+	if k := o.Outline; k != nil && k.Page != nil && k.Counts[0].Elements > 0 && !o.HasInlineElements() {
+		return k.Counts[0].Kind
+	}
 	kind := None
 	var newest causal.Dot
 	take := func(k Kind, dot causal.Dot) {

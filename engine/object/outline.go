@@ -25,6 +25,17 @@ type Tree interface {
 	At(rank int64) *Cell
 }
 
+// Page is a Tree that is part of its object's record, and has cells of one type. It is so small that each change makes
+// a new one, so its outline has no Changed.
+type Page interface {
+	Tree
+	// With returns the outline of a page with some changed cells, or nil if none is left. It reports false if they do
+	// not fit.
+	With(changed []Cell) (k *Outline, ok bool)
+	// Cells returns all cells but the local ones.
+	Cells() []Cell
+}
+
 // CellsEnd is above the names of an object's cells. Cells above it are local: a store derives them, as the index of a
 // sorted set by score, and they are not part of the object. They have no versions.
 const CellsEnd CellName = "\xf0"
@@ -41,11 +52,16 @@ type Outline struct {
 	Bytes int64
 	// Tree is the cells as Counts describes them.
 	Tree Tree
+	// Page is Tree if that is a page, and otherwise nil.
+	Page Page
 	// Changed are the cells that differ from Tree, in name order. One without versions is deleted.
 	Changed []Cell
 	// Arena holds the cells that are looked up.
 	Arena *Arena
 }
+
+// External reports whether k, which may be nil, describes a tree that is stored apart from its object's record.
+func (k *Outline) External() bool { return k != nil && k.Page == nil }
 
 // KindCount summarizes the cells of one type in a tree.
 type KindCount struct {
@@ -53,7 +69,7 @@ type KindCount struct {
 	// Elements is the number of cells that make the key exist, Attributes that of the others.
 	Elements, Attributes int64
 	// Newest is the newest dot among the elements. If Inexact it is an upper bound, because that version may have been
-	// removed.
+	// removed. A page does not keep it.
 	Newest  causal.Dot
 	Inexact bool
 }
@@ -69,22 +85,22 @@ func (n CellName) Owner() Kind {
 	return n.Kind()
 }
 
-// with returns k with more changes.
-func (k *Outline) with(changed []Cell) *Outline {
+// with returns the Cells and Outline of an object, given its new inline cells and the changes of those in k.
+func (k *Outline) with(inline, changed []Cell) ([]Cell, *Outline) {
 	if len(changed) == 0 {
-		return k
+		return inline, k
 	}
-	if len(k.Changed) > 0 {
-		changed = merged(k.Changed, changed)
+	if k.Page != nil {
+		if out, ok := k.Page.With(changed); ok {
+			return inline, out
+		}
+		return overlay(merged(k.Page.Cells(), inline), changed), nil
 	}
-	return k.replaced(changed)
-}
-
-// replaced returns k with other changes in place of its own.
-func (k *Outline) replaced(changed []Cell) *Outline {
 	out := *k
-	out.Changed = changed
-	return &out
+	if out.Changed = changed; len(k.Changed) > 0 {
+		out.Changed = merged(k.Changed, changed)
+	}
+	return inline, &out
 }
 
 // Replace updates the counts for a changed cell. Either state may have no versions.
@@ -232,8 +248,16 @@ func (k *Outline) empty() bool {
 	return true
 }
 
-// newest calls take with each type that has elements in the tree, and their newest version.
+// newest calls take with dots of the elements in the tree and their types, among them the newest of each type.
 func (k *Outline) newest(take func(Kind, causal.Dot)) {
+	if k.Page != nil {
+		for _, c := range k.Page.Cells() {
+			if c.Name.Kind() != None {
+				take(c.Name.Kind(), c.Newest().Dot)
+			}
+		}
+		return
+	}
 	if len(k.Changed) == 0 {
 		for i := range k.Counts {
 			if c := &k.Counts[i]; c.Elements > 0 {
@@ -368,6 +392,20 @@ func (o *Object) NumCells() int {
 	return len(o.Cells) + int(o.Outline.Rest())
 }
 
+// Content returns the number of cells that belong in a tree, and about the bytes of their names and payloads. It
+// ignores pending changes.
+func (o *Object) Content() (cells, bytes int) {
+	if k := o.Outline; k != nil {
+		cells, bytes = int(k.Rest()), int(k.Bytes)
+	}
+	for i := range o.Cells {
+		if c := &o.Cells[i]; c.Name.InTree() {
+			cells, bytes = cells+1, bytes+c.Size()
+		}
+	}
+	return cells, bytes - cells*(cellOverhead+versionOverhead)
+}
+
 // attributeNames has the two bytes with which the attributes of each type begin.
 const attributeNames CellName = "\x00\x00\x00\x01\x00\x02\x00\x03\x00\x04\x00\x05\x00\x06"
 
@@ -381,20 +419,29 @@ func (o *Object) HasAttributes(kind Kind) bool {
 	return at < len(o.Cells) && o.Cells[at].Name.Kind() == None && o.Cells[at].Name.Owner() == kind
 }
 
-// Whole returns the object with all its cells inline.
+// Whole returns the object with all its cells inline. Those of an external tree are copied.
 func (o *Object) Whole() *Object {
 	if o == nil || o.Outline == nil {
 		return o
 	}
 	out := &Object{Context: o.Context, Birth: o.Birth}
+	if k := o.Outline; k.Page != nil {
+		cells := k.Page.Cells()
+		out.Cells = appendMerged(k.Arena.Cells(len(cells)+len(o.Cells)), cells, o.Cells, false)
+		return out
+	}
 	for c := range o.From("") {
 		out.Cells = append(out.Cells, c.Clone())
 	}
 	return out
 }
 
-// Part partitions cells into those that stay inline and those that belong in a tree, preserving order.
+// Part partitions sorted cells into those that stay inline and those that belong in a tree.
 func Part(cells []Cell) (inline, inTree []Cell) {
+	i := slices.IndexFunc(cells, func(c Cell) bool { return c.Name.InTree() })
+	if i >= 0 && cells[i].Name.Kind() != None { // there are no attributes
+		return cells[:i:i], cells[i:]
+	}
 	for _, c := range cells {
 		if c.Name.InTree() {
 			inTree = append(inTree, c)

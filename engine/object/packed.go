@@ -6,7 +6,6 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/internal/mem"
-	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The packed encoding is how a store keeps an object's context and inline cells. Unlike the encoding of Append it is
@@ -58,18 +57,7 @@ func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(o.Cells)))
 	for i := range o.Cells {
-		c := &o.Cells[i]
-		v := &c.Versions[0]
-		if short || len(c.Versions) > 1 || v.Text != nil || max(2*len(c.Name), len(v.Payload), len(o.Context)) >= 0x80 {
-			b = appendPackedCell(b, c, o.Context, short)
-			continue
-		}
-		actor := actorIndex(o.Context, v.Dot.Actor) // the usual cell: see usualCells
-		if b = append(append(b, byte(2*len(c.Name))), c.Name...); len(o.Context) > 1 {
-			b = append(b, byte(actor))
-		}
-		b = binary.AppendUvarint(b, uint64(o.Context[actor].Time-v.Dot.Time))
-		b = append(append(b, byte(len(v.Payload))), v.Payload...)
+		b = appendPackedCell(b, &o.Cells[i], o.Context, short)
 	}
 	return b
 }
@@ -153,12 +141,7 @@ func (d *decoder) packedCells(room *Room, short bool) []Cell {
 	if n > 1 {
 		cells, versions = d.arena.Cells(n)[:n], d.arena.Versions(n)[:n]
 	}
-	for i := 0; i < n; i++ {
-		if !short {
-			if i += d.usualCells(cells[i:], versions[i:]); i == n {
-				break
-			}
-		}
+	for i := range cells {
 		c := &cells[i]
 		c.Versions = versions[i : i+1 : i+1]
 		head := d.uvarint()
@@ -195,35 +178,4 @@ func (d *decoder) packedCells(room *Room, short bool) []Cell {
 		}
 	}
 	return cells
-}
-
-// usualCells decodes cells as long as they have one version and their lengths take one byte each, and returns their
-// number. Every command on a small collection decodes all its cells.
-func (d *decoder) usualCells(cells []Cell, versions []causal.Version) (i int) {
-	b, context, at := d.b, d.context[:min(len(d.context), 0x80)], 0
-	for ; i < len(cells) && at < len(b) && b[at]&0x81 == 0; i++ {
-		nameEnd := at + 1 + int(b[at]/2)
-		if nameEnd+10 > len(b) {
-			break
-		}
-		next, actor := nameEnd, 0
-		if len(context) > 1 {
-			next, actor = next+1, int(b[next])
-		}
-		age, size := wire.UvarintIn(binary.LittleEndian.Uint64(b[next:]))
-		if size > 8 || actor >= len(context) {
-			break
-		}
-		next += size + 1
-		end := next + int(b[next-1])
-		if end > min(len(b), next+0x7f) {
-			break
-		}
-		c, v, e := &cells[i], &versions[i], &context[actor]
-		v.Dot.Actor, v.Dot.Time = e.Actor, e.Time-causal.Time(age)
-		c.Name, c.Versions, v.Payload = CellName(view(b[at+1:nameEnd])), versions[i:i+1:i+1], b[next:end:end]
-		at = end
-	}
-	d.b = b[at:]
-	return i
 }

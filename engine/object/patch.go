@@ -79,7 +79,7 @@ func (o *Object) Text() *mem.Text {
 
 // HasTree reports whether o, which may be nil, is a large collection or a string in blocks.
 func (o *Object) HasTree() bool {
-	return o != nil && (o.Outline != nil || o.Cut > 0 || o.Text() != nil)
+	return o != nil && (o.Outline.External() || o.Cut > 0 || o.Text() != nil)
 }
 
 // WithText is o with its string as a text, if it has one without siblings.

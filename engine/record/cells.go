@@ -37,7 +37,7 @@ type Cells struct {
 	actorBuf [2]causal.Actor
 }
 
-// CellsOf returns the tree of an object that has an outline.
+// CellsOf returns the tree of an object whose outline is External.
 func CellsOf(o *object.Object) *Cells { return o.Outline.Tree.(*Cells) }
 
 // Versions implements object.Tree.
@@ -55,7 +55,7 @@ func (c *Cells) Versions(name object.CellName) []causal.Version {
 // Each implements object.Tree.
 func (c *Cells) Each(from object.CellName, visit func(*object.Cell) bool) {
 	if c.tree.Tree != nil { // nil while a new tree is written
-		cell := c.newCell()
+		cell := newCell(c.arena)
 		c.tree.Ascend(string(from), func(name string, value []byte) bool {
 			return c.next(cell, from, name, value) && visit(cell)
 		})
@@ -72,7 +72,7 @@ func (c *Cells) EachValue(from object.CellName, n int64, visit func([]byte) bool
 
 // Back implements object.Tree.
 func (c *Cells) Back(before object.CellName, visit func(*object.Cell) bool) {
-	cell := c.newCell()
+	cell := newCell(c.arena)
 	c.tree.Descend(string(before), func(name string, value []byte) bool {
 		return c.next(cell, before, name, value) && visit(cell)
 	})
@@ -98,14 +98,14 @@ func (c *Cells) At(rank int64) *object.Cell {
 		return nil
 	}
 	c.lastName, c.lastValue = object.CellName(name), value
-	cell := c.newCell()
+	cell := newCell(c.arena)
 	cell.Name, cell.Versions = c.lastName, c.decode(cell.Versions, value)
 	return cell
 }
 
-func (c *Cells) newCell() *object.Cell {
-	cell := &c.arena.Cells(1)[:1][0]
-	cell.Versions = c.arena.Versions(1)
+func newCell(arena *object.Arena) *object.Cell {
+	cell := &arena.Cells(1)[:1][0]
+	cell.Versions = arena.Versions(1)
 	return cell
 }
 

@@ -62,9 +62,9 @@ func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *o
 	}
 }
 
-// withTree returns an inline object with its collection cells as the pending changes of an empty tree.
+// withTree returns an object that has no tree with its collection cells as the pending changes of an empty tree.
 func withTree(o *object.Object, cells *Cells) *object.Object {
-	inline, rest := object.Part(o.Cells)
+	inline, rest := object.Part(o.Whole().Cells)
 	return &object.Object{
 		Context: o.Context, Cells: inline, Birth: o.Birth, Outline: &object.Outline{Tree: cells, Changed: rest},
 	}
@@ -79,9 +79,9 @@ const draftCells = 128
 func Draft(o *object.Object, changed []object.Cell) *object.Object {
 	o = o.With(changed)
 	switch {
-	case o.Outline == nil && len(o.Cells) <= draftCells:
+	case !o.Outline.External() && len(o.Cells) <= draftCells:
 		return o
-	case o.Outline == nil:
+	case !o.Outline.External():
 		o = withTree(o, &Cells{tree: btree.Cursor{Tree: btree.New()}, draft: true})
 	case !CellsOf(o).draft:
 		base, outline := CellsOf(o), *o.Outline

@@ -63,4 +63,4 @@ func (p *InPlace) save() {
 }
 
 // CanPut reports whether Writer.Put of an object is possible under a latch. A new tree needs commits of its own.
-func (p *InPlace) CanPut(o *object.Object) bool { return o.Outline != nil || !p.w.needsTree(o) }
+func (p *InPlace) CanPut(o *object.Object) bool { return o.Outline.External() || !p.w.needsTree(o) }

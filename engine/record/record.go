@@ -1,8 +1,9 @@
 // Package record maps objects to the records and trees of package storage.
 //
-// A small object is one record. A large collection has its cells in a tree (cells.go), and a long string its blocks
-// (text.go); the record then holds the context, the remaining cells and what would otherwise take a scan. The layout is
-// local to a store, and never affects the result of a merge.
+// A small object is one record, and with more than a few cells it has them in a page there (page.go). A large
+// collection has its cells in a tree (cells.go), and a long string its blocks (text.go); the record then holds the
+// context, the remaining cells and what would otherwise take a scan. The layout is local to a store, and never affects
+// the result of a merge.
 package record
 
 import (
@@ -24,12 +25,15 @@ import (
 // uvarints unless a size is given.
 //
 //	HasTree   the tree's id (8), and with isText the string's length, otherwise the outline with its length (4)
+//	hasPage   the page: see page.append
 //	hasDue    Header.Due, if that is not the object's deadline
 //	hasDebts  the number of debts, and for each the owner with its length, and the time
 const (
 	isText = storage.HasTree << (1 + iota)
 	hasDue
 	hasDebts
+
+	hasPage = isText // without HasTree
 )
 
 var errCorrupt = fmt.Errorf("%w: malformed record", disk.ErrCorrupt)
@@ -76,6 +80,9 @@ func (c Codec) Append(b []byte, o *object.Object, h *Header) []byte {
 			flags |= isText
 			b, o = binary.AppendUvarint(b, uint64(o.Text().Len())), withValue(o, nil)
 		}
+	} else if o.Outline != nil {
+		flags |= hasPage
+		b = o.Outline.Page.(*page).append(b, o.Context)
 	}
 	if h.Due != deadline {
 		flags |= hasDue
@@ -96,12 +103,14 @@ func (c Codec) Append(b []byte, o *object.Object, h *Header) []byte {
 type Arena struct {
 	Objects object.Arena
 	cells   mem.Arena[Cells]
+	pages   mem.Arena[page]
 }
 
 // Clear frees all objects.
 func (a *Arena) Clear() {
 	a.Objects.Clear()
 	a.cells.Clear()
+	a.pages.Clear()
 }
 
 func (a *Arena) objects() *object.Arena {
@@ -132,6 +141,8 @@ func (c Codec) Decode(r storage.Record, h *Header, arena *Arena, limit Limit) (*
 	switch flags & (storage.HasTree | isText) {
 	case storage.HasTree:
 		h.Tree, outline = storage.TreeID(in.Uint64LE()), in.Take(uint64(in.Uint32()))
+	case hasPage:
+		outline = in.Take(uint64(in.Uint16()))
 	case storage.HasTree | isText:
 		h.Tree, textLen = storage.TreeID(in.Uint64LE()), int(in.UvarintMax(math.MaxInt))
 	}
@@ -157,6 +168,9 @@ func (c Codec) Decode(r storage.Record, h *Header, arena *Arena, limit Limit) (*
 
 	ok := true
 	switch {
+	case flags&(storage.HasTree|hasPage) == hasPage:
+		p := newPage(arena)
+		o.Outline, ok = &p.outline, p.decode(outline, o.Context)
 	case h.Tree == 0:
 	case flags&isText != 0:
 		ok = attachText(o, h.Tree, textLen, r.Tree, limit)
@@ -176,8 +190,8 @@ func Detach(o *object.Object) *object.Object {
 	if t := o.Text(); t != nil {
 		return withValue(o, t.Part(0, t.Len()))
 	}
-	if o == nil || o.Outline == nil {
-		return o
+	if o == nil || !o.Outline.External() {
+		return o.Whole()
 	}
 	cells := &Cells{tree: btree.Cursor{Tree: btree.New()}, actors: CellsOf(o).actors, outline: *o.Outline}
 	CellsOf(o).copyTo(&cells.tree)

@@ -48,7 +48,10 @@ func drawObject(t *rapid.T, nodes int, names ...object.CellName) (o *object.Obje
 var examples = rapid.Custom(func(t *rapid.T) (x example) {
 	x.object = drawObject(t, rapid.IntRange(1, 4).Draw(t, "nodes"), object.ValueCell, "\x02a", "\x02b", "\x03c")
 	flat, h := x.object, &x.header
-	switch rapid.SampledFrom([]string{"inline", "cells", "blocks", "tombstone"}).Draw(t, "layout") {
+	switch rapid.SampledFrom([]string{"inline", "page", "cells", "blocks", "tombstone"}).Draw(t, "layout") {
+	case "page":
+		x.object = drawObject(t, 3, object.ValueCell, "\x02a", "\x02b", "\x00\x02c")
+		flat = new(Writer).withPage(x.object)
 	case "cells":
 		tree := btree.New()
 		if flat = new(folder).fold(tree, withTree(flat, &Cells{tree: btree.Cursor{Tree: tree}})); flat.Outline != nil {

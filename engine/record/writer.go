@@ -28,6 +28,7 @@ type Writer struct {
 	builders []*Builder // new trees, which Reset closes
 	adopted  []*Builder // those that the batch adopts
 	folder   folder
+	arena    Arena // of withPage
 	buf      []byte
 }
 
@@ -46,8 +47,10 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 	slot := storage.SlotOf(old.Key.Group)
 	var h Header
 	flat := o
-	if o.Outline != nil || w.needsTree(o) {
+	if o.Outline.External() || w.needsTree(o) {
 		flat, h.Tree = w.writeTree(slot, old, o)
+	} else if o.Outline == nil && len(o.Cells) > maxPlainCells {
+		flat = w.withPage(o)
 	}
 	if old.Header.Tree != 0 && old.Header.Tree != h.Tree {
 		w.batch.DropTree(slot, old.Header.Tree)
@@ -70,7 +73,7 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 // nothing if o, the object that moves, has a tree that is not the stored one.
 func (w *Writer) HandOver(from, to *Stored, o *object.Object) bool {
 	id, slot := from.Header.Tree, storage.SlotOf(to.Key.Group)
-	if o.Outline != nil && CellsOf(o).id != id {
+	if o.Outline.External() && CellsOf(o).id != id {
 		return false
 	}
 	if to.Header.Tree != 0 {
@@ -85,7 +88,7 @@ func (w *Writer) HandOver(from, to *Stored, o *object.Object) bool {
 
 // PutDry is the part of Put that changes the cells of an existing tree and the expiry index. It is for ReadPages only.
 func (w *Writer) PutDry(old *Stored, o *object.Object, keepAfter int64) {
-	if o.Outline != nil {
+	if o.Outline.External() {
 		w.batch.EditTree(storage.SlotOf(old.Key.Group), CellsOf(o).id)
 		o = w.folder.fold(&w.batch, o)
 	}
@@ -132,23 +135,34 @@ func Digest(o *object.Object) causal.Digest {
 // fewCells is the number of cells up to which an object is inline unless it is long.
 const fewCells = 2
 
-// A cell counts as at least minCellBytes, since every command on an inline object decodes all of them.
+// A record has at most one cell for every minCellBytes of Layout.InlineBytes.
 const minCellBytes = 16
 
-// needsTree reports whether an object without an outline is too large for a record.
+// maxPlainCells is the number of cells up to which a record has no page, which takes more memory.
+const maxPlainCells = 8
+
+// withPage returns an object without an outline with its cells in a page, if they fit. It is valid until the next call.
+func (w *Writer) withPage(o *object.Object) *object.Object {
+	w.arena.Clear()
+	inline, cells := object.Part(o.Cells)
+	if len(cells) == 0 {
+		return o
+	}
+	k, fits := newPage(&w.arena).With(cells)
+	if !fits {
+		return o
+	}
+	return &object.Object{Context: o.Context, Cells: inline, Birth: o.Birth, Outline: k}
+}
+
+// needsTree reports whether an object without a tree is too large for a record.
 func (w *Writer) needsTree(o *object.Object) bool { return w.isLargeCollection(o) || w.isLongString(o) }
 
 func (w *Writer) isLargeCollection(o *object.Object) bool {
-	size := 0
-	for i := range o.Cells {
-		if c := &o.Cells[i]; c.Name.Kind() > object.String || c.Name.InTree() {
-			for j := range c.Versions {
-				size += max(len(c.Name)+len(c.Versions[j].Payload), minCellBytes)
-			}
-		}
-	}
+	cells, size := o.Content()
 	limit := w.layout.InlineBytes
-	return size > max(limit, 0) && (len(o.Cells) > fewCells || limit < 0 || size > w.layout.LongBytes)
+	return max(size, cells*minCellBytes) > max(limit, 0) &&
+		(o.NumCells() > fewCells || limit < 0 || size > w.layout.LongBytes)
 }
 
 // All writers wait while a batch is logged, whereas a new tree is written ahead in small commits. So once a batch has
@@ -166,7 +180,7 @@ func (w *Writer) isLongString(o *object.Object) bool {
 
 // writeTree writes the part of an object that belongs in a tree, and returns the rest.
 func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*object.Object, storage.TreeID) {
-	if o.Outline != nil {
+	if o.Outline.External() {
 		cells := CellsOf(o)
 		w.batch.EditTree(slot, cells.id)
 		flat := w.folder.fold(&w.batch, o)
@@ -176,6 +190,7 @@ func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*ob
 		}
 		return flat, cells.id
 	}
+	o = o.Whole()
 	collection := w.isLargeCollection(o)
 	if t := o.Text(); !collection && t != nil && old.Header.Tree != 0 && t.TreeID() == uint64(old.Header.Tree) {
 		w.batch.EditTree(slot, old.Header.Tree)

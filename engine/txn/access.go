@@ -138,7 +138,7 @@ var ErrTooLarge = errors.New("the object is too large for one message")
 
 // CheckSize returns ErrTooLarge if an object has more than limit bytes of cells in a tree.
 func CheckSize(o *object.Object, limit int64) error {
-	if o != nil && o.Outline != nil && o.Outline.Bytes > limit {
+	if o != nil && o.Outline.External() && o.Outline.Bytes > limit {
 		return fmt.Errorf("%w: %d bytes", ErrTooLarge, o.Outline.Bytes)
 	}
 	return nil

@@ -119,5 +119,5 @@ func (b *Base) limitSiblings(e *object.Edit) {
 
 // sendsDelta reports whether an edit that results in o is replicated as a delta rather than as the whole object.
 func (b *Base) sendsDelta(o *object.Object) bool {
-	return o.Outline != nil || len(o.Cells) > b.WholeCells || o.Text() != nil
+	return o.HasTree() || o.NumCells() > b.WholeCells
 }

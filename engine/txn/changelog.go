@@ -33,7 +33,7 @@ func (access *Access) describeWrites() *changelog.Record {
 		case c.Source != nil:
 		case e.edit != nil:
 			c.Effect, c.Partial = describe(name, e.edit.Base(), after, e.edit.Delta(after))
-		case after.Outline == nil:
+		case !after.Outline.External():
 			c.Effect, _ = describe(name, nil, after, nil)
 		}
 		if c.After.Time == 0 {

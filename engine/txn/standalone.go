@@ -67,7 +67,7 @@ func (access *Access) assign(to object.Key, o *object.Object) {
 // if the object has no tree or has expired fields, and where Rename does.
 func (access *Access) Duplicate(from, to object.Key) bool {
 	o := access.movable(from, to)
-	if o == nil || o.Outline == nil || access.Visible(o) != o {
+	if o == nil || !o.Outline.External() || access.Visible(o) != o {
 		return false
 	}
 	if access.mayTouch(o.NumCells()) {

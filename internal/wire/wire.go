@@ -177,17 +177,14 @@ func AppendBool(b []byte, v bool) []byte {
 
 // LongUvarint is binary.Uvarint for numbers that usually take several bytes, which it decodes without a loop.
 func LongUvarint(b []byte) (value uint64, size int) {
-	if len(b) >= 8 {
-		if value, size = UvarintIn(binary.LittleEndian.Uint64(b)); size <= 8 {
-			return value, size
-		}
+	if len(b) < 8 {
+		return binary.Uvarint(b)
 	}
-	return binary.Uvarint(b)
-}
-
-// UvarintIn decodes the uvarint at the start of eight little-endian bytes. The size is 9 if it does not end there.
-func UvarintIn(x uint64) (value uint64, size int) {
+	x := binary.LittleEndian.Uint64(b)
 	ends := ^x & 0x8080808080808080
+	if ends == 0 {
+		return binary.Uvarint(b)
+	}
 	x &= ends ^ (ends - 1)
 	x = x&0x007f007f007f007f | x&0x7f007f007f007f00>>1
 	x = x&0x00003fff00003fff | x&0x3fff00003fff0000>>2

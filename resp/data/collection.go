@@ -105,7 +105,7 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 			return
 		}
 		elements := kind.Elements(o, k, kind.ElementHash(cursor))
-		if o.Outline == nil {
+		if !o.Outline.External() {
 			s.limit = math.MaxInt
 		}
 		if cursor == 0 {

@@ -36,7 +36,7 @@ func Effect(name string, before, after *object.Object, d *object.Delta) (command
 			return nil, false
 		}
 		return e.w.Buf, true
-	case after.Size() > maxWholeEffect || (after.Outline != nil && changelog.IsLarge(after)):
+	case after.Size() > maxWholeEffect || (after.Outline.External() && changelog.IsLarge(after)):
 		return nil, false
 	default:
 		e.w.Buf = e.w.Buf[:0]

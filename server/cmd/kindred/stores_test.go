@@ -41,6 +41,8 @@ func unpackStore(t *testing.T, store string) string {
 
 // checkStore checks the keys of an archive in testdata/stores.
 func checkStore(c *client, store string) {
+	number, variant, _ := strings.Cut(strings.TrimSuffix(filepath.Base(store), ".tgz"), "-")
+	format, _ := strconv.Atoi(number)
 	for _, is := range []struct{ reply, command string }{
 		{"11", "DBSIZE"},
 		{"hello", "GET greeting"},
@@ -64,17 +66,20 @@ func checkStore(c *client, store string) {
 	} {
 		c.want(is.reply, strings.Fields(is.command)...)
 	}
-	if filepath.Base(store) != "1.tgz" { // strings in blocks
+	if format != 1 { // strings in blocks
 		c.want("1", "GETBIT", "bits", "1000000")
 		c.want("changed", "GETRANGE", "long", "700000", "700006")
 	}
-	if filepath.Base(store) >= "5.tgz" { // insertion order, and an entry that XNACK has released
+	if format >= 5 { // insertion order, and an entry that XNACK has released
 		c.want("[red green zinc amber]", "SMEMBERS", "colours")
 		c.want("0", "XACK", "events", "g", "1-1")
 		c.want("1", "XACK", "events", "g", "2-1")
 	}
-	if name := filepath.Base(store); name == "8-pending.tgz" || name >= "9.tgz" {
+	if variant == "pending" || format >= 9 {
 		checkPending(c)
+	}
+	if variant == "small" || format >= 10 {
+		checkSmallCollections(c)
 	}
 	c.want("OK", "SELECT", "3")
 	c.want("x", "GET", "elsewhere")
@@ -92,6 +97,27 @@ func checkPending(c *client) {
 		{"[52 7-0 151-0 [[b 50] [c 2]]]", "XPENDING jobs g"},
 		{"50", "XGROUP DELCONSUMER jobs g b"},
 		{"[2 7-0 151-0 [[c 2]]]", "XPENDING jobs g"},
+	} {
+		c.want(is.reply, strings.Fields(is.command)...)
+	}
+}
+
+// checkSmallCollections reads and changes collections of twelve elements, which before format 10 have no page.
+func checkSmallCollections(c *client) {
+	for _, is := range []struct{ reply, command string }{
+		{"OK", "SELECT 6"},
+		{"[l k j i h g f e d c b a]", "HKEYS hash"},
+		{"[4102444800]", "HEXPIRETIME hash FIELDS 1 c"},
+		{"13", "HINCRBY hash a 1"},
+		{"1", "HDEL hash k"},
+		{"[1 3 4 5 6 7 8 9 10 11 13]", "HVALS hash"},
+		{"[j i h]", "ZRANGE scores 2 4"},
+		{"0", "ZADD scores 0 h"},
+		{"[h l k]", "ZRANGE scores 0 2"},
+		{"l", "LMOVE list list LEFT RIGHT"},
+		{"[k j i h g f e d c b a l]", "LRANGE list 0 -1"},
+		{"1", "SADD set z"},
+		{"[l k j i h g f e d c b a z]", "SMEMBERS set"},
 	} {
 		c.want(is.reply, strings.Fields(is.command)...)
 	}
