@@ -69,7 +69,9 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 		return true
 	}
 	access.addMerged(key, access.pruned(key, o))
-	access.deltas = append(access.deltas, BacklogEntry{Key: key, Dot: d.Dot, Delta: encoded})
+	if o.HasTree() {
+		access.deltas = append(access.deltas, BacklogEntry{Key: key, Dot: d.Dot, Delta: encoded})
+	}
 	return true
 }
 

@@ -186,3 +186,26 @@ func TestScanLimit(t *testing.T) {
 		t.Errorf("a txn function that only reads has made a change: %v", err)
 	}
 }
+
+// Only deltas of large objects are ever served from the backlog, so those of small ones must not displace them.
+func TestBacklogSkipsDeltasOfSmallObjects(t *testing.T) {
+	for inlineBytes, want := range map[int]bool{-1: true, 2 << 10: false} {
+		w, key := open(t), object.Key{Name: "hash"}
+		w.base.InlineBytes, w.base.Backlog = inlineBytes, NewBacklog(1<<20)
+		w.base.KeepsBacklog.Store(true)
+		w.run = NewRunner(w.base)
+		var o, before *object.Object
+		for i := range 12 {
+			e := object.NewEdit(o, causal.Dot{Actor: causal.Actor{Node: 7, Birth: 1}, Time: causal.Time(1 + i)})
+			kind.SetField(e, []byte{byte(i)}, nil)
+			after, d := e.Finish()
+			before, o = o, after
+			if err := w.do(func(access *Access) { access.Apply(key, d, object.AppendDelta(nil, d)) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, kept := w.base.Backlog.Since(key, before.Context, o.Context, 1<<20); kept != want {
+			t.Errorf("with InlineBytes %d, the delta is kept: %v", inlineBytes, kept)
+		}
+	}
+}
