@@ -42,26 +42,20 @@ func Apply(o *Object, d *Delta) (*Object, bool) {
 			return o, false
 		}
 	}
-	switch {
-	case d.Cleared:
+	if d.Cleared {
 		return Join(o, &Object{Context: context, Cells: overlay(nil, touched)}), true
-	case o.Outline == nil:
-		cells := joinCells(o.Cells, o.Context, merged(o.Cells, touched), context)
-		return &Object{Context: o.Context.Merge(context), Cells: cells, Birth: o.Birth}, true
 	}
-	inline, inTree := Part(touched)
-	out := &Object{Context: o.Context.Merge(context), Birth: o.Birth}
-	out.Cells = joinCells(o.Cells, o.Context, merged(o.Cells, inline), context)
-	var changed []Cell
-	for _, their := range inTree {
+	changed := make([]Cell, 0, len(touched))
+	for _, their := range touched {
 		var own []causal.Version
-		if c := o.Outline.cell(their.Name); c != nil {
+		if c := o.Cell(their.Name); c != nil {
 			own = c.Versions
 		}
 		if v := causal.Join(own, o.Context, their.Versions, context); !sameVersions(v, own) {
 			changed = append(changed, Cell{Name: their.Name, Versions: v})
 		}
 	}
-	out.Cells, out.Outline = o.Outline.with(out.Cells, changed)
+	out := o.With(changed)
+	out.Context, out.Birth = o.Context.Merge(context), o.Birth
 	return out, true
 }
