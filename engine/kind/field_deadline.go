@@ -74,8 +74,6 @@ func mayHaveDeadlines(o *object.Object) bool {
 	switch {
 	case o == nil:
 		return false
-	case o.Outline == nil && (len(o.Cells) == 0 || o.Cells[0].Name.Kind() != object.None):
-		return false // attributes come before all elements
 	case o.Outline == nil || len(o.Outline.Changed) == 0:
 		return o.HasAttributes(object.Hash)
 	default:

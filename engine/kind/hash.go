@@ -193,7 +193,7 @@ func counterOfField(o *object.Object, field []byte) counterState {
 func (a Addition) MakeInField(e *object.Edit, field []byte) {
 	name := editedName(e, object.Hash, field)
 	actor := e.Dot().Actor
-	i := increment{name: incrementName(a.counts, actor), epoch: e.Dot().Time}
+	i := increment{name: incrementNameIn(e.Buffer(nameSize), a.counts, actor), epoch: e.Dot().Time}
 	own := func(v *causal.Version) bool {
 		return v.Dot.Actor == actor && len(v.Payload) > 0 && v.Payload[0] == a.counts
 	}
@@ -207,7 +207,7 @@ func (a Addition) MakeInField(e *object.Edit, field []byte) {
 		noteInserted(e, object.Hash, field)
 	}
 	i.total = i.total.plus(a.delta)
-	payload := i.payload(append(make([]byte, 0, 1+16), a.counts))
+	payload := i.payload(append(e.Buffer(1+16), a.counts))
 	e.PutBeside(name, payload, func(v *causal.Version) bool { return !own(v) })
 }
 

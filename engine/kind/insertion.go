@@ -90,7 +90,7 @@ func noteInserted(e *object.Edit, kind object.Kind, element []byte) {
 		return
 	}
 	if c == nil || c.Newest().Dot != e.Dot() { // a list of this command's own grows in place
-		list = append(make([]byte, 0, len(list)+4*hashSize), list...)
+		list = append(e.Buffer(len(list)+16*hashSize), list...)
 	}
 	e.Put(name, binary.BigEndian.AppendUint32(list, uint32(hashOf(element))))
 }

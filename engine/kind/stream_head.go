@@ -28,6 +28,8 @@ type StreamHead struct {
 	writers []streamWriter
 	// before is the number of entries that others have added.
 	before uint64
+
+	writerBuf [1]streamWriter
 }
 
 // streamWriter summarizes one actor's entries. Their IDs ascend, and a store that has one of them has, or had, all
@@ -101,6 +103,9 @@ func (h *StreamHead) writer(actor causal.Actor) *streamWriter {
 	return &h.writers[at]
 }
 
+// usualHeadBytes is about the size of an encoded head with one writer.
+const usualHeadBytes = 80
+
 // put stores h as the stream's head.
 func (h *StreamHead) put(e *object.Edit) {
 	for len(h.writers) > maxWriters {
@@ -113,7 +118,7 @@ func (h *StreamHead) put(e *object.Edit) {
 		h.before += h.writers[oldest].added
 		h.writers = slices.Delete(h.writers, oldest, oldest+1)
 	}
-	b := appendID(appendID(appendID(nil, h.Last), h.MaxDeleted), h.first)
+	b := appendID(appendID(appendID(e.Buffer(usualHeadBytes), h.Last), h.MaxDeleted), h.first)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(h.home)), h.before)
 	for i := range h.writers {
 		w := &h.writers[i]
@@ -125,7 +130,7 @@ func (h *StreamHead) put(e *object.Edit) {
 func decodeHead(payload []byte) *StreamHead {
 	p := packed{rest: payload}
 	h := &StreamHead{Last: p.id(), MaxDeleted: p.id(), first: p.id(), home: causal.Node(p.number()), before: p.number()}
-	for p.more() {
+	for h.writers = h.writerBuf[:0]; p.more(); {
 		w := h.writer(p.actor())
 		w.last, w.added = p.id(), p.number()
 	}

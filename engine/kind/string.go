@@ -14,8 +14,10 @@ func Value(o *object.Object) []byte {
 	if o == nil {
 		return nil
 	}
-	if isPlain(o) && o.Cells[0].Versions[0].Payload != nil {
-		return o.Cells[0].Versions[0].Value()
+	if n := len(o.Cells); n > 0 { // increments would follow the value
+		if c := &o.Cells[n-1]; c.Name == object.ValueCell && len(c.Versions) == 1 && c.Versions[0].Payload != nil {
+			return c.Versions[0].Payload
+		}
 	}
 	t := counterOf(o)
 	return t.text()

@@ -182,7 +182,7 @@ func (e *Edit) PutSeen(name CellName, payload []byte, seen causal.Context) {
 // PutBeside adds a version that supersedes those for which stay returns false. It always replaces a version that this
 // edit wrote earlier.
 func (e *Edit) PutBeside(name CellName, payload []byte, stay func(*causal.Version) bool) {
-	var versions []causal.Version
+	versions := e.arena.Versions(1)
 	if c := e.Cell(name); c != nil {
 		for i := range c.Versions {
 			if v := &c.Versions[i]; v.Dot != e.dot && stay(v) {

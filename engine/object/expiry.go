@@ -16,8 +16,8 @@ const NoDeadline int64 = 0
 // rule a SET would vanish with the deadline that a concurrent SET … EX put on another value. The absence of a deadline
 // is not stored, which would cost every plain string a cell. It is inferred from the dots: see outlives.
 func (o *Object) Deadline() int64 {
-	if len(o.Cells) == 0 || o.Cells[0].Name.Kind() != None {
-		return NoDeadline // cells of no type come first
+	if !o.mayHaveUntyped(ExpiryCell[1]) {
+		return NoDeadline
 	}
 	return o.latestDeadline()
 }

@@ -69,14 +69,29 @@ func (o *Object) Cell(name CellName) *Cell {
 
 // InlineCell is Cell without the tree.
 func (o *Object) InlineCell(name CellName) *Cell {
-	i := 0
-	if len(o.Cells) > 1 {
-		i, _ = o.find(name)
+	cells := o.Cells
+	if len(cells) > fewCells {
+		i, _ := o.find(name)
+		cells = cells[i:min(i+1, len(cells))]
 	}
-	if i == len(o.Cells) || o.Cells[i].Name != name {
-		return nil
+	for i := range cells {
+		if cells[i].Name == name {
+			return &cells[i]
+		}
 	}
-	return &o.Cells[i]
+	return nil
+}
+
+// fewCells is the number of cells up to which comparing all names for equality is faster than a binary search.
+const fewCells = 8
+
+// mayHaveUntyped reports false if no inline cell has kind None and a second byte up to last. Such cells come first.
+func (o *Object) mayHaveUntyped(last byte) bool {
+	if len(o.Cells) == 0 {
+		return false
+	}
+	first := o.Cells[0].Name
+	return first.Kind() == None && (len(first) < 2 || first[1] <= last)
 }
 
 func (o *Object) find(name CellName) (int, bool) { return findCell(o.Cells, name) }

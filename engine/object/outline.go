@@ -415,6 +415,9 @@ func (o *Object) HasAttributes(kind Kind) bool {
 		_, attributes := o.Outline.sizes(kind)
 		return attributes > 0
 	}
+	if !o.mayHaveUntyped(byte(kind)) {
+		return false
+	}
 	at, _ := o.find(attributeNames[2*kind:][:2])
 	return at < len(o.Cells) && o.Cells[at].Name.Kind() == None && o.Cells[at].Name.Owner() == kind
 }

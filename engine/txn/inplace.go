@@ -26,7 +26,7 @@ type InPlace struct {
 }
 
 // The cells that a function may scan in place, and the size of a record or element that it may read.
-const maxInPlaceScan, maxInPlaceBytes = 64, storage.MaxPacked
+const maxInPlaceScan, maxInPlaceBytes = 128, storage.MaxPacked
 
 // NewInPlace returns an InPlace for a store.
 func NewInPlace(base *Base) *InPlace {
