@@ -14,18 +14,29 @@ import (
 
 // All yields all elements of a collection: a small one in the order of Compact, a large one in hash order.
 func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
-	if all, ok := Compact(o, kind); ok {
-		return slices.Values(all)
+	return func(yield func(Element) bool) {
+		all, ok := Compact(o, kind)
+		if !ok {
+			Elements(o, kind, 0)(yield)
+		}
+		slices.Values(all)(yield)
 	}
-	return Elements(o, kind, 0)
 }
 
 // Compact returns the elements of a small collection in the order in which Redis returns them: see insertion.go. It
 // reports false for a collection that is kept in a tree and exceeds the limits of Redis's compact encodings.
 func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	if !o.Outline.External() {
-		o = o.Whole()
-		all = slices.AppendSeq(make([]Element, 0, o.Count(kind)), Elements(o, kind, 0))
+		cells := o.Prefixed(kindNames[kind : kind+1])
+		if k := o.Outline; k != nil && k.Known(kind) != nil {
+			cells = k.Page.Cells()[k.Known(kind).Attributes:]
+		}
+		all = make([]Element, 0, len(cells))
+		for i := range cells {
+			if el, ok := elementOf(&cells[i]); ok {
+				all = append(all, el)
+			}
+		}
 	} else if all, ok = readCompact(o, kind); !ok {
 		return nil, false
 	}

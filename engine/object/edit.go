@@ -41,8 +41,8 @@ type Edit struct {
 	inRoom      bool // versionRoom is taken
 }
 
-// manyChanges is the number of touched cells at which lookups switch to a map.
-const manyChanges = 8
+// manyChanges is the number of touched cells above which lookups use a map.
+const manyChanges = 24
 
 // NewEdit begins a change of base, nil for a key without an object, under the dot issued for it.
 func NewEdit(base *Object, dot causal.Dot) *Edit {
@@ -255,7 +255,7 @@ const copyCells = 16 << 10
 func (e *Edit) grow() {
 	switch n := len(e.changed); {
 	case n < manyChanges:
-		e.changed = append(e.arena.Cells(manyChanges), e.changed...)
+		e.changed = append(e.arena.Cells(min(4*n+4, manyChanges)), e.changed...)
 	case n > copyCells:
 		grown := make([]Cell, 0, n+n/2)
 		for part := range slices.Chunk(e.changed, copyCells) {
@@ -339,10 +339,7 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 	case e.positions != nil:
 		e.positions[name] = len(e.changed) - 1
 	case len(e.changed) > manyChanges:
-		e.positions = make(map[CellName]int, 4*manyChanges)
-		for i := range e.changed {
-			e.positions[e.changed[i].Name] = i
-		}
+		e.reserve(manyChanges)
 	}
 }
 

@@ -9,7 +9,7 @@ import "slices"
 // It does nothing if only a few cells were touched, because revisiting them is cheaper.
 func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {
 	switch {
-	case e.folded == nil && len(e.changed) < manyChanges:
+	case e.folded == nil && len(e.changed) < fewCells:
 		return
 	case e.folded == nil:
 		start := e.base
