@@ -169,6 +169,21 @@ func (o *Object) Size() int {
 	return size
 }
 
+// StoredSize estimates the bytes that a store takes for the object, which it packs. Size is several times as much.
+func (o *Object) StoredSize() int {
+	size := o.Size() - objectOverhead - o.NumCells()*(cellOverhead+versionOverhead-packedCellOverhead)
+	if k := o.Outline; k.External() {
+		cells, bytes := o.Content()
+		if size += cells * treeEntryOverhead; k.Known(ZSet) != nil {
+			size += bytes + cells*treeEntryOverhead // the index by score
+		}
+	}
+	return size
+}
+
+// A packed cell has lengths and a dot. In a tree it also has a slot, and a share of its page's header and free space.
+const packedCellOverhead, treeEntryOverhead = 6, 12
+
 // Size returns the cell's contribution to Object.Size.
 func (c *Cell) Size() int {
 	size := cellOverhead + len(c.Name)

@@ -50,8 +50,8 @@ func memorySpec() command.Spec {
 	}
 }
 
-// MEMORY USAGE key [SAMPLES count] → bytes, or null if the key does not exist. Nothing is sampled: the result is the
-// sum of all parts of the decoded object.
+// MEMORY USAGE key [SAMPLES count] → bytes, or null if the key does not exist. Nothing is sampled: the store knows
+// the size of each collection.
 func memoryUsage(c *command.Call) {
 	for i := 3; i < len(c.Args); i += 2 {
 		if !c.Is(i, "samples") || i+1 == len(c.Args) {
@@ -73,7 +73,7 @@ func memoryUsage(c *command.Call) {
 		c.Reply.Null()
 		return
 	}
-	c.Reply.Int(int64(o.Size() + len(key.Name)))
+	c.Reply.Int(int64(o.StoredSize() + len(key.Name)))
 }
 
 func memoryDoctor(r *command.Request) {

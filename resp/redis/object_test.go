@@ -109,3 +109,20 @@ func TestMemoryUsageOfTypes(t *testing.T) {
 		}
 	})
 }
+
+// People add up MEMORY USAGE to choose a maxmemory.
+func TestMemoryUsageIsWhatTheStoreCounts(t *testing.T) {
+	for _, command := range []string{"hset", "sadd", "zadd", "rpush"} {
+		for _, elements := range []int{5, 50, 5000} {
+			n := newNode(t)
+			s, before, usage := n.session(), n.cluster.store.DataInMemory(), int64(0)
+			for i := range 20 {
+				n.run(s, fmt.Sprint(command, " key:", i, manyWords(command, elements, 12)))
+				usage += n.reply(t, s, batchOf(fmt.Sprint("memory usage key:", i))).(int64)
+			}
+			if used := n.cluster.store.DataInMemory() - before; usage < used*2/3 || usage > used*4/3 {
+				t.Errorf("%s of %d: the keys report %d bytes, and take %d", command, elements, usage, used)
+			}
+		}
+	}
+}
