@@ -1,7 +1,6 @@
 package serial
 
 import (
-	"bytes"
 	"errors"
 	"sync"
 
@@ -143,8 +142,7 @@ func (c *slotChanges) room(i int) *object.Room {
 }
 
 func (c *slotChanges) applyDelta(access *engine.Access, change *engine.Proposal) {
-	encoded := bytes.Clone(change.Encoding) // the store's backlog retains it
-	delta, err := object.DecodeDelta(encoded)
+	delta, err := access.DecodeDelta(change.Encoding)
 	if err != nil {
 		access.Refuse(err)
 		return
@@ -153,7 +151,7 @@ func (c *slotChanges) applyDelta(access *engine.Access, change *engine.Proposal)
 		access.Merge(change.Key, &object.Object{Context: delta.Base}) // the tombstone, which may have been reaped
 	}
 	deferred := !c.background && delta.PatchesSibling(access.Raw(change.Key))
-	if deferred || !access.Apply(change.Key, delta, encoded) {
+	if deferred || !access.Apply(change.Key, delta, change.Encoding) {
 		c.behind = change.Key
 		access.Refuse(errBehind)
 	}

@@ -33,12 +33,15 @@ func (v *Version) Len() int {
 // Join merges the versions that two replicas hold of one cell, each under its replica's context: a version stays if
 // both hold it, or if the replica without it has not seen its dot. A version that the other side has seen and no
 // longer holds was removed there. Both inputs are in the order of Dot.Compare, and so is the result; it may share
-// memory with a.
+// memory with either.
 //
 // Join is commutative, associative and idempotent, provided that contexts are joined along with it.
 func Join(a []Version, aContext Context, b []Version, bContext Context) []Version {
 	if sameDots(a, b) {
 		return a
+	}
+	if len(a) <= 1 && len(b) == 1 && !aContext.Covers(b[0].Dot) && (len(a) == 0 || bContext.Covers(a[0].Dot)) {
+		return b
 	}
 	out := make([]Version, 0, len(a)+len(b))
 	i, j := 0, 0

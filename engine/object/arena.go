@@ -13,6 +13,7 @@ type Arena struct {
 	cells    mem.Arena[Cell]
 	bytes    mem.Arena[byte]
 	versions mem.Arena[causal.Version]
+	entries  mem.Arena[causal.Entry]
 }
 
 // Room allocates space for one object. Parts that do not fit are also allocated in the arena.
@@ -35,6 +36,7 @@ func (a *Arena) Clear() {
 	a.objects.Clear()
 	a.cells.Clear()
 	a.versions.Clear()
+	a.entries.Clear()
 	a.bytes.Clear()
 }
 
@@ -59,6 +61,17 @@ func (a *Arena) Versions(n int) []causal.Version {
 		return make([]causal.Version, 0, n)
 	}
 	return a.versions.Take(n)[:0]
+}
+
+// context returns an empty context with capacity n: buf, if that suffices.
+func (a *Arena) context(buf causal.Context, n int) causal.Context {
+	switch {
+	case n <= cap(buf):
+		return buf[:0]
+	case a == nil:
+		return make(causal.Context, 0, n)
+	}
+	return a.entries.Take(n)[:0]
 }
 
 // Bytes returns an empty slice with capacity n.

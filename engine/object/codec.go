@@ -220,10 +220,16 @@ const (
 )
 
 // DecodeDelta reads a delta. Its names and payloads share memory with b, which must not change afterwards.
-func DecodeDelta(b []byte) (*Delta, error) {
+func DecodeDelta(b []byte) (*Delta, error) { return (*Arena)(nil).DecodeDelta(b) }
+
+// usualContext is the number of entries that few contexts exceed.
+const usualContext = 6
+
+// DecodeDelta is the function DecodeDelta, with the parts of the delta in the arena.
+func (a *Arena) DecodeDelta(b []byte) (*Delta, error) {
 	d := &Delta{}
 	var err error
-	if d.Base, b, err = causal.DecodeContext(nil, b); err != nil {
+	if d.Base, b, err = causal.DecodeContext(a.context(nil, usualContext), b); err != nil {
 		return nil, err
 	}
 	if len(b) < dotSize+1 || b[dotSize]&^(deltaCleared|deltaPatched) != 0 {
@@ -234,7 +240,7 @@ func DecodeDelta(b []byte) (*Delta, error) {
 		return nil, ErrCorrupt
 	}
 	d.Cleared = b[dotSize]&deltaCleared != 0
-	dec := decoder{b: b[dotSize+1:], context: d.Context()}
+	dec := decoder{b: b[dotSize+1:], context: a.contextOf(d), arena: a}
 	d.Touched = dec.cells(nil, 0)
 	if b[dotSize]&deltaPatched != 0 {
 		if d.Patch = dec.patch(); d.value() == nil {

@@ -22,14 +22,21 @@ func (e *Edit) Base() *Object { return e.base }
 // Context returns the context of the object after the change.
 func (d *Delta) Context() causal.Context { return d.Base.With(d.Dot) }
 
+func (a *Arena) contextOf(d *Delta) causal.Context {
+	return d.Base.AppendWith(a.context(nil, len(d.Base)+1), d.Dot)
+}
+
 // Apply applies the delta to o, which is nil if the replica does not have the key. It reports false, and changes
 // nothing, if o's context does not cover the delta's base: joining only the touched cells across such a gap would claim
 // writes that o does not hold. The replica then needs the whole object.
-func Apply(o *Object, d *Delta) (*Object, bool) {
+func Apply(o *Object, d *Delta) (*Object, bool) { return (*Arena)(nil).Apply(o, d) }
+
+// Apply is the function Apply, with the result in the arena.
+func (a *Arena) Apply(o *Object, d *Delta) (*Object, bool) {
 	if o == nil {
 		o = &Object{}
 	}
-	context := d.Context()
+	context := a.contextOf(d)
 	if o.Context.CoversAll(context) {
 		return o, true
 	}
@@ -45,7 +52,7 @@ func Apply(o *Object, d *Delta) (*Object, bool) {
 	if d.Cleared {
 		return Join(o, &Object{Context: context, Cells: overlay(nil, touched)}), true
 	}
-	changed := make([]Cell, 0, len(touched))
+	changed := a.Cells(len(touched))
 	for _, their := range touched {
 		var own []causal.Version
 		if c := o.Cell(their.Name); c != nil {
@@ -55,7 +62,7 @@ func Apply(o *Object, d *Delta) (*Object, bool) {
 			changed = append(changed, Cell{Name: their.Name, Versions: v})
 		}
 	}
-	out := o.With(changed)
+	out := a.with(o, changed)
 	out.Context, out.Birth = o.Context.Merge(context), o.Birth
 	return out, true
 }

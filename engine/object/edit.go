@@ -366,14 +366,5 @@ func (e *Edit) cells() ([]Cell, *Outline) {
 	if e.cleared || (len(e.base.Cells) == 0 && e.base.Outline == nil) {
 		return e.arranged(live(append(e.arena.Cells(len(e.changed)), e.changed...))), nil
 	}
-	changed := e.sorted()
-	switch {
-	case e.base.Outline == nil:
-		return appendMerged(e.arena.Cells(len(e.base.Cells)+len(changed)), e.base.Cells, changed, false), nil
-	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InTree() }):
-		return e.base.Outline.with(e.base.Cells, changed)
-	default:
-		inline, inTree := Part(changed)
-		return e.base.Outline.with(overlay(e.base.Cells, inline), inTree)
-	}
+	return e.arena.cellsWith(e.base, e.sorted())
 }

@@ -41,7 +41,8 @@ func (e *Edit) beginResult(o *Object, room causal.Context) {
 		o.Context = append(room, causal.Entry(e.dot))
 		return
 	}
-	o.Context = base.Merge(e.context).AppendWith(room, e.dot)
+	base = base.Merge(e.context)
+	o.Context = base.AppendWith(e.arena.context(room, len(base)+1), e.dot)
 }
 
 // isSingle reports whether the result is one cell of one version, which the edit has touched.

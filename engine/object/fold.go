@@ -35,16 +35,23 @@ func (e *Edit) touchedSince() []Cell {
 }
 
 // With returns o with the changed cells, which must be in name order. Those without versions are removed.
-func (o *Object) With(changed []Cell) *Object {
-	out := &Object{Context: o.Context}
-	if o.Outline == nil {
-		out.Cells = overlay(o.Cells, changed)
-		return out
-	}
-	inline, inTree := Part(changed)
-	if out.Cells = o.Cells; len(inline) > 0 {
-		out.Cells = overlay(o.Cells, inline)
-	}
-	out.Cells, out.Outline = o.Outline.with(out.Cells, inTree)
+func (o *Object) With(changed []Cell) *Object { return (*Arena)(nil).with(o, changed) }
+
+func (a *Arena) with(o *Object, changed []Cell) *Object {
+	out := a.newObject()
+	out.Context = o.Context
+	out.Cells, out.Outline = a.cellsWith(o, changed)
 	return out
+}
+
+// cellsWith returns the Cells and Outline of With.
+func (a *Arena) cellsWith(o *Object, changed []Cell) ([]Cell, *Outline) {
+	cells, inline, inTree := o.Cells, changed, []Cell(nil)
+	if o.Outline != nil {
+		inline, inTree = Part(changed)
+	}
+	if len(inline) > 0 {
+		cells = appendMerged(a.Cells(len(cells)+len(inline)), cells, inline, false)
+	}
+	return o.Outline.with(cells, inTree)
 }

@@ -85,7 +85,7 @@ func (n CellName) Owner() Kind {
 	return n.Kind()
 }
 
-// with returns the Cells and Outline of an object, given its new inline cells and the changes of those in k.
+// with returns the Cells and Outline of an object, given its new inline cells and the changes of those in k, if any.
 func (k *Outline) with(inline, changed []Cell) ([]Cell, *Outline) {
 	if len(changed) == 0 {
 		return inline, k

@@ -92,7 +92,7 @@ func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
 	room, d := arena.Room(), decoder{b: b, arena: arena}
 	o, plain, short := &room.object, false, false
 	n := d.count(1 + 2*8)
-	o.Context = slices.Grow(room.context[:0], n)[:n]
+	o.Context = arena.context(room.context[:], n)[:n]
 	for i := range o.Context {
 		if len(d.b) == 0 {
 			return nil, ErrCorrupt

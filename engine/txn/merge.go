@@ -38,6 +38,11 @@ func (access *Access) Import(key object.Key, exported []byte, read func(btree.Pa
 	access.fail(err)
 }
 
+// DecodeDelta is object.DecodeDelta for a delta that is needed only until the function ends.
+func (access *Access) DecodeDelta(b []byte) (*object.Delta, error) {
+	return access.objects.Objects.DecodeDelta(b)
+}
+
 // Apply applies another replica's delta to the key. It reports false and changes nothing if this store misses a change
 // that the delta depends on, and so needs the whole object. encoded is the delta's encoding.
 func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) bool {
@@ -50,7 +55,7 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 			return true
 		}
 	}
-	o, ok := object.Apply(own, d)
+	o, ok := access.objects.Objects.Apply(own, d)
 	if !ok && mutant.AppliesOverGaps {
 		pretended := &object.Object{Context: d.Base}
 		if own != nil {
