@@ -2,8 +2,10 @@
 package disktest
 
 import (
+	"io"
 	"log/slog"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,10 +16,38 @@ import (
 )
 
 // Mem is an in-memory disk.
-type Mem = vfs.MemFS
+type Mem struct {
+	*vfs.MemFS
+	// nested keeps Crash away from the operations in which MemFS takes its read lock twice, and would deadlock with it.
+	nested sync.Mutex
+}
+
+// Link implements vfs.FS.
+func (m *Mem) Link(from, to string) error {
+	m.nested.Lock()
+	defer m.nested.Unlock()
+	return m.MemFS.Link(from, to)
+}
+
+// ReuseForWrite implements vfs.FS.
+func (m *Mem) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	m.nested.Lock()
+	defer m.nested.Unlock()
+	return m.MemFS.ReuseForWrite(from, to, category)
+}
+
+// Lock implements vfs.FS.
+func (m *Mem) Lock(name string) (io.Closer, error) {
+	m.nested.Lock()
+	defer m.nested.Unlock()
+	return m.MemFS.Lock(name)
+}
+
+// Unwrap implements vfs.FS.
+func (m *Mem) Unwrap() vfs.FS { return m.MemFS }
 
 // New returns an empty disk.
-func New() *Mem { return vfs.NewMem() }
+func New() *Mem { return &Mem{MemFS: vfs.NewMem()} }
 
 // Open opens a Disk without a log. The test fails if the store does.
 func Open(t testing.TB, fs disk.FS, now func() time.Time) *disk.Disk {
@@ -33,12 +63,14 @@ func Open(t testing.TB, fs disk.FS, now func() time.Time) *disk.Disk {
 }
 
 // NewCrashable returns an empty disk for Crash.
-func NewCrashable() *Mem { return vfs.NewCrashableMem() }
+func NewCrashable() *Mem { return &Mem{MemFS: vfs.NewCrashableMem()} }
 
 // Crash returns a copy of the disk after a power loss: all synced data, and a percentage of the rest. rng may be nil if
 // that is 0.
 func Crash(m *Mem, percent int, rng *rand.Rand) *Mem {
-	return m.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng})
+	m.nested.Lock()
+	defer m.nested.Unlock()
+	return &Mem{MemFS: m.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng})}
 }
 
 // SetFree makes the disk report a size of 1 GiB and the given free space.
