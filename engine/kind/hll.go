@@ -125,6 +125,9 @@ func HLLRanks(text []byte) ([]uint8, error) {
 // HLLCount estimates the cardinality of the union of serialized sketches.
 func HLLCount(texts ...[]byte) (int64, error) {
 	var h hllHistogram
+	if len(texts) == 0 {
+		return 0, nil
+	}
 	if len(texts) == 1 {
 		if err := h.read(texts[0]); err != nil {
 			return 0, err

@@ -1,6 +1,8 @@
 package kind
 
 import (
+	"bytes"
+
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -61,4 +63,41 @@ func putSeen(e *object.Edit, value []byte, seen causal.Context) {
 	e.PutBeside(object.ValueCell, joinSketches(c.Versions, value), func(v *causal.Version) bool {
 		return !seen.Covers(v.Dot) && !IsHLL(v.Value())
 	})
+}
+
+// DenseSketchHeader returns the header of a string that is a dense sketch without siblings, and otherwise nil.
+func DenseSketchHeader(o *object.Object) []byte {
+	if o == nil {
+		return nil
+	}
+	if cells := o.Prefixed(stringPrefix); len(cells) != 1 || len(cells[0].Versions) != 1 || Length(o) != denseSize {
+		return nil
+	}
+	header := Substring(o, 0, hllHeaderSize)
+	if !bytes.HasPrefix(header, []byte(hllMagic)) || header[encodingAt] != hllDense {
+		return nil
+	}
+	return header
+}
+
+// AddToDenseSketch is HLLAdd for a key that has a DenseSketchHeader. It overwrites only the raised registers, so the
+// log and the replicas do not get all 12 KB. If there are none, it still makes a new version.
+func AddToDenseSketch(e *object.Edit, header []byte, elements [][]byte) (changed int) {
+	const group, groupBytes = 4, 3 // registers that fill whole bytes
+	for _, element := range elements {
+		i, rank := hllLocate(element)
+		at := hllHeaderSize + i/group*groupBytes
+		if b := Substring(e.Object(), at, at+groupBytes); getRegister(b, i%group) < rank {
+			b = bytes.Clone(b)
+			setRegister(b, i%group, rank)
+			Overwrite(e, at, b)
+			changed++
+		}
+	}
+	if changed == 0 {
+		Overwrite(e, 0, nil)
+	} else if flags := header[outdatedAt]; flags&hllOutdated == 0 {
+		Overwrite(e, outdatedAt, []byte{flags | hllOutdated})
+	}
+	return changed
 }

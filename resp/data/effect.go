@@ -129,6 +129,9 @@ func (e *effect) stringParts(d *object.Delta) bool {
 		}
 		parts = differingParts(kind.Value(e.before), kind.Value(e.after))
 	}
+	if header := kind.DenseSketchHeader(e.after); header != nil && len(parts) > 0 {
+		parts = append(slices.Clip(parts), object.PatchPart{Bytes: header}) // PFCOUNT may have cached its result there
+	}
 	for _, p := range parts {
 		if len(p.Bytes) > 0 {
 			e.command("SETRANGE", digitsOf(p.At), p.Bytes)

@@ -75,27 +75,41 @@ func pfAdd(c *command.Call) {
 	if !ok {
 		return
 	}
-	text := kind.NewHLL()
-	if o != nil {
-		text = kind.Value(o)
-	}
-	text, changed, err := kind.HLLAdd(text, c.Args[2:])
-	if err != nil {
-		c.Fail(sketchError(err))
+	before, elements, changed := touches(c, key), c.Args[2:], 0
+	header := kind.DenseSketchHeader(o)
+	if header != nil && len(elements) > 0 && len(elements) <= maxPatchedElements && !c.Access.Shared(key) {
+		changed = kind.AddToDenseSketch(c.Access.Edit(key), header, elements)
+	} else if changed, ok = rewriteSketch(c, o, elements); !ok {
 		return
-	}
-	if o == nil {
-		changed++ // creating the key
-	}
-	before := touches(c, key)
-	if changed > 0 || len(c.Args) > 2 {
-		kind.Set(c.Access.Edit(key), text, true)
 	}
 	if changed == 0 {
 		markRedundant(c, key, before)
 	}
 	countChanges(c, key, changed)
 	replyFlag(c, changed > 0)
+}
+
+// maxPatchedElements is the number of elements up to which a patch of a dense sketch is cheaper than a new value.
+const maxPatchedElements = 8
+
+// rewriteSketch is PFADD that writes the whole value. On failure it writes the error reply.
+func rewriteSketch(c *command.Call, o *object.Object, elements [][]byte) (changed int, ok bool) {
+	text := kind.NewHLL()
+	if o != nil {
+		text = kind.Value(o)
+	}
+	text, changed, err := kind.HLLAdd(text, elements)
+	if err != nil {
+		c.Fail(sketchError(err))
+		return 0, false
+	}
+	if o == nil {
+		changed++ // creating the key
+	}
+	if changed > 0 || len(elements) > 0 {
+		kind.Set(c.Access.Edit(c.Key(1)), text, true)
+	}
+	return changed, true
 }
 
 // sketches returns the sketches of the existing keys from argument i on. On failure it writes the error reply.

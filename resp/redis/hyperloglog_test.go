@@ -70,6 +70,26 @@ func TestSketchesAreThoseOfRedis(t *testing.T) {
 	}
 }
 
+// A few elements are written as a patch. The sketch comes from Redis, with a cached count that they must invalidate.
+func TestPatchedSketchesAreThoseOfRedis(t *testing.T) {
+	redis := startRedis(t)
+	n := newKeyspace(t)
+	s := n.session()
+	do := func(line string) any { return redis.do(batchOf(line)[0]...) }
+	do("pfadd k" + manyWords("pfadd", 20_000, 1))
+	do("pfcount k")
+	n.reply(t, s, [][][]byte{append(batchOf("psetex k 1000000")[0], []byte(do("get k").(string)))})
+	for i := range 1500 {
+		line := fmt.Sprint("pfadd k a", i%1000, manyWords("pfadd", i%8, 6+i%1000/100))
+		if theirs, ours := do(line), n.reply(t, s, batchOf(line)); theirs != ours {
+			t.Fatalf("%s: ours %v, theirs %v", line, ours, theirs)
+		}
+	}
+	if n.reply(t, s, batchOf("get k")) != do("get k") || n.reply(t, s, batchOf("pttl k")).(int64) <= 0 {
+		t.Error("the sketches differ, or the deadline is gone")
+	}
+}
+
 func TestSketchErrors(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()

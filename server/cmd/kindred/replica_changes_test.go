@@ -379,3 +379,16 @@ func TestReplicaGetsNonKeyCommands(t *testing.T) {
 		wantClean(t, replica)
 	}
 }
+
+// Redis caches a count in the header of a sketch, and SETRANGE does not invalidate that.
+func TestReplicaCountsChangedSketches(t *testing.T) {
+	t.Parallel()
+	n := serve(t, t.TempDir())
+	c, replica := n.client(), startReplica(t, testkit.Redis7, n).client()
+	lines := []string{"PFADD k" + numbered(" %d", 5000), "PFADD k" + numbered(" a%d", 30), "PFADD k b c d e f g h"}
+	for _, line := range append(lines, "PFADD other"+numbered(" o%d", 30)+"\nPFMERGE k other") {
+		c.all(line)
+		c.replicated(1)
+		replica.want(c.do("PFCOUNT", "k"), "PFCOUNT", "k")
+	}
+}
