@@ -2,8 +2,9 @@ package rdb
 
 import "fmt"
 
-// partBytes bounds the size of a part. It is far below the maximum size of a command.
-const partBytes = 16 << 20
+// partBytes bounds the size of a part. Even one of short elements must be written well within a request's timeout, and
+// fit in the change of a serial key.
+const partBytes = 256 << 10
 
 // parts is a value being read: its type, the header before its element count, and the number of elements left.
 type parts struct {

@@ -160,6 +160,9 @@ func (l *lane) commands(g *group) (out []Command) {
 		return append(out, Command{db, word("EXEC")})
 	}
 	for _, u := range g.units {
+		if u.Undo != nil && g.sent != nil {
+			out = append(out, Command{db, u.Undo})
+		}
 		if len(u.Commands) > 1 && u.Part == 0 {
 			out = append(out, Command{db, word("MULTI")})
 		}

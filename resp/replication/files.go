@@ -23,6 +23,7 @@ type FileReader struct {
 	rdb      *rdb.Reader // while it reads an RDB file, or what an append-only file begins with
 	commands *Units      // while it reads commands
 	verifies bool        // values are decoded as well
+	records  records
 
 	// Cut is how many bytes at the end of the last file are left out: a command or transaction without its end.
 	Cut int64
@@ -33,7 +34,9 @@ type FileReader struct {
 }
 
 // Open begins to read a set.
-func (s *FileSet) Open() *FileReader { return &FileReader{set: s, Skipped: map[string]int{}} }
+func (s *FileSet) Open() *FileReader {
+	return &FileReader{set: s, records: records{unfinished: Unfinished}, Skipped: map[string]int{}}
+}
 
 // Close ends reading.
 func (r *FileReader) Close() (err error) {
@@ -79,7 +82,7 @@ func (r *FileReader) Verify(onUnit func() error) (*Summary, error) {
 		sum.HasCommands, sum.Database = sum.HasCommands || r.Commands(), max(sum.Database, u.Database)
 	}
 	sum.Skipped, sum.SkippedKeys = r.Skipped, r.SkippedKeys
-	*r = FileReader{set: r.set, files: r.files, Skipped: map[string]int{}}
+	*r = FileReader{set: r.set, files: r.files, records: r.records, Skipped: map[string]int{}}
 	return sum, nil
 }
 
@@ -165,7 +168,7 @@ func (r *FileReader) read() (*Unit, error) {
 
 func (r *FileReader) unit(record *rdb.Record) (*Unit, error) {
 	if !r.verifies {
-		return FromRecord(record)
+		return r.records.unit(record)
 	}
 	if record.Library == nil {
 		if _, err := rdb.Decode(record.Payload, maxArgumentBytes); err != nil {

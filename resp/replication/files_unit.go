@@ -20,6 +20,8 @@ type Unit struct {
 	// Part counts the units that came before this one for the same large value. More says that others follow.
 	Part int
 	More bool
+	// Undo reverts a part that must not be added twice, whether or not it has taken effect. It precedes each retry.
+	Undo [][]byte
 	// Begin and End are the unit's byte offsets in a stream of commands.
 	Begin, End int64
 }
@@ -31,32 +33,53 @@ func words(list ...string) (args [][]byte) {
 	return args
 }
 
-// FromRecord converts an RDB record to a unit. The payload is copied.
-func FromRecord(r *rdb.Record) (*Unit, error) {
-	u := &Unit{Database: r.Database, Part: r.Part, More: r.More}
+// Unfinished is the deadline that a FileReader gives a large value until its last part, in Unix milliseconds. It is in
+// the year 9999, and distinguishes the remains of an interrupted import from a complete key.
+const Unfinished int64 = 253_402_299_012_345
+
+// records converts the records of an RDB file to units, in order.
+type records struct {
+	unfinished int64 // the deadline of a value before its last part, or 0
+	length     int   // of the list whose parts are being converted
+}
+
+// unit converts the next record. The payload is copied.
+func (s *records) unit(r *rdb.Record) (*Unit, error) {
+	u := &Unit{Database: r.Database, Sets: r.Library == nil && r.Part == 0, Part: r.Part, More: r.More}
 	switch {
 	case r.Library != nil:
 		u.Commands = [][][]byte{append(words("FUNCTION", "LOAD", "REPLACE"), r.Library)}
 		return u, nil
-	case r.Part == 0:
-		u.Sets = true
-		expires := int64(0)
-		if !r.More {
-			expires = r.Expires
-		}
-		restore := append(words("RESTORE"), r.Key, strconv.AppendInt(nil, expires, 10), bytes.Clone(r.Payload))
-		u.Commands = [][][]byte{append(restore, words("REPLACE", "ABSTTL")...)}
+	case r.Part == 0 && !r.More:
+		u.Commands = [][][]byte{restoreCommand(r, r.Expires)}
 		return u, nil
 	}
 	v, err := rdb.Decode(bytes.Clone(r.Payload), maxArgumentBytes)
 	if err != nil {
 		return nil, fmt.Errorf("the value of %.100q: %w", r.Key, err)
 	}
+	if r.Part == 0 {
+		u.Commands, s.length = [][][]byte{restoreCommand(r, s.unfinished)}, len(v.Elements)
+		return u, nil
+	}
 	u.Commands = addCommands(r.Key, v)
-	if !r.More && r.Expires != 0 {
+	if v.Kind == rdb.List {
+		u.Undo = words("LTRIM", string(r.Key), "0", strconv.Itoa(s.length-1))
+		s.length += len(v.Elements)
+	}
+	switch {
+	case r.More:
+	case r.Expires != 0:
 		u.Commands = append(u.Commands, append(words("PEXPIREAT"), r.Key, strconv.AppendInt(nil, r.Expires, 10)))
+	case s.unfinished != 0:
+		u.Commands = append(u.Commands, append(words("PERSIST"), r.Key))
 	}
 	return u, nil
+}
+
+func restoreCommand(r *rdb.Record, expires int64) [][]byte {
+	restore := append(words("RESTORE"), r.Key, strconv.AppendInt(nil, expires, 10), bytes.Clone(r.Payload))
+	return append(restore, words("REPLACE", "ABSTTL")...)
 }
 
 // addCommands returns the commands that add the elements of a value to a key of its type.

@@ -75,6 +75,7 @@ func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *swee
 			return err
 		}
 	}
+	var units records
 	for {
 		record, err := file.Next()
 		if errors.Is(err, io.EOF) {
@@ -86,7 +87,7 @@ func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *swee
 		if record.Library == nil && !f.slots.hasKey(record.Key) {
 			continue
 		}
-		u, err := FromRecord(record)
+		u, err := units.unit(record)
 		if err != nil {
 			return err
 		}

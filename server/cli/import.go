@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -102,7 +103,7 @@ func (i *importing) write() error {
 		if _, err := conn.conn.Do("QUORUM", "STRICT"); err != nil && replyError(err) == "" {
 			return err
 		}
-		options.Conns = append(options.Conns, &lane{client: conn})
+		options.Conns = append(options.Conns, &lane{client: conn, timeout: max(i.Timeout, slowTimeout)})
 	}
 	i.to = replication.NewApplier(options)
 	defer i.to.Close()
@@ -256,11 +257,38 @@ func (a *importResult) write(out io.Writer) error {
 // lane is a replication.Conn to a node.
 type lane struct {
 	*client
-	db int
+	db      int
+	timeout time.Duration // for each reply; a stream or a string is written whole, whatever its size
 }
 
-// Run implements replication.Conn.
+// Run implements replication.Conn. Under --keep, a large value replaces the parts that an earlier attempt has left.
 func (l *lane) Run(commands []replication.Command) (failures []string, err error) {
+	failures, err = l.run(commands)
+	for i := 0; i < len(failures) && err == nil; i++ {
+		if strings.HasPrefix(failures[i], busyKey) && string(commands[i].Args[2]) == unfinished {
+			failures[i], err = l.replaceUnfinished(commands[i])
+		}
+	}
+	return failures, err
+}
+
+var unfinished = strconv.FormatInt(replication.Unfinished, 10)
+
+// replaceUnfinished repeats the RESTORE of a first part, which has run alone, unless the existing key is complete.
+func (l *lane) replaceUnfinished(restore replication.Command) (failure string, err error) {
+	deadline, err := redis.Int64(l.do("PEXPIRETIME", restore.Args[1]))
+	switch {
+	case replyError(err) != "":
+		return replyError(err), nil
+	case err != nil || deadline != replication.Unfinished:
+		return busyKey, err
+	}
+	restore.Args = append(slices.Clip(restore.Args), []byte("REPLACE"))
+	failures, err := l.run([]replication.Command{restore})
+	return strings.Join(failures, ""), err
+}
+
+func (l *lane) run(commands []replication.Command) (failures []string, err error) {
 	batch, selects := replication.Selecting(&l.db, commands)
 	for _, args := range batch {
 		rest := make([]any, len(args)-1)
@@ -275,7 +303,7 @@ func (l *lane) Run(commands []replication.Command) (failures []string, err error
 		return nil, explain(l.address, err)
 	}
 	for i := range batch {
-		_, err := l.conn.Receive()
+		_, err := redis.ReceiveWithTimeout(l.conn, l.timeout)
 		failure := redis.Error("")
 		if err != nil && !errors.As(err, &failure) {
 			return nil, explain(l.address, err)

@@ -11,15 +11,14 @@ import (
 	"testing"
 )
 
-// passing proxies to a node and calls seen once, after a client has sent word and before the node receives it.
-func passing(t *testing.T, to *node, word string, seen func()) string {
+// proxy returns an address at which each client is joined to a new connection to a node.
+func proxy(t *testing.T, to *node, join func(in, out net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
-	var once sync.Once
 	go func() {
 		for {
 			in, err := l.Accept()
@@ -31,25 +30,36 @@ func passing(t *testing.T, to *node, word string, seen func()) string {
 				_ = in.Close()
 				continue
 			}
-			go func() {
-				defer in.Close()
-				_, _ = io.Copy(in, out) // either end may be lost
-			}()
-			go func() {
-				defer out.Close()
-				for b := make([]byte, 64<<10); ; {
-					n, err := in.Read(b)
-					if strings.Contains(string(b[:n]), word) {
-						once.Do(seen)
-					}
-					if _, e := out.Write(b[:n]); err != nil || e != nil {
-						return
-					}
-				}
-			}()
+			go join(in, out)
 		}
 	}()
 	return l.Addr().String()
+}
+
+// forward copies until either end is lost, and then closes both.
+func forward(to, from net.Conn, change func([]byte) []byte) {
+	defer to.Close()
+	defer from.Close()
+	for b := make([]byte, 64<<10); ; {
+		n, err := from.Read(b)
+		if _, e := to.Write(change(b[:n])); err != nil || e != nil {
+			return
+		}
+	}
+}
+
+// passing proxies to a node and calls seen once, after a client has sent word and before the node receives it.
+func passing(t *testing.T, to *node, word string, seen func()) string {
+	var once sync.Once
+	return proxy(t, to, func(in, out net.Conn) {
+		go forward(in, out, func(replies []byte) []byte { return replies })
+		forward(out, in, func(request []byte) []byte {
+			if strings.Contains(string(request), word) {
+				once.Do(seen)
+			}
+			return request
+		})
+	})
 }
 
 // kindred runs the program, which must succeed.

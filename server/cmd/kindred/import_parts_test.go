@@ -1,0 +1,99 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/resp/rdb"
+)
+
+// longList is the number of elements in the file of listFile, which an import writes in several parts.
+const longList = 20_000
+
+func listElement(i int) string { return fmt.Sprintf("%01000d", i) }
+
+// listFile returns the name of an RDB file with the key "list".
+func listFile(t *testing.T) string {
+	list := &rdb.Value{Kind: rdb.List}
+	for i := range longList {
+		list.Elements = append(list.Elements, []byte(listElement(i)))
+	}
+	var b bytes.Buffer
+	file := rdb.NewFile(&b, time.Now())
+	if err := file.Add(0, "list", 0, list); err != nil {
+		t.Fatal(err)
+	}
+	if err := file.End(); err != nil {
+		t.Fatal(err)
+	}
+	return writeFile(t, b.String())
+}
+
+func wantLongList(c *client) {
+	c.want(fmt.Sprint(longList), "LLEN", "list")
+	for i := 0; i < longList; i += 199 {
+		c.want(listElement(i), "LINDEX", "list", fmt.Sprint(i))
+	}
+	c.want("-1", "TTL", "list")
+}
+
+// replacingReply proxies to a node, and replaces its reply to the first command of a name, which has taken effect. An
+// empty reply closes the connection instead.
+func replacingReply(t *testing.T, to *node, name, reply string) string {
+	var first atomic.Bool
+	return proxy(t, to, func(in, out net.Conn) {
+		var replaces atomic.Bool
+		go forward(out, in, func(request []byte) []byte {
+			if bytes.Contains(request, []byte(name)) && first.CompareAndSwap(false, true) {
+				replaces.Store(true)
+			}
+			return request
+		})
+		forward(in, out, func(replies []byte) []byte {
+			if replaces.CompareAndSwap(true, false) {
+				_, rest, _ := bytes.Cut(replies, []byte("\r\n"))
+				if reply == "" {
+					_ = in.Close()
+				}
+				return append([]byte(reply), rest...)
+			}
+			return replies
+		})
+	})
+}
+
+// A part of a large value may have taken effect although its reply is NOQUORUM.
+func TestImportRetriesPartInDoubt(t *testing.T) {
+	t.Parallel()
+	n, file := serve(t, t.TempDir()), listFile(t)
+	for _, command := range []string{"RPUSH", "RESTORE"} {
+		n.client().want("OK", "FLUSHALL")
+		server := replacingReply(t, n, command, "-NOQUORUM too few replicas confirmed in time\r\n")
+		wantText(t, kindred(t, "import", "--keep", file, "-s", server), "NOQUORUM", "1 keys imported")
+		wantLongList(n.client())
+	}
+}
+
+func TestImportKeepsOnlyCompleteKeys(t *testing.T) {
+	t.Parallel()
+	n, file := serve(t, t.TempDir()), listFile(t)
+	out, err := exec.Command(binary, "import", file, "-s", replacingReply(t, n, "RESTORE", "")).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "the import may be repeated") {
+		t.Fatalf("an import that loses its connection: %v\n%s", err, out)
+	}
+	n.cli(0, "import", "--keep", file)
+	c := n.client()
+	wantLongList(c)
+
+	c.want("OK", "LTRIM", "list", "0", "0")
+	if got := cliJSON[importJSON](n, 0, "import", "--keep", file); got.Kept != 1 {
+		t.Errorf("the key is complete: %+v", got)
+	}
+	c.want("1", "LLEN", "list")
+}
