@@ -58,7 +58,7 @@ func (n *Node) executeOrdered(batch []*Command, done func()) bool {
 			ran = afterBoth(ran)
 			n.executeLeaderless(others, ran)
 		}
-		n.consensus.Ordered.Execute(ordered, func() { n.executeLeaderless(takeUnordered(ordered), ran) })
+		n.consensus.Ordered.Execute(ordered, func() { n.executeRefused(takeUnordered(ordered), ran) })
 		return false
 	})
 }
@@ -104,6 +104,15 @@ func takeUnordered(batch []*Command) (unordered []*Command) {
 	return unordered
 }
 
+// executeRefused runs commands that could not be ordered. The reason may be a pattern that has made them serial.
+func (n *Node) executeRefused(batch []*Command, done func()) {
+	if !slices.ContainsFunc(batch, n.isSerial) {
+		n.executeLeaderless(batch, done)
+	} else if finished := n.executeMixed(batch, done); finished {
+		done()
+	}
+}
+
 func (n *Node) executeLeaderless(batch []*Command, done func()) {
 	if len(batch) == 0 {
 		done()
@@ -124,6 +133,8 @@ func (n *Node) runOrderedTxn(ctx context.Context, s *Txn, done func()) {
 	n.consensus.Ordered.RunTxn(s, func() {
 		if !errors.Is(s.Err, coordinator.ErrUnordered) {
 			done()
+		} else if n.HasSerialKey(s.Quorum, s.Keys) {
+			n.runSerialTxn(ctx, s, done)
 		} else if finished := n.txns.Start(ctx, s, done); finished {
 			done()
 		}

@@ -66,3 +66,35 @@ func (c *clients) countFrom(t *testing.T, a int, lineA string, b int, lineB stri
 	both.Wait()
 	return slices.Concat(numbers[:]...)
 }
+
+// Ordered writes that are under way when their key comes under a pattern share one order with the serial ones.
+func TestNewPatternKeepsTheOrder(t *testing.T) {
+	for _, line := range []string{
+		"INCR n",
+		"EVAL return(redis.call('incr',KEYS[1])) 1 n",
+		"MULTI;INCR a;INCR n;EXEC",
+		"MULTI;INCR b;INCR n;EXEC",
+	} {
+		t.Run(line, func(t *testing.T) {
+			onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+				var numbers []int
+				for round := range 24 {
+					var changing sync.WaitGroup
+					changing.Go(func() {
+						time.Sleep(time.Duration(20+round) * time.Millisecond) // of fake time, to meet every phase
+						patterns := []string{"n"}[round%2:]
+						if err := c.Nodes[0].SetSerialKeys(patterns); err != nil {
+							t.Error(err)
+						}
+					})
+					numbers = append(numbers, c.countFrom(t, round/2%3, line, (round/2+1)%3, "INCR n")...)
+					changing.Wait()
+				}
+				slices.Sort(numbers)
+				if distinct := len(slices.Compact(slices.Clone(numbers))); distinct != len(numbers) {
+					t.Errorf("%d numbers were returned twice", len(numbers)-distinct)
+				}
+			})
+		})
+	}
+}

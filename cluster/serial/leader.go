@@ -69,7 +69,8 @@ type pending struct {
 // submit queues a request at its group's leader, or relays it to the incumbent. It does not block.
 func (s *Service) submit(p *pending, deadline time.Time) {
 	g := s.view.Load().groupOfAll(p.slots)
-	if g == nil || (p.id != requestID{} && g.view.nodes[p.id.store] == "") {
+	if g == nil || (p.id != requestID{} && g.view.nodes[p.id.store] == "") ||
+		(p.call != nil && p.call.RingVersion != g.view.id) { // the view has changed since the request arrived
 		p.respond(response{status: statusNotDone})
 		return
 	}

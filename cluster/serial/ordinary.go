@@ -11,11 +11,15 @@ import (
 )
 
 // The Service for ordinary keys syncs only as appendfsync says, and answers only when W stores have a change. What it
-// cannot order ends with coordinator.ErrUnordered, and the caller runs that as a leaderless write.
+// cannot order ends with coordinator.ErrUnordered. The caller runs that as a leaderless write, or as a serial one if a
+// pattern was added meanwhile.
 
-// admitOrdinary passes a request to the gate, unless a disk is full or too few nodes are connected for its W.
+// admitOrdinary passes a request to the gate, unless it would lock a serial key, a disk is full, or too few nodes are
+// connected for its W.
 func (t *term) admitOrdinary(p *pending) {
 	switch w := int(p.quorum.W); {
+	case slices.ContainsFunc(p.keys, t.view.matches):
+		t.fail(statusUnordered, p)
 	case !p.retry && (t.full.Load() != 0 || t.s.Store.DiskNearlyFull()):
 		t.fail(statusUnordered, p)
 		t.entryDue = true // whose votes tell when there is space again

@@ -3,6 +3,7 @@ package serial
 import (
 	"testing"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -13,6 +14,7 @@ func TestMixedScenarios(t *testing.T) {
 		"ordered writes alone need no serial register":   noSerialRegister,
 		"a takeover for ordered writes ends serial ones": takeoverOfBoth,
 		"a closed slot keeps its ordered writes":         closedToSerialOnly,
+		"an ordered intent blocks a key that is serial":  intentOutlastsPattern,
 	} {
 		runScenario(t, name, three, mixed, run)
 	}
@@ -84,4 +86,33 @@ func closedToSerialOnly(s script) {
 		s.t.Fatal(err)
 	}
 	s.wantReply(1, getB, "y")
+}
+
+// intentOutlastsPattern adds a pattern for keyB while an ordered transaction has an intent on it.
+func intentOutlastsPattern(s script) {
+	ordered := s.service(0).Ordered
+	want := func(q request) response {
+		r := tryAt(ordered, q)
+		if r.status != statusOK {
+			s.t.Fatalf("op %d: status %d", q.op, r.status)
+		}
+		return r
+	}
+	q := request{op: opLock, slots: []object.Slot{keyB.Slot()}, txn: s.id(0), keys: []object.Key{keyB}}
+	ordered.running.Store(q.txn, true)
+	g, _ := decode(want(q).payload, readGrant)
+	proposed, _ := s.nodes[0].store.Propose(funcOf(func(access *engine.Access) { setB.run(access) }))
+	q.keys, q.changes, q.token, q.home = nil, proposed.Changes, g.token, keyA.Slot()
+	want(q.as(opPrepare))
+
+	s.locked(func() {
+		s.level = onlySerial // whose pattern matches keyB
+		s.addView(three)
+		for _, n := range s.nodes {
+			s.learn(n, len(s.views)-1)
+		}
+	})
+	s.want(0, s.command(0, getB), statusNotDone)
+	want(request{op: opApply, slots: q.slots, txn: q.txn})
+	s.wantReply(0, getB, "x")
 }

@@ -46,6 +46,7 @@ type term struct {
 	blocked    object.SlotSet // by an intent, or because they are stuck
 	stuck      object.SlotSet // too few stores could apply their committed changes
 	unresolved object.SlotSet // they are stuck, or an intent has an ordinary key of them
+	madeSerial object.SlotSet // an ordered intent has a key of them that has since come under a pattern
 	behind     bool           // the local store may miss some of state.previous
 	offers     int            // for how many rounds there have been stuck slots
 

@@ -121,13 +121,16 @@ func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
 		p.counted, p.phase = true, s.InFlight.Begin()
 	}
 	first := !s.ordinary || r.t.Primaries[0] == s.Self
-	for _, c := range commands {
+	for i, c := range commands {
 		c.Mode, c.AtFirstPrimary = c.Mode&^coordinator.Paged|coordinator.Read, first
 		if c.Late() {
 			c.Err = coordinator.ErrLate
 		}
 		if c.Quorum.Strict == ring.Serial {
 			r.noteQuorumSerial(c)
+		}
+		if r.t.misdirected(c) {
+			leaveUnordered(commands[i:])
 		}
 	}
 	r.commands = append(r.commands, commands...)
@@ -160,16 +163,21 @@ func (r *commandRun) runSlowly() error {
 		switch {
 		case err == nil || r.refused == nil:
 			return err
-		case s.leavesUnordered(err): // with the later commands of its slot, which must not overtake it
-			for _, c := range r.commands[slices.Index(r.commands, r.refused):] {
-				if c.Slot == r.refused.Slot {
-					c.Reply, c.Err = c.Reply[:0], coordinator.ErrUnordered
-				}
-			}
+		case s.leavesUnordered(err):
+			leaveUnordered(r.commands[slices.Index(r.commands, r.refused):])
 		case isLocal(err):
 			return err
 		default:
 			r.refused.Reply, r.refused.Err = r.refused.Reply[:0], err
+		}
+	}
+}
+
+// leaveUnordered refuses the first command, and the later ones of its slot, which must not overtake it.
+func leaveUnordered(commands []*coordinator.Command) {
+	for _, c := range commands {
+		if c.Slot == commands[0].Slot {
+			c.Reply, c.Err = c.Reply[:0], coordinator.ErrUnordered
 		}
 	}
 }

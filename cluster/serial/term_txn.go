@@ -231,7 +231,7 @@ func okIf(ok bool) status {
 
 // updateBlocked makes the intents of the committed entry block their slots, and all use of their ordinary keys.
 func (t *term) updateBlocked() {
-	t.blocked, t.unresolved = t.stuck, t.stuck
+	t.blocked, t.unresolved, t.madeSerial = t.stuck, t.stuck, object.SlotSet{}
 	if len(t.state.intents)+len(t.txns) == 0 {
 		return
 	}
@@ -244,6 +244,9 @@ func (t *term) updateBlocked() {
 				continue
 			}
 			t.unresolved.Add(change.Slot)
+			if t.view.matches(change.Key) {
+				t.madeSerial.Add(change.Slot)
+			}
 			if !isReadIntent(change) {
 				open[i.txn] = append(open[i.txn], change.Key)
 			}

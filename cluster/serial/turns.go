@@ -27,6 +27,12 @@ func (t *term) exclusive(q *request) bool {
 	return true
 }
 
+// misdirected reports whether a command was sent as an ordered one before a pattern made one of its keys serial. It
+// must not run here, because the serial commands on that key do not pass the gate.
+func (t *term) misdirected(c *coordinator.Command) bool {
+	return t.s.ordinary && len(t.view.patterns) > 0 && t.view.matchesAny(c)
+}
+
 // nodeOf returns what stands in for the store in the dots of a key, given that of the leader. An ordinary key becomes
 // serial, and exempt from eviction, only by a write under QUORUM SERIAL.
 func (s *Service) nodeOf(key object.Key, leader causal.Node, quorumSerial bool) causal.Node {
@@ -84,9 +90,10 @@ func (t *term) enterQueue(p *pending) {
 
 func (s *Service) leaveGate(slots []object.Slot) { s.Gate.Leave(s.side(), slots) }
 
-// awaitsOther reports whether the other register has a change for a request's ordinary keys that the local store may
-// miss. That can last longer than anything holds the gate.
+// awaitsOther reports whether the other register has a change for a request's keys that the local store may miss. That
+// can last longer than anything holds the gate.
 func (t *term) awaitsOther(p *pending) bool {
-	return p.entered && t.partner != nil && hasAny(&t.partner.unresolved, p.slots) &&
+	other := t.partner
+	return other != nil && ((p.entered && hasAny(&other.unresolved, p.slots)) || hasAny(&other.madeSerial, p.slots)) &&
 		!mutant.Breaks("ignores-other-intents")
 }

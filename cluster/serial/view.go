@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/causal"
@@ -73,6 +74,15 @@ func (v *view) equal(o *view) bool { return o != nil && v.id == o.id && maps.Equ
 func (v *view) matches(key object.Key) bool {
 	for _, pattern := range v.patterns {
 		if glob.Match(pattern, key.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (v *view) matchesAny(c *coordinator.Command) bool {
+	for key := range c.Keys {
+		if v.matches(key) {
 			return true
 		}
 	}

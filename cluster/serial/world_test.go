@@ -176,7 +176,10 @@ func (w *world) processOf(index int) (p *process) {
 // addView adds a view with the current stores, which no node knows yet. mu must be held, if there are goroutines.
 func (w *world) addView(table *ring.Table) {
 	v, patterns := viewOf{table: table}, membership.PatternsOf([]string{"p*"})
-	if w.level == mixed {
+	switch w.level {
+	case onlyOrdered:
+		patterns = membership.PatternsOf(nil)
+	case mixed:
 		patterns = membership.PatternsOf([]string{keyA.Name, lease.Name})
 	}
 	for _, n := range w.nodes {
