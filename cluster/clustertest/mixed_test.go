@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // An ordinary key has one order, whether a command on it is serial or not. The reply of each line ends with a number.
@@ -97,4 +98,34 @@ func TestNewPatternKeepsTheOrder(t *testing.T) {
 			})
 		})
 	}
+}
+
+// All expired fields of a serial hash may exceed the limit of a write, so the sweeper must remove them in parts.
+func TestSweeperRemovesFieldsOfSerialKeyInParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.SerialKeys = 3, []string{"h"}
+		c := newClients(t, config)
+		defer c.Close()
+		const fields = 5000
+		args := []string{"HSETEX", "h", "EX", "1", "FIELDS", strconv.Itoa(fields)}
+		for i := range fields {
+			args = append(args, strconv.Itoa(i), "v")
+		}
+		c.do(0, []string{"HSET", "h", "stays", "1"})
+		c.do(0, args)
+		store, sizes := c.Nodes[c.preferred("h")[0]].Store, map[int]bool{}
+		c.Await("the fields are removed", func() bool {
+			o, err := store.Peek(object.Key{Name: "h"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			sizes[o.Size()] = true
+			return o.Size() < fields
+		})
+		if len(sizes) < 3 {
+			t.Errorf("one write has removed all fields: the sizes were %v", sizes)
+		}
+		c.wantWords(t, 0, "HLEN h", "(integer) 1")
+	})
 }

@@ -170,6 +170,9 @@ func (c *Command) Size() (bytes int) {
 	return bytes
 }
 
+// ExpireName is the name of the command that removes an expired key, or some of its expired fields.
+const ExpireName = "kindred.expire"
+
 // Runner runs commands at their coordinator. It looks the command up by Args[0], reads and edits through access, and
 // appends the reply to c.Reply. It must decide by access and c alone, so that every node gives the same answer.
 type Runner interface {

@@ -139,5 +139,5 @@ func (w *Sweeper) removeExpired(keys []object.Key) {
 
 // ExpireCommand returns the command that removes a key if it has expired, and otherwise some of its expired fields.
 func ExpireCommand(key object.Key) *coordinator.Command {
-	return KeyCommand("kindred.expire", key, coordinator.Read|coordinator.Write|coordinator.Idempotent)
+	return KeyCommand(coordinator.ExpireName, key, coordinator.Read|coordinator.Write|coordinator.Idempotent)
 }

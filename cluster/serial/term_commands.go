@@ -231,7 +231,8 @@ func (r *commandRun) Run(access *engine.Access) {
 		if c.Err != nil {
 			continue
 		}
-		if c.Mode&coordinator.Replay == 0 {
+		// The sweeper's command removes a bounded part, which fits in an entry even if all expired fields do not.
+		if c.Mode&coordinator.Replay == 0 && string(c.Args[0]) != coordinator.ExpireName {
 			for key := range c.Keys {
 				r.events = s.removeExpired(r.events, access, key)
 			}
