@@ -181,7 +181,9 @@ type restorer struct {
 	result   restoreResult
 	complete map[int]bool // completed units after checkpoint.Done
 	saved    time.Time
-	reporter *reporter
+	// incomplete names the rejected keys. Their units are not complete, so a resumed restore tries them again.
+	incomplete error
+	reporter   *reporter
 }
 
 // prepare checks that the cluster may be written to, and whether this run resumes an earlier one.
@@ -244,6 +246,9 @@ func (r *restorer) run() error {
 					cancel(err)
 					return
 				}
+				if w.rejected != nil {
+					continue
+				}
 				if err := r.done(unit); err != nil {
 					cancel(err)
 					return
@@ -259,7 +264,7 @@ func (r *restorer) run() error {
 	}
 	close(units)
 	all.Wait()
-	if err := context.Cause(ctx); err != nil {
+	if err := errors.Join(context.Cause(ctx), r.incomplete); err != nil {
 		return errors.Join(err, r.saveCheckpoint(true))
 	}
 	if !r.resumable {

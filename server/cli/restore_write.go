@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -35,7 +36,9 @@ type restoreWriter struct {
 	// For an object that continues in Rest records: the bytes remaining in the object, and in the current argument.
 	left, argument int
 	passing        bool       // whether that object is being restored
+	long           object.Key // its key
 	skipped        object.Key // the key whose remaining parts are skipped
+	rejected       error      // names the keys of the unit that the cluster will never accept
 	written, kept  int64
 }
 
@@ -49,7 +52,7 @@ func (w *restoreWriter) close() {
 // unit writes a unit. Writes are idempotent, so a failed attempt is retried from the beginning.
 func (w *restoreWriter) unit(unit int) error {
 	for begun, try := time.Now(), 0; ; try++ {
-		w.batch, w.left, w.written, w.kept, w.skipped = w.batch[:0], 0, 0, 0, object.Key{}
+		w.batch, w.left, w.written, w.kept, w.skipped, w.rejected = w.batch[:0], 0, 0, 0, object.Key{}, nil
 		err := w.connectAny()
 		if err == nil {
 			err = w.writeUnit(unit)
@@ -62,6 +65,7 @@ func (w *restoreWriter) unit(unit int) error {
 			}
 			w.result.Written += w.written
 			w.result.Kept += w.kept
+			w.incomplete = errors.Join(w.incomplete, w.rejected)
 			return nil
 		}
 		w.close()
@@ -102,9 +106,15 @@ func (w *restoreWriter) writeUnit(unit int) error {
 }
 
 // refusal is a retryable error for keys that nodes rejected.
-type refusal string
+type refusal struct {
+	address string
+	keys    int64
+	why     string // the first one's error reply
+}
 
-func (r refusal) Error() string { return string(r) }
+func (r refusal) Error() string {
+	return fmt.Sprintf("%s: %d keys were refused: %s", r.address, r.keys, r.why)
+}
 
 // retryable reports whether an error may be transient: a lost node or a missing quorum.
 func retryable(err error) bool {
@@ -139,7 +149,7 @@ func (w *restoreWriter) record(r backup.Record) error {
 	if !w.passing {
 		return nil
 	}
-	r.Key.DB = uint8(db)
+	w.long, r.Key.DB = r.Key, uint8(db)
 	if r.Size > len(r.Object) {
 		if err := w.flush(); err != nil {
 			return err
@@ -209,7 +219,7 @@ func (w *restoreWriter) take(reply any, err error) error {
 	w.written += written
 	w.kept += kept
 	if refused > 0 {
-		return refusal(fmt.Sprintf("%s: %d keys were refused: %s", w.node.address, refused, why))
+		return refusal{w.node.address, refused, why}
 	}
 	return nil
 }
@@ -244,7 +254,13 @@ func (w *restoreWriter) rest(piece []byte) error {
 	if err := w.send([]byte("\r\n")); err != nil {
 		return err
 	}
-	return w.take(redis.ReceiveWithTimeout(w.node.conn, restoreTimeout))
+	err := w.take(redis.ReceiveWithTimeout(w.node.conn, restoreTimeout))
+	if r, refused := errors.AsType[refusal](err); refused && strings.HasPrefix(r.why, "ERR ") {
+		w.skipped = w.long
+		w.rejected = errors.Join(w.rejected, fmt.Errorf("%.100q was not restored: %s", w.long.Name, plain(r.why)))
+		return nil
+	}
+	return err
 }
 
 // pass sends bytes of the object, in as many arguments as it takes.

@@ -125,3 +125,26 @@ func TestExpensiveSerialCommands(t *testing.T) {
 		}
 	}
 }
+
+// A serial string can grow beyond what one write may change. It must not keep the other keys from being restored.
+func TestRestoreOfLongSerialString(t *testing.T) {
+	t.Parallel()
+	from, dir := serve(t, t.TempDir()), t.TempDir()
+	c := from.client()
+	const keys, length = 100, 33 << 20
+	c.want("OK", "SET", "log", strings.Repeat("x", length))
+	for i := range keys {
+		c.want("OK", "SET", strconv.Itoa(i), "v")
+	}
+	from.cli(0, "backup", dir)
+	from.stop()
+
+	nodes := threeZones(t)
+	c = nodes[0].client()
+	c.want("OK", "CONFIG", "SET", "serial-keys", "log")
+	wantText(t, nodes[0].cli(1, "restore", dir).err, `"log" was not restored: ERR a serial write may`, "resume")
+	c.want(strconv.Itoa(keys), "DBSIZE")
+	c.want("OK", "CONFIG", "SET", "serial-keys", "")
+	nodes[0].cli(0, "restore", dir)
+	c.want(strconv.Itoa(length), "STRLEN", "log")
+}
