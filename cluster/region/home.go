@@ -16,7 +16,7 @@ var (
 	ErrLoading  = errors.New("this region is loading the data of the others")
 	ErrReadOnly = errors.New("this region is being removed, or has been, and takes no writes of shared keys")
 	ErrMixed    = errors.New("keys with a home cannot be used together with those of another home, or with local keys")
-	ErrSerial   = errors.New("serial keys must be local or have a home: see REGION PLACE")
+	ErrSerial   = errors.New("serial keys must be local or have a home, as must keys used with them: see REGION PLACE")
 	ErrUnshared = errors.New("QUORUM REGIONS applies only to shared keys")
 	ErrFlush    = errors.New("a flush deletes the shared keys of all regions, and needs region-flush yes")
 	ErrChannel  = errors.New("the channel has its home in another region, and this script or transaction runs here")
