@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -26,6 +27,12 @@ func (n *Node) Execute(batch []*Command, done func()) bool {
 }
 
 func (n *Node) executeHere(batch []*Command, done func()) bool {
+	if n.peers.IsRemoved(n.peers.Self) {
+		for _, c := range batch {
+			c.Err = peers.ErrRemoved
+		}
+		return true
+	}
 	for _, c := range batch {
 		if n.isSerial(c) {
 			return n.executeMixed(batch, done)

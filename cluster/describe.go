@@ -151,7 +151,7 @@ func (n *Node) ID() string { return string(n.peers.Self) }
 // has a hung disk, or reaches too few nodes for a quorum even with fallbacks.
 func (n *Node) Serving() error {
 	if n.peers.IsRemoved(n.peers.Self) {
-		return errors.New("this node is no member any more: it has left the cluster, or was removed from it")
+		return peers.ErrRemoved
 	}
 	if n.peers.NeedsBootstrap() && !n.peers.Joining() {
 		return peers.ErrBootstrapping

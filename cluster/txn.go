@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -24,6 +25,10 @@ func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
 }
 
 func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
+	if n.peers.IsRemoved(n.peers.Self) {
+		s.Err = peers.ErrRemoved
+		return true
+	}
 	if n.HasSerialKey(s.Quorum, s.Keys) {
 		n.runSerialTxn(ctx, s, done)
 		return false

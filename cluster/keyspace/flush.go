@@ -22,7 +22,7 @@ const flushTimeout = 10 * time.Minute
 // unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
 // with ordinary deletes. A write that none of them has seen, such as one across a partition, survives.
 func (k *Keyspace) Flush(ctx context.Context, db int) error {
-	if len(k.peers.Ring().Nodes()) == 1 && !k.coordinator.Journal.On() {
+	if len(k.peers.Ring().Nodes()) == 1 && k.peers.IsMember() && !k.coordinator.Journal.On() {
 		if db < 0 {
 			return k.store.Clear()
 		}

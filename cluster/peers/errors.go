@@ -6,20 +6,27 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 )
 
-// noClusterError is the ErrClusterDown of a node that knows of no member, with the reason.
-type noClusterError struct{ why string }
+// noClusterError is the ErrClusterDown of a node that is in no cluster, with the reason.
+type noClusterError string
 
-func (u noClusterError) Error() string { return "this node has not found its cluster yet: " + u.why }
+func (e noClusterError) Error() string { return string(e) }
 
 // Unwrap returns ErrClusterDown: the command had no effect.
 func (noClusterError) Unwrap() error { return coordinator.ErrClusterDown }
 
+// ErrRemoved is the ErrClusterDown of a node that was a member.
+var ErrRemoved error = noClusterError(
+	"this node is no member any more: it has left the cluster, or was removed from it")
+
 // Down returns the error for commands that no node can coordinate.
 func (p *Peers) Down() error {
-	if !p.started.Load() || p.HasMember() {
-		return coordinator.ErrClusterDown
+	switch started := p.started.Load(); {
+	case started && p.IsRemoved(p.Self):
+		return ErrRemoved
+	case started && !p.HasMember():
+		return noClusterError("this node has not found its cluster yet: " + p.joinStatus())
 	}
-	return noClusterError{p.joinStatus()}
+	return coordinator.ErrClusterDown
 }
 
 // joinStatus describes, for operators, why the cluster has not been found yet.

@@ -102,6 +102,27 @@ func TestInMemoryNodeJoinsAgainAfterLeaving(t *testing.T) {
 	awaitMembers(t, a, b)
 }
 
+// A node that has left knows of one member, and one that has not found its cluster knows only itself. Neither is
+// standalone.
+func TestNodeOutsideTheClusterRefusesCommands(t *testing.T) {
+	t.Parallel()
+	a := serve(t, "")
+	b := serve(t, "", joining(a)...)
+	awaitMembers(t, a, b)
+	a.cli(0, "leave", b.id(), "-w")
+	await(t, "it has left", func() bool { return b.logged("this node has left the cluster") })
+	c := b.client()
+	for _, command := range []string{"FLUSHALL", "FLUSHDB", "GET a", "MSET a 1 b 2", "QUORUM SERIAL -- INCR a"} {
+		wantText(t, c.do(strings.Fields(command)...), "CLUSTERDOWN this node is no member any more")
+	}
+
+	a.stop()
+	b.stop()
+	b = launchProgram(t, binary, b.port, "", joining(a)...)
+	await(t, "it listens", func() bool { return !refusesConnections(b.address(0)) })
+	wantText(t, b.client().do("FLUSHALL"), "CLUSTERDOWN this node has not found its cluster yet")
+}
+
 // The smallest node bounds the cache in all slots, and not only in those that it coordinates.
 func TestOneFullNodeEvictsFromAllSlots(t *testing.T) {
 	t.Parallel()
