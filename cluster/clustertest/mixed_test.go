@@ -129,3 +129,24 @@ func TestSweeperRemovesFieldsOfSerialKeyInParts(t *testing.T) {
 		c.wantWords(t, 0, "HLEN h", "(integer) 1")
 	})
 }
+
+// One command removes 4,096 fields. Waiting for the next pass after each would let a busy hash grow without bound.
+func TestSweeperKeepsRemovingFields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		const fields = 13_000
+		args := []string{"HSETEX", "h", "EX", "1", "FIELDS", strconv.Itoa(fields)}
+		for i := range fields {
+			args = append(args, strconv.Itoa(i), "v")
+		}
+		c.do(0, []string{"HSET", "h", "stays", "1"})
+		c.do(0, args)
+		time.Sleep(3 * time.Second) // of fake time: the deadline, the grace period and two passes
+		if o, err := c.Nodes[0].Store.Peek(object.Key{Name: "h"}); err != nil || o.Count(object.Hash) != 1 {
+			t.Errorf("the store has %d fields, %v", o.Count(object.Hash), err)
+		}
+	})
+}

@@ -45,11 +45,12 @@ type Sweeper struct {
 	now      func() time.Time
 	logger   *slog.Logger
 
-	held      atomic.Pointer[func() bool] // see HoldWhile
-	postponed int                         // keys of the current pass that are beyond their ExpiryLimit
-	exhausted atomic.Bool                 // the store is full, and samples have found no evictable key
-	sampling  chan *sample                // holds the sample of evictSome while it is not in use
-	byWriters writerEviction
+	held       atomic.Pointer[func() bool] // see HoldWhile
+	postponed  int                         // keys of the current pass that are beyond their ExpiryLimit
+	unfinished bool                        // the current pass has left expired fields of a hash
+	exhausted  atomic.Bool                 // the store is full, and samples have found no evictable key
+	sampling   chan *sample                // holds the sample of evictSome while it is not in use
+	byWriters  writerEviction
 }
 
 // NewSweeper returns a Sweeper. The caller runs its Expire and Evict loops.

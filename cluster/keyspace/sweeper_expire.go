@@ -21,6 +21,8 @@ const (
 	expireGrace = time.Second
 	// expireNotifyDelay replaces both when expiry events are enabled.
 	expireNotifyDelay = 100 * time.Millisecond
+	// unfinishedPause replaces the interval while a hash has more expired fields than one command removes.
+	unfinishedPause = 10 * time.Millisecond
 	// postponedPause delays the next pass for each key that waits for another region, so that a long cut costs little.
 	postponedPause = 20 * time.Microsecond
 	// expireBatch is how many keys are usually removed at once, which a client may have to wait for. See expirePace.
@@ -36,7 +38,7 @@ var expireDutyCycle = throttle.DutyCycle{RestRatio: 1, Uncontended: 4 * time.Mil
 // next pass.
 func (w *Sweeper) Expire() {
 	for w.peers.Sleep(w.expirePause() + time.Duration(w.postponed)*postponedPause) {
-		w.postponed = 0
+		w.postponed, w.unfinished = 0, false
 		if err := w.expirePass(); err != nil {
 			w.logger.Warn("looking for expired keys", "error", err)
 		}
@@ -53,7 +55,12 @@ func (w *Sweeper) KeepsExpired() bool {
 }
 
 // expirePause returns the delay before the next pass, and expireGrace how long ago a key must have expired.
-func (w *Sweeper) expirePause() time.Duration { return w.expireWithin(expireInterval) }
+func (w *Sweeper) expirePause() time.Duration {
+	if w.unfinished {
+		return unfinishedPause
+	}
+	return w.expireWithin(expireInterval)
+}
 
 func (w *Sweeper) expireGrace() time.Duration { return w.expireWithin(expireGrace) }
 
@@ -134,6 +141,7 @@ func (w *Sweeper) removeExpired(keys []object.Key) {
 		if c.Err == nil && string(c.Reply) == ":1\r\n" {
 			w.Expired.Add(1)
 		}
+		w.unfinished = w.unfinished || (c.Err == nil && string(c.Reply) == ":2\r\n")
 	}
 }
 

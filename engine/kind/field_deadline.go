@@ -3,7 +3,6 @@ package kind
 import (
 	"encoding/binary"
 	"iter"
-	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -79,24 +78,6 @@ func mayHaveDeadlines(o *object.Object) bool {
 	default:
 		return true // counting would look at every change
 	}
-}
-
-// WithoutExpiredFields returns a view of o without the fields that have expired by now, in Unix milliseconds.
-func WithoutExpiredFields(o *object.Object, now int64) *object.Object {
-	if !mayHaveDeadlines(o) {
-		return o
-	}
-	var gone []object.CellName
-	for at, field := range due(o) {
-		if at > now {
-			break
-		}
-		if deadline := FieldDeadline(o, []byte(field)); deadline != object.NoDeadline && deadline <= now {
-			gone = append(gone, elementName(object.Hash, []byte(field)))
-		}
-	}
-	slices.Sort(gone)
-	return o.Without(slices.Compact(gone))
 }
 
 // FieldDeadline returns a field's deadline in Unix milliseconds, or object.NoDeadline if it has none or does not exist.

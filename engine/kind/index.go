@@ -38,12 +38,12 @@ func IndexNameIn(room []byte, score float64, member []byte) object.CellName {
 	return object.CellName(text(appendScoreSortKey(append(room, scoreIndex...), score, text(member))))
 }
 
-// cellAt returns the i-th cell of a type in name order. It returns nil for a tree with pending changes.
+// cellAt returns the i-th cell of a type in name order. It returns nil for a tree with pending changes or hidden cells.
 func cellAt(o *object.Object, kind object.Kind, i int64) *object.Cell {
 	if o.Outline == nil {
 		return &o.Prefixed(kindNames[kind : kind+1])[i]
 	}
-	if len(o.Outline.Changed) > 0 {
+	if len(o.Outline.Changed) > 0 || o.Outline.Hidden != nil {
 		return nil
 	}
 	for _, c := range o.Outline.Counts {

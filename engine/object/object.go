@@ -61,10 +61,13 @@ func (o *Object) OrNone() *Object {
 
 // Cell returns the cell of that name, or nil if it has no live version.
 func (o *Object) Cell(name CellName) *Cell {
-	if o.Outline != nil && name.InTree() {
-		return o.Outline.cell(name)
+	if o.Outline == nil || !name.InTree() {
+		return o.InlineCell(name)
 	}
-	return o.InlineCell(name)
+	if c := o.Outline.cell(name); c != nil && !o.Outline.Hidden.hides(c) {
+		return c
+	}
+	return nil
 }
 
 // InlineCell is Cell without the tree.

@@ -56,6 +56,8 @@ type Outline struct {
 	Page Page
 	// Changed are the cells that differ from Tree, in name order. One without versions is deleted.
 	Changed []Cell
+	// Hidden is nil except in a view from Object.Hiding. Counts and the ranks of Tree include those cells.
+	Hidden *Hidden
 	// Arena holds the cells that are looked up.
 	Arena *Arena
 }
@@ -285,6 +287,7 @@ func (k *Outline) Known(kind Kind) *KindCount {
 
 // Each visits the tree's cells starting at a name, with Changed applied.
 func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
+	visit = k.Hidden.skip(visit)
 	next, _ := findCell(k.Changed, from)
 	if next == len(k.Changed) {
 		k.Tree.Each(from, visit)
@@ -310,6 +313,7 @@ func (k *Outline) Each(from CellName, visit func(*Cell) bool) {
 
 // Back visits the tree's cells below a name in descending order, with Changed applied.
 func (k *Outline) Back(before CellName, visit func(*Cell) bool) {
+	visit = k.Hidden.skip(visit)
 	next, _ := findCell(k.Changed, before)
 	stopped := false
 	changesAbove := func(name CellName) {
@@ -377,6 +381,9 @@ func (o *Object) Back(before CellName) iter.Seq[*Cell] {
 func (o *Object) Count(kind Kind) int64 {
 	if o.Outline != nil && kind > String {
 		elements, _ := o.Outline.sizes(kind)
+		if h := o.Outline.Hidden; h != nil && h.Kind == kind {
+			elements -= h.Count()
+		}
 		return elements
 	}
 	from, _ := o.find(CellName([]byte{byte(kind)}))

@@ -98,8 +98,8 @@ func importKey(c *command.Call) {
 }
 
 // kindred.expire key [until]: removes the key if it has expired, now or by an earlier Unix millisecond, and otherwise
-// its expired fields. It replies 1 if the key is deleted as a result, else 0. It reads R replicas first, because
-// another node may have a later deadline.
+// its expired fields. It replies 1 if the key is deleted as a result, 2 if it has more expired fields, and otherwise
+// 0. It reads R replicas first, because another node may have a later deadline.
 func removeExpired(c *command.Call) {
 	key := c.Key(1)
 	raw, until := c.Access.Raw(key), c.Access.Now()
@@ -116,7 +116,12 @@ func removeExpired(c *command.Call) {
 		c.Reply.Int(0)
 		return
 	}
-	replyFlag(c, c.Access.Raw(key).Tombstone())
+	raw = c.Access.Raw(key)
+	if next := kind.NextFieldDeadline(raw); next != object.NoDeadline && next <= until && !raw.Tombstone() {
+		c.Reply.Int(2)
+		return
+	}
+	replyFlag(c, raw.Tombstone())
 }
 
 // maxExpiredFields bounds the fields of a key that are removed at once, because they form one message to each replica.

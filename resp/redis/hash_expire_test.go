@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -151,4 +152,50 @@ func TestFieldDeadlineErrors(t *testing.T) {
 		"httl h fields 1", "ERR wrong number of arguments for 'httl' command",
 		"hexpire h 1 fields 1", "ERR wrong number of arguments for 'hexpire' command",
 	)
+}
+
+// withExpiredFields fills the hash h with the fields 0 to 3n-1. Two thirds of them then expire, and are not removed.
+func withExpiredFields(t *testing.T, inline, n int) (*node, *frontend.Session) {
+	node, s, pass := clocked(t, inline)
+	for i := range 3 * n {
+		node.run(s, fmt.Sprintf("hsetex h ex %d fields 1 %d %d", []int{100, 1, 2}[i%3], i, i))
+	}
+	pass(2 * time.Second)
+	return node, s
+}
+
+// A tree checks the fields that a command reads, whereas a record has them all taken out.
+func TestManyExpiredFieldsAreHiddenInEachLayout(t *testing.T) {
+	for _, line := range []string{
+		"hget h 3", "hget h 4", "hmget h 0 1 2 x", "hexists h 5", "hstrlen h 10", "hlen h", "hgetall h", "hkeys h",
+		"hscan h 0", "hrandfield h 100", "httl h fields 2 3 4", "hpersist h fields 2 3 4", "hdel h 3 4", "type h",
+		"hset h 4 x 6 y", "hsetnx h 4 x", "hincrby h 4 1", "hgetdel h fields 2 3 4", "hexpire h 9 fields 2 3 4",
+		"copy h to", "rename h to", "multi;hset h 4 x;hdel h 0 3 6 9 12 15 18 21 24;hget h 7;hlen h;exec",
+	} {
+		var replies []string
+		for _, inline := range []int{1 << 20, 0} {
+			n, s := withExpiredFields(t, inline, 20)
+			replies = append(replies, n.run(s, append(strings.Split(line, ";"), "hgetall h", "hgetall to")...))
+		}
+		if replies[0] != replies[1] {
+			t.Errorf("%s: a record replies %q, and a tree %q", line, replies[0], replies[1])
+		}
+	}
+	n, s := withExpiredFields(t, 0, 600)
+	for range 100 {
+		if field, _ := strconv.Atoi(n.reply(t, s, batchOf("hrandfield h")).(string)); field%3 != 0 {
+			t.Fatalf("HRANDFIELD has drawn %d", field)
+		}
+	}
+}
+
+func TestCommandsOnOneFieldDoNotVisitTheExpiredOnes(t *testing.T) {
+	const live = 2500
+	n, s := withExpiredFields(t, 0, live)
+	for _, line := range []string{"hget h 3", "hset h 6 x", "hsetex h ex 9 fields 1 new x", "exists h"} {
+		if allocations := testing.AllocsPerRun(5, func() { n.run(s, line) }); allocations > live/10 {
+			t.Errorf("%s allocates %v times", line, allocations)
+		}
+	}
+	n.expect(t, s, "kindred.expire h", "2", "kindred.expire h", "0", "hlen h", "2501")
 }
