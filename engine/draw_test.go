@@ -149,3 +149,21 @@ func TestPopAllInOneBatch(t *testing.T) {
 		t.Errorf("%d of %d were popped", len(popped), size)
 	}
 }
+
+func TestDrawOfAFewDoesNotCopyAll(t *testing.T) {
+	const size = 400
+	s, key := openSet(t, size)
+	defer closeStore(t, s)
+	do(t, s, key, func(access *Access) {
+		o, drawn := access.Object(key), map[string]bool{}
+		allocations := testing.AllocsPerRun(1, func() {
+			clear(drawn)
+			for el := range kind.Draw(o, object.Set, 5, false) {
+				drawn[el.Name] = true
+			}
+		})
+		if len(drawn) != 5 || allocations > size/4 {
+			t.Errorf("%d members took %v allocations", len(drawn), allocations)
+		}
+	})
+}

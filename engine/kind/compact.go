@@ -64,11 +64,14 @@ func readCompact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	if onlyIntegers && (kind != object.Set || n > MaxIntset) {
 		return nil, false
 	}
-	all = make([]Element, 0, n)
-	cells, versions := make([]object.Cell, 0, n), make([]causal.Version, 0, n)
+	var cells []object.Cell
+	var versions []causal.Version
 	for el := range Elements(o, kind, 0) {
 		if len(el.Name) > MaxListpackValue || onlyIntegers && !isInteger([]byte(el.Name)) {
 			return nil, false
+		}
+		if all == nil { // most large sets are ruled out by their first member
+			all, cells, versions = make([]Element, 0, n), make([]object.Cell, 0, n), make([]causal.Version, 0, n)
 		}
 		first := len(versions)
 		versions = append(versions, el.cell.Versions...)

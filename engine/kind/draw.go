@@ -3,13 +3,12 @@ package kind
 import (
 	"iter"
 	"math/rand/v2"
-	"strings"
 
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 const (
-	// wholeDraw is the collection size up to which Draw reads all elements.
+	// wholeDraw is the collection size up to which Draw reads all elements if it needs many, or knows no ranks.
 	wholeDraw = 512
 	// window is the number of neighbors that Draw chooses among in a large collection. Always taking the first element
 	// after a random hash would favor those that follow large gaps.
@@ -31,7 +30,7 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 		}
 	}
 	switch {
-	case total <= wholeDraw || !again && n > total/4:
+	case n > total/4 && (!again || total <= wholeDraw), total <= wholeDraw && cellAt(o, kind, 0) == nil:
 		return drawFromAll(o, kind, n, again)
 	default:
 		return drawFromWindows(o, kind, n, again)
@@ -47,12 +46,8 @@ func drawOne(o *object.Object, kind object.Kind) (el Element, ok bool) {
 }
 
 func (el Element) clone() Element {
-	c := &object.Cell{Name: object.CellName(strings.Clone(string(el.cell.Name)))}
-	for _, v := range el.cell.Versions {
-		v.Payload = append([]byte(nil), v.Payload...)
-		c.Versions = append(c.Versions, v)
-	}
-	return Element{el.Hash, string(c.Name[elementAt:]), c}
+	c := el.cell.Clone()
+	return Element{el.Hash, string(c.Name[elementAt:]), &c}
 }
 
 func drawFromAll(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
