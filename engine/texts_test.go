@@ -287,3 +287,23 @@ func TestReadersSeeWholeChanges(t *testing.T) {
 	close(stop)
 	<-stopped
 }
+
+// A string moves to blocks when its deadline is first extended, so that later extensions do not copy it.
+func TestExtendedDeadlineLeavesALongValueInPlace(t *testing.T) {
+	o := testOptions(t, disktest.New())
+	o.LongBytes = DefaultOptions().LongBytes
+	s, key, value := open(t, o), object.Key{Name: "session"}, bytes.Repeat([]byte("0123456789"), 10_000)
+	defer closeStore(t, s)
+	do(t, s, key, func(access *Access) { kind.Set(access.Edit(key), value, false) })
+	for i, inBlocks := range []bool{false, true, true} {
+		deadline := int64(1<<50 + i)
+		do(t, s, key, func(access *Access) { access.Edit(key).SetDeadline(deadline) })
+		stored, err := s.Peek(key)
+		if err != nil || stored.HasTree() != inBlocks || stored.Deadline() != deadline {
+			t.Fatalf("deadline %d: in blocks %v, %v", i, stored.HasTree(), err)
+		}
+		if whole, err := s.Get(key); err != nil || !bytes.Equal(kind.Value(whole), value) {
+			t.Fatalf("deadline %d: the value has changed, %v", i, err)
+		}
+	}
+}

@@ -47,7 +47,7 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 	slot := storage.SlotOf(old.Key.Group)
 	var h Header
 	flat := o
-	if o.Outline.External() || w.needsTree(o) {
+	if o.Outline.External() || w.needsTree(o) || extendsLongString(old.Object, o) {
 		flat, h.Tree = w.writeTree(slot, old, o)
 	} else if o.Outline == nil && len(o.Cells) > maxPlainCells {
 		flat = w.withPage(o)
@@ -166,16 +166,26 @@ func (w *Writer) isLargeCollection(o *object.Object) bool {
 }
 
 // All writers wait while a batch is logged, whereas a new tree is written ahead in small commits. So once a batch has
-// fullBatch bytes, strings above longInFullBatch go to trees too.
-const fullBatch, longInFullBatch = 4 << 20, 32 << 10
+// fullBatch bytes, strings above mediumBytes go to trees too.
+const fullBatch, mediumBytes = 4 << 20, 32 << 10
 
 func (w *Writer) isLongString(o *object.Object) bool {
 	limit := w.layout.LongBytes
 	if w.batch.Len() > fullBatch {
-		limit = min(limit, longInFullBatch)
+		limit = min(limit, mediumBytes)
 	}
 	c := o.Cell(object.ValueCell)
 	return c != nil && len(c.Versions) == 1 && (c.Versions[0].Text != nil || c.Versions[0].Len() > limit)
+}
+
+// extendsLongString reports whether a write keeps the value of an expiring string above mediumBytes. Sessions extend
+// their deadline with every use, and in a record each would copy and log the whole value.
+func extendsLongString(before, after *object.Object) bool {
+	c := after.Cell(object.ValueCell)
+	if c == nil || len(c.Versions) != 1 || c.Versions[0].Len() <= mediumBytes || before == nil {
+		return false
+	}
+	return before.Deadline() != object.NoDeadline && before.Context.Covers(c.Versions[0].Dot)
 }
 
 // writeTree writes the part of an object that belongs in a tree, and returns the rest.
