@@ -161,7 +161,7 @@ func TestNoWritePassesARaisedFence(t *testing.T) {
 							t.Errorf("%s: the script returns %q", quorum, got)
 						}
 					})
-					time.Sleep(after)
+					time.Sleep(after) // of fake time, to raise the fence in every phase of the script
 					c.do(2, strings.Fields(strings.ReplaceAll(raise, "#", fence)))
 					seen := c.do(2, []string{"GET", data})[0]
 					running.Wait()

@@ -90,7 +90,7 @@ func TestPauseHoldsQueuedWrites(t *testing.T) {
 			admin.handler.Clients.Pause(frontend.PauseWrites, time.Minute)
 			admin.handler.DrainWrites()
 			before := admin.do(t, "GET", "n")[0]
-			time.Sleep(30 * time.Second)
+			time.Sleep(30 * time.Second) // of fake time, in which no queued write may run
 			if during := admin.do(t, "GET", "n")[0]; during != before || during == "100" {
 				t.Errorf("%s: the counter is %s as the pause begins, and later %s", work, before, during)
 			}

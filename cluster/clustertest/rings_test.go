@@ -87,7 +87,7 @@ func TestStaleWriterCatchesUp(t *testing.T) {
 		c.Add()
 		joined := c.Nodes[len(c.Nodes)-1]
 		written := 0
-		for start := time.Now(); joined.Joining(); time.Sleep(5 * time.Millisecond) {
+		for start := time.Now(); joined.Joining(); time.Sleep(5 * time.Millisecond) { // of fake time, between writes
 			if time.Since(start) > awaitLimit {
 				t.Fatal("the change does not come about")
 			}

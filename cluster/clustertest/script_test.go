@@ -223,7 +223,7 @@ func (s *script) event(words []string) {
 	case "forget":
 		s.c.forget(s.node(words[1]), words[2])
 	case "wait":
-		time.Sleep(s.duration(words[1]))
+		time.Sleep(s.duration(words[1])) // of fake time, as the script says
 	case "connected":
 		s.c.AwaitConnected()
 	case "holds":

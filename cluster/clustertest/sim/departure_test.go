@@ -92,7 +92,7 @@ func (w *harness) begin(d *departure) {
 			w.kill(m, 0)
 			m.gone = true
 		})
-		time.Sleep(d.lasts)
+		time.Sleep(d.lasts) // of fake time, before the dead node is removed
 	}
 	for w.now() < w.plan.safety && !w.commit(d) {
 		time.Sleep(200 * time.Millisecond) // retry interval

@@ -95,7 +95,7 @@ var forgetsHalf = &fault{
 	text: nodeFor("node %d forgets half of its keys, again and again for %s"),
 	run: func(w *harness, e event) {
 		rng := rand.New(rand.NewPCG(e.seed, 0))
-		for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(100 * time.Millisecond) { // fake time
 			w.forget(w.members[e.nodes[0]], rng)
 		}
 	},
@@ -115,7 +115,7 @@ var stopsCleanly = &fault{
 	run: func(w *harness, e event) {
 		w.members[e.nodes[0]].hold(func(m *member) {
 			if w.stop(m) {
-				time.Sleep(e.lasts)
+				time.Sleep(e.lasts) // of fake time, while the fault lasts
 				w.start(m)
 			}
 		})
@@ -140,7 +140,7 @@ var allFaults = []*fault{
 		text: nodeFor("what node %d sends is held back, and it loses its disk %s later"),
 		run: func(w *harness, e event) {
 			go w.cut(e, memnet.Silent, true, false)
-			time.Sleep(e.lasts)
+			time.Sleep(e.lasts) // of fake time, while the fault lasts
 			w.down(event{nodes: e.nodes, lasts: 300 * time.Millisecond}, 0, func(m *member) { w.c.Wipe(m.index) })
 		},
 	},
@@ -193,7 +193,7 @@ var allFaults = []*fault{
 		run: func(w *harness, e event) {
 			from, to := w.host(e.nodes[0]), w.host(e.nodes[1])
 			w.c.Net.Cut(from, to, memnet.Silent)
-			time.Sleep(e.lasts)
+			time.Sleep(e.lasts) // of fake time, while the fault lasts
 			w.c.Net.Heal(from, to)
 		},
 	},
@@ -204,7 +204,7 @@ var allFaults = []*fault{
 	{
 		weight: 2, victims: someNodes, text: nodesFor("the links of nodes %v flap for %s"),
 		run: func(w *harness, e event) {
-			for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(70 * time.Millisecond) {
+			for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(70 * time.Millisecond) { // fake time
 				part := e
 				part.lasts = 50 * time.Millisecond
 				w.cut(part, memnet.Mode(e.seed%2), true, true)
@@ -251,7 +251,7 @@ func pauseRepair(w *harness, e event) {
 		}
 	}
 	pause(true)
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // of fake time, while the fault lasts
 	pause(false)
 }
 
@@ -264,7 +264,7 @@ func rollBack(w *harness, e event) {
 			image, copied = w.c.Image(m.index), true
 		}
 	})
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // of fake time, while the fault lasts
 	if copied {
 		w.putBack(e, image)
 	}
@@ -281,7 +281,7 @@ func rollBackClean(w *harness, e event) {
 			w.start(m)
 		}
 	})
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // of fake time, while the fault lasts
 	if copied {
 		w.putBack(e, image)
 	}
@@ -318,7 +318,7 @@ func (w *harness) cut(e event, mode memnet.Mode, out, in bool) {
 			w.c.Net.Cut(to, from, mode)
 		}
 	})
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // of fake time, while the fault lasts
 	w.links(e.nodes, w.c.Net.HealBoth)
 }
 
@@ -331,7 +331,7 @@ func bridge(w *harness, e event) {
 		}
 	}
 	w.c.Net.Partition(memnet.Silent, halves[0], halves[1])
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // of fake time, while the fault lasts
 	for _, a := range halves[0] {
 		for _, b := range halves[1] {
 			w.c.Net.HealBoth(a, b)
@@ -344,11 +344,11 @@ func swizzle(w *harness, e event) {
 	pause := e.lasts / time.Duration(2*len(e.nodes))
 	for _, i := range rng.Perm(len(e.nodes)) {
 		w.links(e.nodes[i:i+1], func(from, to string) { w.c.Net.CutBoth(from, to, memnet.Silent) })
-		time.Sleep(pause)
+		time.Sleep(pause) // of fake time, between the steps of the fault
 	}
 	for _, i := range rng.Perm(len(e.nodes)) {
 		w.links(e.nodes[i:i+1], w.c.Net.HealBoth)
-		time.Sleep(pause)
+		time.Sleep(pause) // of fake time, between the steps of the fault
 	}
 }
 
@@ -364,14 +364,14 @@ func slow(w *harness, e event) {
 		w.links(e.nodes, func(from, to string) { w.c.Net.SetDelay(from, to, d) })
 	}
 	set(e.delay)
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // of fake time, while the fault lasts
 	set(w.plan.delay)
 }
 
 // reorder lets messages on different links overtake each other.
 func reorder(w *harness, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
-	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(5 * time.Millisecond) { // fake time
 		w.links(e.nodes, func(from, to string) {
 			w.c.Net.SetDelay(from, to, upTo(rng, e.delay))
 			w.c.Net.SetDelay(to, from, upTo(rng, e.delay))
@@ -386,7 +386,7 @@ func reorder(w *harness, e event) {
 // lossy breaks connections, as heavy packet loss does.
 func lossy(w *harness, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
-	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) { // fake time
 		w.links(e.nodes, func(from, to string) {
 			if rng.IntN(20) == 0 {
 				w.c.Net.Cut(from, to, memnet.Reset)
