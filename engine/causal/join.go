@@ -41,7 +41,7 @@ func Join(a []Version, aContext Context, b []Version, bContext Context) []Versio
 		return a
 	}
 	if len(a) <= 1 && len(b) == 1 && !aContext.Covers(b[0].Dot) && (len(a) == 0 || bContext.Covers(a[0].Dot)) {
-		return b
+		return b // it is new, and supersedes what a has
 	}
 	out := make([]Version, 0, len(a)+len(b))
 	i, j := 0, 0

@@ -15,11 +15,11 @@ import (
 // All yields all elements of a collection: a small one in the order of Compact, a large one in hash order.
 func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
-		all, ok := Compact(o, kind)
-		if !ok {
+		if all, ok := Compact(o, kind); ok {
+			slices.Values(all)(yield)
+		} else {
 			Elements(o, kind, 0)(yield)
 		}
-		slices.Values(all)(yield)
 	}
 }
 

@@ -29,15 +29,14 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 			return func(yield func(Element) bool) { yield(el) }
 		}
 	}
-	switch {
-	case n > total/4 && (!again || total <= wholeDraw), total <= wholeDraw && cellAt(o, kind, 0) == nil:
+	many, small := n > total/4, total <= wholeDraw
+	if (many && (small || !again)) || (small && !hasRanks(o)) {
 		return drawFromAll(o, kind, n, again)
-	default:
-		return drawFromWindows(o, kind, n, again)
 	}
+	return drawFromWindows(o, kind, n, again)
 }
 
-// drawOne draws an element by its rank. It reports false if ranks are not known: see cellAt.
+// drawOne draws an element by its rank. It reports false unless the object hasRanks.
 func drawOne(o *object.Object, kind object.Kind) (el Element, ok bool) {
 	if c := cellAt(o, kind, rand.Int64N(o.Count(kind))); c != nil {
 		return elementOf(c)

@@ -38,12 +38,17 @@ func IndexNameIn(room []byte, score float64, member []byte) object.CellName {
 	return object.CellName(text(appendScoreSortKey(append(room, scoreIndex...), score, text(member))))
 }
 
-// cellAt returns the i-th cell of a type in name order. It returns nil for a tree with pending changes or hidden cells.
+// hasRanks reports whether cells can be found by rank, which excludes a tree with pending changes or hidden cells.
+func hasRanks(o *object.Object) bool {
+	return o.Outline == nil || (len(o.Outline.Changed) == 0 && o.Outline.Hidden == nil)
+}
+
+// cellAt returns the i-th cell of a type in name order, or nil unless the object hasRanks.
 func cellAt(o *object.Object, kind object.Kind, i int64) *object.Cell {
 	if o.Outline == nil {
 		return &o.Prefixed(kindNames[kind : kind+1])[i]
 	}
-	if len(o.Outline.Changed) > 0 || o.Outline.Hidden != nil {
+	if !hasRanks(o) {
 		return nil
 	}
 	for _, c := range o.Outline.Counts {

@@ -47,7 +47,7 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 	slot := storage.SlotOf(old.Key.Group)
 	var h Header
 	flat := o
-	if o.Outline.External() || w.needsTree(o) || extendsLongString(old.Object, o) {
+	if o.Outline.External() || w.needsTree(o) || keepsExpiringString(old.Object, o) {
 		flat, h.Tree = w.writeTree(slot, old, o)
 	} else if o.Outline == nil && len(o.Cells) > maxPlainCells {
 		flat = w.withPage(o)
@@ -178,9 +178,9 @@ func (w *Writer) isLongString(o *object.Object) bool {
 	return c != nil && len(c.Versions) == 1 && (c.Versions[0].Text != nil || c.Versions[0].Len() > limit)
 }
 
-// extendsLongString reports whether a write keeps the value of an expiring string above mediumBytes. Sessions extend
+// keepsExpiringString reports whether a write keeps the value of an expiring string above mediumBytes. Sessions extend
 // their deadline with every use, and in a record each would copy and log the whole value.
-func extendsLongString(before, after *object.Object) bool {
+func keepsExpiringString(before, after *object.Object) bool {
 	c := after.Cell(object.ValueCell)
 	if c == nil || len(c.Versions) != 1 || c.Versions[0].Len() <= mediumBytes || before == nil {
 		return false
