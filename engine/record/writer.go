@@ -95,6 +95,9 @@ func (w *Writer) PutDry(old *Stored, o *object.Object, keepAfter int64) {
 	w.index(old, Due(o), keepAfter)
 }
 
+// Prepare is storage.Batch.Prepare.
+func (w *Writer) Prepare() { w.batch.Prepare() }
+
 // ReadPages is storage.Batch.ReadPages.
 func (w *Writer) ReadPages() { w.batch.ReadPages() }
 
@@ -192,9 +195,8 @@ func keepsExpiringString(before, after *object.Object) bool {
 func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*object.Object, storage.TreeID) {
 	if o.Outline.External() {
 		cells := CellsOf(o)
-		w.batch.EditTree(slot, cells.id)
+		w.batch.EditVersion(slot, cells.id, cells.tree.Tree)
 		flat := w.folder.fold(&w.batch, o)
-		w.batch.Prepare(cells.tree.Tree)
 		if flat.Outline == nil {
 			return flat, 0
 		}
@@ -203,9 +205,8 @@ func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*ob
 	o = o.Whole()
 	collection := w.isLargeCollection(o)
 	if t := o.Text(); !collection && t != nil && old.Header.Tree != 0 && t.TreeID() == uint64(old.Header.Tree) {
-		w.batch.EditTree(slot, old.Header.Tree)
+		w.batch.EditVersion(slot, old.Header.Tree, old.Tree)
 		writeBlocks(&w.batch, t, false)
-		w.batch.Prepare(old.Tree)
 		return o, old.Header.Tree
 	}
 

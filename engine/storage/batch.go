@@ -73,10 +73,11 @@ func (b *Batch) Reset() {
 // resetIndex forgets all but the bytes of the operations.
 func (b *Batch) resetIndex() {
 	for i := range b.spans {
-		if s := &b.spans[i]; s.base != nil {
+		s := &b.spans[i]
+		if s.fork != nil {
 			s.base.Unpin()
-			s.base, s.fork = nil, nil
 		}
+		s.base, s.fork = nil, nil
 	}
 	b.spans, b.hashes, b.chunks, b.latches = b.spans[:0], b.hashes[:0], b.chunks[:0], 0
 }

@@ -1,32 +1,46 @@
 package storage
 
-import "github.com/kindredkv/kindred/engine/btree"
+import (
+	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/object"
+)
 
 // Changes of a tree are worth a fork from forkBytes on. A fork copies every page that it touches, which fragments the
 // heap, and it cannot use mini-pages. From prefetchBytes on, their pages are read together.
 const forkBytes, prefetchBytes = 128 << 10, 512
 
-// Prepare shortens the time for which the commit holds the latch to change the selected tree. base is a pinned version
-// of it. Many changes are applied to a fork, to which the commit only has to switch if base is still current. For
-// fewer, Prepare reads what is on disk only.
-func (b *Batch) Prepare(base *btree.Tree) {
-	s := &b.spans[len(b.spans)-1]
-	switch entries := b.ops[s.start:s.end]; {
-	case len(entries) >= forkBytes:
-		base.Pin()
-		s.base, s.fork = base, base.Fork()
-		applyEntries(s.fork, entries)
-	case len(entries) >= prefetchBytes && !b.db.InMemory() && b.db.Resident() >= b.db.cacheBytes.Load()/2:
-		b.readPages(b.spans[len(b.spans)-1:])
+// EditVersion is EditTree for a tree whose current version the caller has read, and keeps valid until Prepare.
+func (b *Batch) EditVersion(slot object.Slot, id TreeID, base *btree.Tree) {
+	b.EditTree(slot, id)
+	b.spans[len(b.spans)-1].base = base
+}
+
+// Prepare shortens the time for which Commit holds the latches, of which the caller must have none. Many changes of a
+// tree are applied to a fork, to which the commit only has to switch if the base is still current. The pages for other
+// changes are read if they are likely to be on disk only.
+func (b *Batch) Prepare() {
+	unforked := 0
+	for i := range b.spans {
+		s := &b.spans[i]
+		if entries := b.ops[s.start:s.end]; s.base == nil || len(entries) < forkBytes {
+			unforked += len(entries)
+		} else {
+			s.base.Pin()
+			s.fork = s.base.Fork()
+			applyEntries(s.fork, entries)
+		}
+	}
+	db := b.db
+	many := unforked >= prefetchBytes && !db.InMemory() && db.Resident() >= db.cacheBytes.Load()/2
+	if many || (len(b.spans) > 1 && db.UsesDevice()) {
+		b.ReadPages()
 	}
 }
 
 // ReadPages reads the pages that the commit will change concurrently, and without a latch.
-func (b *Batch) ReadPages() { b.readPages(b.spans) }
-
-func (b *Batch) readPages(spans []span) {
+func (b *Batch) ReadPages() {
 	var keys lookups
-	for _, s := range spans {
+	for _, s := range b.spans {
 		d := b.db.lock(b.db.latchOf(s.slot))
 		exists := s.tree == IndexTree || d.partition(s.slot).trees[s.tree] != nil // the caller's pin keeps it open
 		if keys.tree = nil; exists && s.fork == nil {

@@ -197,7 +197,7 @@ func (m *model) changeTree(b *Batch, key *Key, old Record) TreeID {
 		b.CreateTree(key.Slot(), id)
 		b.AdoptTree(key.Slot(), id)
 	}
-	b.EditTree(key.Slot(), id)
+	b.EditVersion(key.Slot(), id, old.Tree)
 	entries := 100
 	if m.scattered {
 		entries = 10_000
@@ -212,8 +212,8 @@ func (m *model) changeTree(b *Batch, key *Key, old Record) TreeID {
 		}
 		m.set(key.Name, entry, value)
 	}
-	if old.Tree != nil {
-		b.Prepare(old.Tree)
+	if old.Tree != nil { // it is the last change of the batch
+		b.Prepare()
 	}
 	return id
 }

@@ -40,9 +40,7 @@ func (r *Runner) prepare() {
 		access.pace()
 		access.encode(e)
 	}
-	if len(access.writes) > 1 && access.base.DB.UsesDevice() {
-		access.writer.ReadPages()
-	}
+	access.writer.Prepare()
 }
 
 // forgotten is the result of a key that is left without a record.

@@ -132,6 +132,7 @@ type generator struct {
 	began  int64   // Unix seconds
 	times  int     // deadlines made
 	ids    int     // IDs of streams made
+	long   bool    // some values have up to a few KB
 }
 
 // family is the commands of a type.
@@ -171,6 +172,9 @@ func (g *generator) key() string {
 }
 
 func (g *generator) value() string {
+	if g.long && g.rng.IntN(4) == 0 {
+		return strings.Repeat("long", g.rng.IntN(1200))
+	}
 	switch g.rng.IntN(10) {
 	case 0:
 		return ""

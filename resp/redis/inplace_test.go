@@ -19,12 +19,26 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
+// layout says where a store keeps its objects.
+type layout struct {
+	name        string
+	inlineBytes int
+	cacheBytes  int64
+}
+
+var (
+	inRecords   = layout{"records", 2 << 10, 4 << 20}
+	inTrees     = layout{"trees", 0, 4 << 20}
+	inFullCache = layout{"full cache", 2 << 10, 64 << 10}
+)
+
 // standaloneOn returns a standalone node with two shards on a disk.
-func standaloneOn(t *testing.T, fs disk.FS, inlineBytes int) *node {
+func standaloneOn(t *testing.T, fs disk.FS, l layout) *node {
 	o := engine.DefaultOptions()
-	o.Dir, o.FS, o.InlineBytes, o.CheckpointBytes = "/store", fs, inlineBytes, 64<<10
+	o.Dir, o.FS, o.InlineBytes, o.CheckpointBytes = "/store", fs, l.inlineBytes, 64<<10
 	n := newKeyspaceOver(t, o)
 	n.cluster.store.SetStandalone(true)
+	n.cluster.store.SetCacheBytes(l.cacheBytes)
 	return n
 }
 
@@ -65,10 +79,10 @@ func contents(t *testing.T, s *engine.Store) map[object.Key]string {
 }
 
 // afterKill returns a new node on what the death of n's process would leave, and checks that nothing was lost.
-func afterKill(t *testing.T, n *node, fs *disktest.Mem, inlineBytes int) (*node, *disktest.Mem) {
+func afterKill(t *testing.T, n *node, fs *disktest.Mem, l layout) (*node, *disktest.Mem) {
 	t.Helper()
 	fs = disktest.Crash(fs, 100, rand.New(rand.NewPCG(1, 1)))
-	next := standaloneOn(t, fs, inlineBytes)
+	next := standaloneOn(t, fs, l)
 	next.cluster.databases.Store(n.cluster.databases.Load())
 	if got, want := contents(t, next.cluster.store), contents(t, n.cluster.store); !maps.Equal(got, want) {
 		t.Fatalf("recovered\n%q, want\n%q", got, want)
@@ -80,25 +94,25 @@ func afterKill(t *testing.T, n *node, fs *disktest.Mem, inlineBytes int) (*node,
 func TestCommandsInPlaceBehaveLikeRedis(t *testing.T) {
 	testkit.NeedRedis(t)
 	for _, f := range commandFamilies() {
-		for _, inlineBytes := range []int{0, 2 << 10} {
-			t.Run(fmt.Sprint(f.name, ",", inlineBytes), func(t *testing.T) {
+		for _, l := range []layout{inRecords, inTrees, inFullCache} {
+			t.Run(f.name+","+l.name, func(t *testing.T) {
 				t.Parallel()
-				compareInPlace(t, &f, inlineBytes)
+				compareInPlace(t, &f, l)
 			})
 		}
 	}
 }
 
-func compareInPlace(t *testing.T, f *family, inlineBytes int) {
+func compareInPlace(t *testing.T, f *family, l layout) {
 	fs, batches := disktest.NewCrashable(), 40
 	if testkit.Soak {
 		batches *= 20
 	}
 	d := &differential{
-		t: t, redis: startRedis(t), node: standaloneOn(t, fs, inlineBytes), batch: 50,
+		t: t, redis: startRedis(t), node: standaloneOn(t, fs, l), batch: 50,
 		generator: newGenerator(testkit.Seed, f), name: fmt.Sprint("seed ", testkit.Seed),
 	}
-	d.session = d.node.session()
+	d.session, d.generator.long = d.node.session(), l == inFullCache
 	for range 3 {
 		for i := range batches {
 			d.compare(slices.DeleteFunc(d.draw(), func(args [][]byte) bool {
@@ -107,7 +121,7 @@ func compareInPlace(t *testing.T, f *family, inlineBytes int) {
 			}))
 		}
 		db := d.session.DB
-		d.node, fs = afterKill(t, d.node, fs, inlineBytes)
+		d.node, fs = afterKill(t, d.node, fs, l)
 		d.session = d.node.session()
 		d.session.DB = db
 	}
@@ -135,7 +149,7 @@ func TestWhatRunsInPlace(t *testing.T) {
 	} {
 		var results [2]string
 		for i := range results {
-			n := standaloneOn(t, disktest.New(), 2<<10)
+			n := standaloneOn(t, disktest.New(), inRecords)
 			n.cluster.tasksOnly = i == 0
 			n.run(n.session(), setup...)
 			n.cluster.takeTasks()
@@ -152,11 +166,30 @@ func TestWhatRunsInPlace(t *testing.T) {
 	}
 }
 
+// A write in place has the latch, so it must not take it again to read pages ahead, as a task does when memory is short.
+func TestLongElementsAreWrittenInPlaceToAFullCache(t *testing.T) {
+	for _, c := range []struct{ add, count string }{
+		{"hsetex k ex 1000 fields 1 f%d %s", "hlen k"},
+		{"xadd k %d-1 f %s", "xlen k"},
+		{"sadd k %d%s", "scard k"},
+		{"rpush k %d%s", "llen k"},
+	} {
+		n := standaloneOn(t, disktest.New(), inFullCache)
+		s := n.session()
+		for i := range 100 {
+			n.run(s, fmt.Sprintf(c.add, i+1, strings.Repeat("v", 700)))
+		}
+		if got := n.run(s, c.count); got != ":100\r\n" {
+			t.Errorf("%s: got %q", c.add, got)
+		}
+	}
+}
+
 // Writes in place race with tasks, transactions, readers and checkpoints.
 func TestInPlaceLosesNoUpdate(t *testing.T) {
 	const clients, rounds = 4, 300
 	fs := disktest.NewCrashable()
-	n := standaloneOn(t, fs, 0)
+	n := standaloneOn(t, fs, inTrees)
 	var running sync.WaitGroup
 	for c := range clients {
 		running.Go(func() {
@@ -174,7 +207,7 @@ func TestInPlaceLosesNoUpdate(t *testing.T) {
 		})
 	}
 	running.Wait()
-	n, _ = afterKill(t, n, fs, 0)
+	n, _ = afterKill(t, n, fs, inTrees)
 	if got := n.run(n.session(), "incrby a 0", "incrby b 0", "llen l"); got != strings.Repeat(":1200\r\n", 3) {
 		t.Errorf("got %q, want %d each", got, clients*rounds)
 	}
@@ -226,7 +259,7 @@ func TestLongScansAreDeclinedInPlace(t *testing.T) {
 		{"rpush k m%d", "rpop k 400", "llen k"},
 		{"xadd k * f %d", "xadd k maxlen 600 * f v", "xlen k"},
 	} {
-		n := standaloneOn(t, disktest.New(), 2<<10)
+		n := standaloneOn(t, disktest.New(), inRecords)
 		s := n.session()
 		for i := range 1000 {
 			n.run(s, fmt.Sprintf(c.add, i))
