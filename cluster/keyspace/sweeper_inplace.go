@@ -81,7 +81,7 @@ func (f *forgetFunc) each(store *engine.Store, keys []object.Key, flush *engine.
 	in.Begin(true)
 	for i, key := range keys {
 		f.key = key
-		if ran := in.Run(i, f, true, flush); !ran {
+		if ran := in.Run(1, f, true, flush); !ran {
 			return i
 		}
 		if f.existed {

@@ -1,15 +1,18 @@
 package apply
 
 import (
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // InPlace runs small commands of a standalone store on the caller's goroutine, without tasks: see txn.InPlace. For a
-// write it keeps the lock of an idle shard, so that no drainer can start. If the shard is busy, it declines.
+// write it keeps the locks of idle shards, so that no drainer can start. If a shard is busy, it declines.
 type InPlace struct {
 	*txn.InPlace
 	all   *Shards
-	owned *shard // whose lock it has, or nil
+	owned []int // the shards whose locks it has
 }
 
 // InPlace returns nil if the store allows none now. Otherwise the result must be closed.
@@ -23,29 +26,47 @@ func (all *Shards) InPlace() *InPlace {
 	return &InPlace{InPlace: txn.NewInPlace(all.base), all: all}
 }
 
-// Run is txn.InPlace.Run, with the shard that it needs. No result may leave the node before Shards.Flush of f.
-func (p *InPlace) Run(i int, fn txn.Func, writes bool, f *Flush) bool {
-	if sh := p.all.shard(p.Slot(i)); writes && sh != p.owned {
-		if owned := p.own(sh); !owned {
+// Run is txn.InPlace.Run, with the shards that it needs. No result may leave the node before Shards.Flush of f.
+func (p *InPlace) Run(n int, fn txn.Func, writes bool, f *Flush) bool {
+	if keys := p.Next(n); writes && !p.owns(keys) {
+		if owned := p.own(keys); !owned {
 			return false
 		}
 	}
-	return p.InPlace.Run(i, fn, writes, &f.commit)
+	return p.InPlace.Run(n, fn, writes, &f.commit)
 }
 
-func (p *InPlace) own(sh *shard) bool {
+func (p *InPlace) owns(keys []storage.Key) bool {
+	for i := range keys {
+		if !slices.Contains(p.owned, p.all.index(storage.SlotOf(keys[i].Group))) {
+			return false
+		}
+	}
+	return true
+}
+
+// own locks the shards of some keys instead of the present ones, and reports whether all are idle.
+func (p *InPlace) own(keys []storage.Key) (idle bool) {
 	p.Unlatch()
 	p.disown()
-	sh.mu.Lock()
-	p.owned = sh
-	return !sh.draining && !sh.dead && len(sh.slowRuns) == 0 && p.all.base.AllowsInPlace()
+	for i := range keys {
+		p.owned = append(p.owned, p.all.index(storage.SlotOf(keys[i].Group)))
+	}
+	slices.Sort(p.owned) // or two could deadlock
+	p.owned, idle = slices.Compact(p.owned), true
+	for _, i := range p.owned {
+		sh := p.all.shards[i]
+		sh.mu.Lock()
+		idle = idle && !sh.draining && !sh.dead && len(sh.slowRuns) == 0
+	}
+	return idle && p.all.base.AllowsInPlace()
 }
 
 func (p *InPlace) disown() {
-	if p.owned != nil {
-		p.owned.mu.Unlock()
-		p.owned = nil
+	for _, i := range p.owned {
+		p.all.shards[i].mu.Unlock()
 	}
+	p.owned = p.owned[:0]
 }
 
 // Close releases all locks.

@@ -27,13 +27,19 @@ func (b *Batch) Latched() Latched { return Latched{batch: b} }
 // Covers reports whether a key's latch is held.
 func (l *Latched) Covers(key *Key) bool { return l.held&l.batch.db.latchOf(SlotOf(key.Group)) != 0 }
 
-// Get takes a key's latch if necessary, and returns its record, or false if that would mean waiting or reading the
-// disk. The value is valid until the next change. The tree is not pinned, and is valid while the latch is kept.
+// Cover takes the latches of some keys. If it lacks one, it has to release the others first.
+func (l *Latched) Cover(keys []Key) {
+	var needed latchSet
+	for i := range keys {
+		needed |= l.batch.db.latchOf(SlotOf(keys[i].Group))
+	}
+	l.acquire(needed)
+}
+
+// Get returns the record of a key that is covered, or false if that would mean waiting or reading the disk. The value
+// is valid until the next change. The tree is not pinned, and is valid while the latch is kept.
 func (l *Latched) Get(key *Key, r *Record) (ok bool) {
 	db, slot := l.batch.db, SlotOf(key.Group)
-	if !l.Covers(key) {
-		l.acquire(db.latchOf(slot))
-	}
 	r.Value, ok = l.d.resident(l.d.partition(slot), key)
 	if !ok || db.applying.Held() {
 		return false
@@ -50,22 +56,23 @@ func (l *Latched) MayMiss(key *Key, r *Record, writes bool) bool {
 }
 
 func (l *Latched) acquire(latches latchSet) {
-	l.Release()
-	l.d, l.held = l.batch.db.lock(latches), latches
-}
-
-// Acquire takes the latches that Commit needs. If it lacks one, it has to release the others first.
-func (l *Latched) Acquire() {
-	if l.batch.latches&^l.held != 0 {
-		l.acquire(l.batch.latches)
+	if latches&^l.held != 0 {
+		l.Release()
+		l.d, l.held = l.batch.db.lock(latches), latches
 	}
 }
+
+// Acquire is Cover for the latches that Commit needs.
+func (l *Latched) Acquire() { l.acquire(l.batch.latches) }
 
 // Commit applies what was added to the batch since the last call.
 func (l *Latched) Commit() {
 	b := l.batch
 	if l.sequence == 0 {
 		l.sequence = b.db.sequence.Add(1)
+	}
+	if len(b.hashes) > 1 {
+		b.db.multiKey.Add(1)
 	}
 	err := b.db.apply(b.ops[l.applied:], b.spans, l.sequence)
 	l.markApplied()

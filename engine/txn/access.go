@@ -28,6 +28,7 @@ type Access struct {
 	inPlace    bool // see InPlace
 
 	entries []*entry
+	recent  int                  // the index of the entry that was used last; it may be out of range
 	byName  map[entryName]*entry // nil while there are few
 	writes  []*entry
 	deltas  []BacklogEntry

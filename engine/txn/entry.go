@@ -62,31 +62,34 @@ func (access *Access) spaceOf(key object.Key) storage.Space {
 	return storage.Objects
 }
 
-// known returns the entry of a key that the function has read, or nil.
+// known returns the entry of a key that the function has read, or nil. The search starts at the latest one, since a
+// function nearly always uses the same key again or the next.
 func (access *Access) known(key object.Key, space storage.Space) *entry {
-	is := func(e *entry) bool { return e.Key.Key == key && storage.SpaceOf(e.Key.Group) == space }
-	if len(access.entries) > fewEntries && !is(access.entries[len(access.entries)-1]) {
-		return access.byName[entryName{key, space}]
-	}
-	for i := len(access.entries) - 1; i >= 0; i-- {
-		if is(access.entries[i]) {
-			return access.entries[i]
+	all, at := access.entries, access.recent
+	for range all {
+		if at >= len(all) {
+			at = 0
 		}
+		if e := all[at]; e.Key.Key == key && storage.SpaceOf(e.Key.Group) == space {
+			access.recent = at
+			return e
+		}
+		if access.byName != nil {
+			return access.byName[entryName{key, space}]
+		}
+		at++
 	}
 	return nil
 }
 
 // entry returns the entry of a key's object.
 func (access *Access) entry(key object.Key) *entry {
-	if access.opts.AnyFallback {
-		return access.entryIn(access.spaceOf(key), key)
-	}
-	if n := len(access.entries); n > 0 {
-		if e := access.entries[n-1]; e.Key.Key == key && !e.isHint() {
+	if at := access.recent; at < len(access.entries) && !access.opts.AnyFallback {
+		if e := access.entries[at]; e.Key.Key == key && !e.isHint() {
 			return e
 		}
 	}
-	return access.entryIn(storage.Objects, key)
+	return access.entryIn(access.spaceOf(key), key)
 }
 
 // entryIn returns an entry, reading the key on first use. If that fails, so does the function, and the key is absent.
@@ -102,7 +105,7 @@ func (access *Access) entryIn(space storage.Space, key object.Key) *entry {
 		access.fail(err)
 	}
 	e.current = e.Object.OrNone()
-	access.entries = mem.Push(access.entries, e)
+	access.recent, access.entries = len(access.entries), mem.Push(access.entries, e)
 	switch {
 	case access.byName != nil:
 		access.byName[entryName{key, space}] = e

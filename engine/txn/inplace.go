@@ -4,23 +4,22 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// InPlace runs small txn functions on one key each, under the latch of a standalone store. That saves what a Runner
-// does in order to hold no lock: pinning, repeated lookups, and a commit for each function. The functions are the same,
-// and so are their results.
+// InPlace runs small txn functions under the latches of a standalone store. That saves what a Runner does in order to
+// hold no lock: pinning, repeated lookups, and a commit for each function. The functions are the same, and so are their
+// results.
 //
-// Whatever does not fit is declined: a key on disk, a second key, a long scan, a large value, a new tree. A declined
-// function has changed nothing, and its caller runs it as a task.
+// Whatever does not fit is declined: a key on disk or one that was not declared, a long scan, a large value, a new
+// tree. A declined function has changed nothing, and its caller runs it as a task or a transaction.
 type InPlace struct {
 	access   Access
 	store    record.InPlace
-	entry    entry            // of the current key
-	open     bool             // entry is a collection in a tree, and is valid for the next function
+	entries  []entry          // of the current function's keys, and beyond them of earlier ones
+	open     bool             // the only entry is a collection in a tree, and is valid for the next function
 	device   bool             // storage.DB.UsesDevice at Begin
 	absences []*atomic.Uint32 // to be incremented by Unlatch
 }
@@ -31,7 +30,7 @@ const maxInPlaceScan, maxInPlaceBytes = 128, storage.MaxPacked
 // NewInPlace returns an InPlace for a store.
 func NewInPlace(base *Base) *InPlace {
 	p := &InPlace{access: Access{base: base, writer: record.NewWriter(base.DB, base.Layout), inPlace: true}}
-	p.store, p.access.entries = p.access.writer.InPlace(), []*entry{&p.entry}
+	p.store = p.access.writer.InPlace()
 	return p
 }
 
@@ -45,8 +44,8 @@ func (b *Base) AllowsInPlace() bool {
 // Prefetch returns the list of the functions' keys, which must be complete at Begin.
 func (p *InPlace) Prefetch() *Prefetch { return &p.access.ahead }
 
-// Slot returns the slot of the i-th key.
-func (p *InPlace) Slot(i int) object.Slot { return storage.SlotOf(p.access.ahead.keys[i].Group) }
+// Next returns the next n keys of that list.
+func (p *InPlace) Next(n int) []storage.Key { return p.access.ahead.keys[p.access.ahead.next:][:n] }
 
 // Begin starts a run of functions, which share one reading of the clock. writes says whether any of them may write.
 func (p *InPlace) Begin(writes bool) {
@@ -60,53 +59,85 @@ func (p *InPlace) Begin(writes bool) {
 	p.device = db.UsesDevice()
 }
 
-// Run runs and commits the function of the i-th key. If it may write, the caller holds that key's shard. Run reports
-// false if it declines, and must then be followed by End.
-func (p *InPlace) Run(i int, fn Func, writes bool, g *GroupCommit) bool {
-	access, e, key := &p.access, &p.entry, &p.access.ahead.keys[i]
-	if !p.open || e.Key != *key {
-		if loaded := p.load(key); !loaded {
+// Run runs and commits a function on the next n keys. If it may write, the caller holds their shards. Run reports false
+// if it declines, and must then be followed by End.
+func (p *InPlace) Run(n int, fn Func, writes bool, g *GroupCommit) bool {
+	access, keys := &p.access, p.Next(n)
+	if !p.open || n > 1 || p.entries[0].Key != keys[0] {
+		if loaded := p.load(keys, writes); !loaded {
 			return false
 		}
 	}
-	if p.device && p.store.MayMiss(key, &e.Record, writes) {
-		return false // tasks read their pages together, and without the latch
+	for i := 0; p.device && i < len(access.entries); i++ {
+		if e := access.entries[i]; p.store.MayMiss(&e.Key, &e.Record, writes) {
+			return false // tasks read their pages together, and without the latch
+		}
 	}
 
-	access.opts.ReadOnly, access.opts.MayRestart, access.scanned, access.ahead.next = !writes, true, 0, i+1
+	access.opts.ReadOnly, access.opts.MayRestart, access.scanned = !writes, true, 0
+	access.ahead.next += n
 	if completed := p.call(fn); !completed {
 		return false
 	}
-	if !e.written {
+	if len(access.writes) == 0 {
 		return true
 	}
 	access.opts.MayRestart = false
 	committed := p.commit(g)
-	e.edit, e.written, access.writes = nil, false, access.writes[:0]
+	p.entries[0].edit, p.entries[0].written, access.writes = nil, false, access.writes[:0]
 	access.edits.Clear()
 	return committed
 }
 
-// load makes a key the current one.
-func (p *InPlace) load(key *storage.Key) bool {
-	access, e := &p.access, &p.entry
+// load makes some keys the current ones.
+func (p *InPlace) load(keys []storage.Key, writes bool) bool {
+	access := &p.access
 	p.store.Save()
+	p.store.Cover(keys)
 	access.objects.Clear()
-	e.Key, e.Tree, e.Header, e.Object, e.current, e.origin = *key, nil, record.Header{}, nil, nil, notReplaced
+	if len(keys) > len(p.entries) {
+		p.entries = slices.Grow(p.entries, len(keys)-len(p.entries))[:len(keys)]
+	}
+	access.entries, access.recent, p.open = access.entries[:0], 0, false
+	for i := range keys {
+		if writes && repeats(keys[:i], &keys[i]) { // a reader may have two entries of one key
+			continue
+		}
+		if decoded := p.decode(&p.entries[i], &keys[i]); !decoded {
+			return false
+		}
+		access.entries = append(access.entries, &p.entries[i])
+	}
+	p.open = len(keys) == 1 && p.entries[0].Tree != nil
+	return true
+}
+
+func repeats(keys []storage.Key, key *storage.Key) bool {
+	for i := range keys {
+		if keys[i].Hash == key.Hash && keys[i] == *key {
+			return true
+		}
+	}
+	return false
+}
+
+// decode reads a key into an entry, without copying its record unless that has a tree.
+func (p *InPlace) decode(e *entry, key *storage.Key) bool {
+	access := &p.access
+	e.Key, e.Tree, e.Header, e.Object, e.current = *key, nil, record.Header{}, nil, nil
+	e.edit, e.written, e.origin = nil, false, notReplaced
 	if found := p.store.Get(key, &e.Record); !found || len(e.Value) > maxInPlaceBytes {
 		return false
 	}
-	p.open = e.Tree != nil
 	if len(e.Value) == 0 {
 		return true
 	}
-
-	if p.open {
+	if e.Tree != nil {
 		e.Value = append(access.objects.Objects.Bytes(len(e.Value)), e.Value...) // it is still in use after Save
 	}
 	o, err := record.CodecOf(access.base.DB).Decode(e.Record, &e.Header, &access.objects, (*limit)(access))
 	e.Object, e.current = o, o.OrNone()
-	return err == nil && (!p.open || o.Outline != nil)
+	return err == nil && (e.Tree == nil || o.Outline != nil)
 }
 
 // call reports whether a function ran to its end. A panic or an error recurs in the task, which reports it.
@@ -117,58 +148,71 @@ func (p *InPlace) call(fn Func) (completed bool) {
 		}
 	}()
 	fn.Run(&p.access)
-	return p.access.failed == nil && (!p.open || !p.access.base.DB.Failed()) // a page may have been unreadable
+	return p.access.failed == nil && !p.access.base.DB.Failed() // a page may have been unreadable
 }
 
-// commit writes the current key, or reports false.
+// commit writes the changed keys, or reports false.
 func (p *InPlace) commit(g *GroupCommit) bool {
-	access, e := &p.access, &p.entry
-	if e.edit == nil {
-		e.result = forgotten
-		return e.current == nil && p.put(g)
+	access := &p.access
+	kept := access.writes[:0]
+	for _, e := range access.writes {
+		switch {
+		case e.edit == nil && e.current == nil:
+			e.result = forgotten
+		case e.edit == nil:
+			return false
+		case !access.finishRedundant(e.edit):
+			if e.origin != notReplaced {
+				return false
+			}
+			continue
+		case p.open && !p.observed(e) && p.store.Fold(&e.Stored, e.edit):
+			g.wrote, g.changes = true, g.changes+e.edit.Changes()
+			return true
+		default:
+			if e.result = access.pruned(e.Key.Key, access.resultOf(e.edit)); !p.store.CanPut(e.result) {
+				return false
+			}
+		}
+		kept = append(kept, e)
 	}
-	if keep := access.finishRedundant(e.edit); !keep {
-		return e.origin == notReplaced
-	}
-	if folded := p.open && !p.observed() && p.store.Fold(&e.Stored, e.edit); folded {
-		g.wrote, g.changes = true, g.changes+e.edit.Changes()
-		return true
-	}
-	e.result = access.pruned(e.Key.Key, access.resultOf(e.edit))
-	return p.store.CanPut(e.result) && p.put(g)
+	return len(kept) == 0 || p.put(kept, g)
 }
 
-// put replaces the record of the current key.
-func (p *InPlace) put(g *GroupCommit) bool {
-	access, e := &p.access, &p.entry
+// put replaces the records of some entries in one commit.
+func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
+	access, changes := &p.access, 0
 	p.store.Save()
 	p.open = false
-	access.put(e)
 
-	// The old object is in the table's memory, which Acquire and Commit invalidate.
-	counter := access.base.absences.counter(e, access.opts.Now)
-	changes, _ := e.changes()
+	// The old objects are in the table's memory, which Acquire and Commit invalidate. If the function is declined
+	// after all, the counters only cause needless retries of WATCH.
+	for _, e := range entries {
+		access.put(e)
+		n, _ := e.changes()
+		changes += n
+		if counter := access.base.absences.counter(e, access.opts.Now); counter != nil {
+			p.absences = append(p.absences, counter)
+			mem.Prefetch(counter)
+		}
+	}
 	p.store.Acquire()
-	if p.observed() {
+	if slices.ContainsFunc(entries, p.observed) {
 		return false
 	}
 	p.store.Commit()
 	g.wrote, g.changes = true, g.changes+changes
-	if counter != nil {
-		p.absences = append(p.absences, counter)
-		mem.Prefetch(counter)
-	}
 	return true
 }
 
-// observed reports whether somebody must be told of a change to the current key. Whoever begins to observe it later
-// reads it afterwards, and so waits for the latch.
-func (p *InPlace) observed() bool {
+// observed reports whether somebody must be told of a change to a key. Whoever begins to observe it later reads it
+// afterwards, and so waits for the latch.
+func (p *InPlace) observed(e *entry) bool {
 	base := p.access.base
-	return base.Watched.Has(p.entry.Key.Key) || base.Observer.On() || base.ChangeLog.On()
+	return base.Watched.Has(e.Key.Key) || base.Observer.On() || base.ChangeLog.On()
 }
 
-// Unlatch publishes the changes so far, and releases the latch.
+// Unlatch publishes the changes so far, and releases the latches.
 func (p *InPlace) Unlatch() {
 	p.store.Save()
 	for _, counter := range p.absences {
@@ -182,7 +226,7 @@ func (p *InPlace) Unlatch() {
 func (p *InPlace) End() {
 	p.Unlatch()
 	access := &p.access
-	p.entry, access.writes = entry{}, access.writes[:0]
+	p.entries, access.writes = reuse(p.entries), access.writes[:0]
 	access.writer.Reset()
 	access.objects.Clear()
 	access.edits.Clear()

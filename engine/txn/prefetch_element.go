@@ -86,6 +86,7 @@ func (e *elements) treeOf(db *storage.DB, latch *storage.Latched, key *storage.K
 	}
 	if !latch.Covers(key) {
 		e.lookUp()
+		latch.Cover([]storage.Key{*key})
 	}
 	if found := latch.Get(key, &r); !found || r.Tree == nil {
 		return storage.Record{}

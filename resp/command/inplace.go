@@ -8,13 +8,13 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Limits on what runs in place, where other threads may wait for it: the commands of a run, and the number and bytes of
-// the arguments of each.
-const maxInPlace, maxInPlaceArgs, maxInPlaceBytes = 32, 32, 4 << 10
+// Limits on what runs in place, where other threads may wait for it. A run ends at maxInPlace commands or at
+// maxInPlaceArgs arguments in all. One command may have that many, of maxInPlaceBytes together.
+const maxInPlace, maxInPlaceArgs, maxInPlaceBytes = 32, 128, 4 << 10
 
-// MayRunInPlace reports whether a keyed command is small enough for a Run, and has a single key.
+// MayRunInPlace reports whether a keyed command is small enough for a Run.
 func (s *Spec) MayRunInPlace(args [][]byte) bool {
-	return s.inPlace && (s.oneKey || len(args) == 2) && len(args) <= maxInPlaceArgs && SizeOf(args) <= maxInPlaceBytes
+	return s.inPlace && len(args) <= maxInPlaceArgs && SizeOf(args) <= maxInPlaceBytes
 }
 
 // Pending is a command of a Run.
@@ -22,8 +22,11 @@ type Pending struct {
 	Spec *Spec
 	Args [][]byte
 
-	replyEnd int
+	lastKey, step int // the first key is argument 1
+	replyEnd      int
 }
+
+func (p *Pending) keys() int { return (p.lastKey-1)/p.step + 1 }
 
 // Run is consecutive commands of one client that a standalone node runs in place: directly on its store, and with
 // their replies going straight to the client's output. It is reused.
@@ -31,14 +34,18 @@ type Run struct {
 	store   *engine.Store
 	flush   engine.Flush
 	pending []Pending
+	args    int  // of all pending commands
 	writes  bool // one of them may
 	call    inPlaceCall
 }
 
-// Add appends a command for which MayRunInPlace is true, and reports whether there is room for another.
+// Add appends a command for which MayRunInPlace is true, and reports whether another may follow. None follows one with
+// several keys, which may need a transaction if it is declined.
 func (r *Run) Add(spec *Spec, args [][]byte) bool {
-	r.pending = append(r.pending, Pending{Spec: spec, Args: args})
-	return len(r.pending) < maxInPlace
+	_, last, step := spec.Keys(args)
+	r.pending = append(r.pending, Pending{Spec: spec, Args: args, lastKey: last, step: step})
+	r.args += len(args)
+	return len(r.pending) < maxInPlace && r.args < maxInPlaceArgs && last == 1
 }
 
 // Len returns the number of commands that wait for Execute.
@@ -54,6 +61,7 @@ func (r *Run) Execute(rec *Recorder, rest func(Pending)) int {
 	}
 	for i := range r.pending[:ran] {
 		c := &r.pending[i]
+		rec.Ran(c.Spec, c.Args)
 		rec.Meter(c.Spec, c.Args, c.replyEnd-start)
 		if out.Buf[start] == '-' {
 			h.Stats.CountError(c.Spec, out.Buf[start:c.replyEnd])
@@ -64,7 +72,7 @@ func (r *Run) Execute(rec *Recorder, rest func(Pending)) int {
 		rest(c)
 	}
 	clear(r.pending)
-	r.pending = r.pending[:0]
+	r.pending, r.args = r.pending[:0], 0
 	return ran
 }
 
@@ -98,10 +106,12 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 			break
 		}
 		c.spec, c.Args, c.command.Mode = p.Spec, p.Args, p.Spec.ModeFor(p.Args)
-		if done := in.Run(ran, c, c.command.Mode&cluster.Write != 0, &r.flush); !done {
+		if done := in.Run(p.keys(), c, c.command.Mode&cluster.Write != 0, &r.flush); !done {
 			break
 		}
-		h.noteUse(c.Access, c.Key(1), p.Spec, c.command.Mode&cluster.NoTouch == 0)
+		for i := 1; i <= p.lastKey; i += p.step {
+			h.noteUse(c.Access, c.Key(i), p.Spec, c.command.Mode&cluster.NoTouch == 0)
+		}
 		s.Out.Buf, p.replyEnd, counted = c.Reply.Buf, len(c.Reply.Buf), c.lookups
 	}
 	counted.addTo(&h.Stats)
@@ -115,7 +125,9 @@ func (r *Run) begin(in *engine.InPlace, db uint8) {
 	for i := range r.pending {
 		p := &r.pending[i]
 		r.writes = r.writes || p.Spec.Flags&WriteFlag != 0
-		in.Prefetch().Add(object.Key{DB: db, Name: mem.AsString(p.Args[1])})
+		for at := 1; at <= p.lastKey; at += p.step {
+			in.Prefetch().Add(object.Key{DB: db, Name: mem.AsString(p.Args[at])})
+		}
 		if at := p.Spec.elementAt(p.Args); at > 0 {
 			in.Prefetch().AddElement(p.Args[at], p.Args[at-1])
 		}

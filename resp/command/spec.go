@@ -80,7 +80,7 @@ type Spec struct {
 	// AllowFollowerRead lets a single-key read run on the replica that the client is connected to. That pays off for
 	// small objects, on which replicas usually agree.
 	AllowFollowerRead bool
-	// InPlace lets a command without the flag Fast run in place, because it is fast with a single small key.
+	// InPlace lets a command without the flag Fast run in place, because it is fast with a few small keys.
 	InPlace bool
 	// ModeOf, if set, replaces Mode and computes it from the arguments. Only their number has been validated.
 	ModeOf func(args [][]byte) cluster.Mode

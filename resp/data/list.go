@@ -45,7 +45,7 @@ func ListSpecs() []command.Spec {
 			Summary: "Returns the length of a list.",
 		},
 		move(command.Spec{
-			Name: "lmove", Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT)",
+			Name: "lmove", InPlace: true, Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT)",
 			Arity: 5, Since: "6.2.0",
 			Summary: "Returns an element after popping it from one list and pushing it to another. Deletes the list " +
 				"if the last element was moved.",
@@ -119,7 +119,7 @@ func ListSpecs() []command.Spec {
 				"popped.",
 		},
 		move(command.Spec{
-			Name: "rpoplpush", Usage: "<source> <destination>",
+			Name: "rpoplpush", InPlace: true, Usage: "<source> <destination>",
 			Arity: 3, Since: "1.2.0", Deprecated: "`LMOVE` with the `RIGHT` and `LEFT` arguments",
 			DeprecatedSince: "6.2.0",
 			Summary: "Returns the last element of a list after removing and pushing it to another list. " +

@@ -117,7 +117,7 @@ func StringSpecs() []command.Spec {
 			Summary: "Returns the string values of one or more keys.",
 		},
 		{
-			Name: "mset", Usage: "(<key> <value>) ...",
+			Name: "mset", InPlace: true, Usage: "(<key> <value>) ...",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, KeyStep: 2,
 			KeyFlags: overwrite, Since: "1.0.1",
 			Tips:       []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
@@ -125,7 +125,7 @@ func StringSpecs() []command.Spec {
 			Summary: "Sets the values of one or more keys, all at once.",
 		},
 		{
-			Name: "msetnx", Usage: "(<key> <value>) ...",
+			Name: "msetnx", InPlace: true, Usage: "(<key> <value>) ...",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, KeyStep: 2, Since: "1.0.1",
 			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyInsert},
 			Tips:       []string{"request_policy:multi_shard", "response_policy:agg_min"},

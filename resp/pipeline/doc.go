@@ -32,7 +32,7 @@
 // are only optimizations.
 //
 //	way                  used for                       reason                              where
-//	in place             one small key, no peers        no task, no copies                  inplace.go
+//	in place             a few small keys, no peers     no task, no copies                  inplace.go
 //	standalone           keys of one slot, no peers     no route, plan or quorum            cluster
 //	local coordinator    keys of one slot               base case: no lock, group commit    gatherKeyed
 //	remote coordinator   the same, at another node      one node orders a slot's writes     cluster

@@ -41,7 +41,6 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 	}
 	p.h.Accept(p.s, spec, args)
 	if p.mayRunInPlace(spec, args, choice) {
-		p.recorder.Ran(spec, args)
 		if room := p.inPlace.Add(spec, args); !room {
 			p.runInPlace()
 		}
@@ -147,15 +146,10 @@ func (p *pipeline) gatherKeyed(spec *command.Spec, args [][]byte, choice ring.Qu
 			return
 		}
 	}
-	p.collect(spec, args, slot, choice, p.muted)
-	p.recorder.Ran(spec, args)
-}
-
-// collect adds a keyed command and its reply to the segment.
-func (p *pipeline) collect(spec *command.Spec, args [][]byte, slot object.Slot, choice ring.Quorum, silent bool) {
 	c := p.add(spec, args, slot, choice)
 	c.Mode |= cluster.Paged
-	p.items = append(p.items, item{spec: spec, command: c, silent: silent})
+	p.items = append(p.items, item{spec: spec, command: c, silent: p.muted})
+	p.recorder.Ran(spec, args)
 }
 
 // add appends a command, with the session's current state, to those that execute will submit.

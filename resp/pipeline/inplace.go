@@ -2,12 +2,11 @@ package pipeline
 
 import (
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
 // On a standalone node, the small commands at the start of a segment run in place, as a command.Run. From the first
-// that cannot, commands are collected for the cluster as usual.
+// that cannot, commands are gathered as usual.
 
 // inPlace is the state of that within a segment.
 type inPlace struct {
@@ -25,7 +24,8 @@ func (p *pipeline) mayRunInPlace(spec *command.Spec, args [][]byte, choice ring.
 	running := p.inPlace.Len() > 0 // then the session has not changed since the run began
 	fits := running || (p.h.Cluster.Standalone() && !s.Multi && s.Tracker == nil && !s.Replay && !s.NoTouch &&
 		choice == s.Quorum && len(s.Out.Buf) <= writeSize)
-	return fits && !p.h.Cluster.IsSerial(choice, args[1:2])
+	_, last, _ := spec.Keys(args)
+	return fits && !p.h.Cluster.IsSerial(choice, args[1:last+1])
 }
 
 // runInPlace executes the current run, if there is one.
@@ -37,9 +37,7 @@ func (p *pipeline) runInPlace() {
 	if !in.unflushed {
 		in.replyStart = len(p.s.Out.Buf)
 	}
-	ran := in.Execute(&p.recorder, func(c command.Pending) {
-		p.collect(c.Spec, c.Args, object.SlotOf(c.Args[1]), p.s.Quorum, false)
-	})
+	ran := in.Execute(&p.recorder, func(c command.Pending) { p.gatherKeyed(c.Spec, c.Args, p.s.Quorum) })
 	in.unflushed = in.unflushed || ran > 0
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -95,7 +96,7 @@ func (c *fakeCluster) LagsForTxns(ring.Quorum) bool  { return false }
 
 // IsSerial is true for the key "serial", unless it comes with others.
 func (c *fakeCluster) IsSerial(_ ring.Quorum, names [][]byte) bool {
-	return len(names) == 1 && string(names[0]) == "serial"
+	return slices.ContainsFunc(names, func(name []byte) bool { return string(name) == "serial" })
 }
 
 func (c *fakeCluster) HasSerialKey(ring.Quorum, []object.Key) bool { return false }
@@ -114,8 +115,11 @@ func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 // RunTxn runs a transaction in the store, with one part per key.
 func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) bool {
 	s.AtFirstPrimary, s.Err = true, nil
+	c.mu.Lock()
 	c.txns++
-	if c.txns == c.downAt {
+	down := c.txns == c.downAt
+	c.mu.Unlock()
+	if down {
 		s.Err = cluster.ErrClusterDown
 		return true
 	}

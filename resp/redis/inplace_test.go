@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -137,6 +138,11 @@ func TestWhatRunsInPlace(t *testing.T) {
 		{[]string{"set a 1", "incr a", "get a", "ping", "set b 1 ex 100", "expire a 50", "del a", "get a"}, 0},
 		{[]string{"lpush l x", "lpop l", "rpop l 3", "llen l", "hset h c 3", "hget h c", "expire l 9", "lpop l"}, 0},
 		{[]string{"set a 1", "lpop a", "nosuch", "get", "select 1", "get a"}, 0},
+		{[]string{"mset a 1 {a}b 2 a 3", "mget a {a}b a c", "msetnx {a}b 4 {a}c 5", "exists a a", "del a {a}b a"}, 0},
+		{[]string{"mset a 1 b 2", "mget a b c", "lmove l m left right", "touch a l", "del a b l"}, 0},
+		{[]string{"rpoplpush l m", "sadd s a b", "smove s t a", "scard t"}, 0},
+		{[]string{"set a 1", "mget a {a}b", "mget long {long}b", "get a"}, 2},
+		{[]string{"set a 1", "mset {serial}a 1 serial 1", "get a"}, 2},
 		{[]string{"set a 1", "lrange l 0 0", "get a"}, 2},
 		{[]string{"get a", "get long", "get a"}, 2},
 		{[]string{"set a 1", "set serial 1", "get a"}, 2},
@@ -158,6 +164,9 @@ func TestWhatRunsInPlace(t *testing.T) {
 				n.Stats.ErrorReplies(), n.cluster.store.Stats().Changes)
 			if got := n.cluster.takeTasks(); i == 1 && !slices.Equal(got, c.lines[len(c.lines)-c.tasks:]) {
 				t.Errorf("%.40q: these were tasks: %.40q", c.lines, got)
+			}
+			if i == 1 && n.cluster.txns > 0 {
+				t.Errorf("%.40q: %d transactions", c.lines, n.cluster.txns)
 			}
 		}
 		if results[0] != results[1] {
@@ -210,6 +219,52 @@ func TestInPlaceLosesNoUpdate(t *testing.T) {
 	n, _ = afterKill(t, n, fs, inTrees)
 	if got := n.run(n.session(), "incrby a 0", "incrby b 0", "llen l"); got != strings.Repeat(":1200\r\n", 3) {
 		t.Errorf("got %q, want %d each", got, clients*rounds)
+	}
+}
+
+// Keys a and b are in different shards. Each way to write them is atomic for each way to read them.
+func TestSeveralKeysInPlaceAreAtomic(t *testing.T) {
+	fs := disktest.NewCrashable()
+	n := standaloneOn(t, fs, inRecords)
+	var running sync.WaitGroup
+	for _, write := range []string{"mset a %[1]d b %[1]d", "mset b %[1]d a %[1]d", "mset a %[1]d b %[1]d long %[2]s"} {
+		running.Go(func() {
+			s := n.session()
+			for i := range 2000 {
+				n.run(s, fmt.Sprintf(write, i, strings.Repeat("v", 5000)))
+				if i%7 == 0 {
+					n.run(s, "del a b")
+				}
+			}
+		})
+	}
+	for _, read := range []string{"mget a b", "mget a" + strings.Repeat(" absent", 200) + " b"} {
+		running.Go(func() {
+			s := n.session()
+			for range 2000 {
+				values := n.replies(t, s, batchOf(read))[0].([]any)
+				if a, b := values[0], values[len(values)-1]; !reflect.DeepEqual(a, b) {
+					t.Errorf("%.10s: a is %v and b is %v", read, a, b)
+					return
+				}
+			}
+		})
+	}
+	running.Wait()
+	afterKill(t, n, fs, inRecords)
+}
+
+// A command on several slots that is declined runs as a transaction, after the commands before it.
+func TestSeveralSlotsAreDeclinedInOrder(t *testing.T) {
+	n := standaloneOn(t, disktest.New(), inRecords)
+	s := n.session()
+	n.run(s, "set long "+strings.Repeat("v", 5000))
+	got := n.run(s, "incr a", "mset long 1 b 2", "incr long", "strlen long", "mget a b long")
+	if want := ":1\r\n+OK\r\n:2\r\n:1\r\n*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n2\r\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if txns, calls := n.cluster.txns, n.Stats.Processed.Load(); txns != 1 || calls != 6 {
+		t.Errorf("%d transactions, %d commands", txns, calls)
 	}
 }
 
