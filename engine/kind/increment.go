@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // An increment cell is named by the string kind, the unit of its total, and the actor: node (8 bytes), birth (8 bytes).
@@ -129,33 +130,21 @@ func (s settled) encode() []byte {
 		payload = s[i].payload(payload[:0])
 		b = append(b, s[i].name[1:]...)
 		b = binary.BigEndian.AppendUint64(b, uint64(s[i].at))
-		b = binary.AppendUvarint(b, uint64(len(payload)))
-		b = append(b, payload...)
+		b = wire.AppendBytes(b, payload)
 	}
 	return b
 }
 
 // decodeSettled reads totals. It reports false if b is malformed.
 func decodeSettled(b []byte) (settled, bool) {
-	const fixed = nameSize - 1 + 8
 	var s settled
-	for len(b) > 0 {
-		if len(b) < fixed {
-			return nil, false
-		}
-		name := stringPrefix + object.CellName(b[:nameSize-1])
-		at := causal.Time(binary.BigEndian.Uint64(b[nameSize-1:]))
-		size, n := binary.Uvarint(b[fixed:])
-		if n <= 0 || size > uint64(len(b)-fixed-n) {
-			return nil, false
-		}
-		end := fixed + n + int(size)
-		i, ok := readIncrement(name, at, b[fixed+n:end])
+	for r := wire.NewReader(b); r.Len() > 0; {
+		name := stringPrefix + object.CellName(r.Take(nameSize-1))
+		i, ok := readIncrement(name, causal.Time(r.Uint64()), r.Bytes())
 		if !ok || len(s) > 0 && s[len(s)-1].name >= name {
 			return nil, false
 		}
 		s = append(s, i)
-		b = b[end:]
 	}
 	return s, true
 }

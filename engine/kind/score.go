@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The first byte of a member's version distinguishes an assigned score from a sum. Next is the score of this version
@@ -143,7 +144,7 @@ func (s *scoreState) payload(score float64) []byte {
 	}
 	b := appendScore(append(make([]byte, 0, 64), scoreCounted), score)
 	if s.hasBase {
-		b = appendScore(appendDot(append(b, 1), s.baseDot), s.base)
+		b = appendScore(causal.AppendDot(append(b, 1), s.baseDot), s.base)
 	} else {
 		b = append(b, 0)
 	}
@@ -157,53 +158,22 @@ func appendScore(b []byte, score float64) []byte {
 
 func scoreAt(b []byte) float64 { return math.Float64frombits(binary.BigEndian.Uint64(b)) }
 
-const dotSize = 24
-
-func appendDot(b []byte, d causal.Dot) []byte {
-	b = binary.BigEndian.AppendUint64(b, uint64(d.Node))
-	b = binary.BigEndian.AppendUint64(b, uint64(d.Birth))
-	return binary.BigEndian.AppendUint64(b, uint64(d.Time))
-}
-
-func dotAt(b []byte) causal.Dot {
-	return causal.Dot{
-		Actor: causal.Actor{
-			Node: causal.Node(binary.BigEndian.Uint64(b)), Birth: causal.Time(binary.BigEndian.Uint64(b[8:])),
-		},
-		Time: causal.Time(binary.BigEndian.Uint64(b[16:])),
-	}
-}
-
 // readScoreState decodes a version. It reports false if the payload is malformed.
 func readScoreState(v *causal.Version) (s scoreState, ok bool) {
-	b := v.Payload
-	if len(b) < scoreEnd {
-		return s, false
-	}
-	kind, score, b := b[0], scoreAt(b[1:]), b[scoreEnd:]
-	if kind == scoreSet {
-		s.hasBase, s.base, s.baseDot = true, score, v.Dot
-		s.settled, _, ok = readTotals(b, math.MaxInt)
-		return s, ok
-	}
-	if kind != scoreCounted || len(b) == 0 {
-		return s, false
-	}
-	s.hasBase, b = b[0] == 1, b[1:]
-	if s.hasBase {
-		if len(b) < dotSize+8 {
-			return s, false
+	r := wire.NewReader(v.Payload)
+	switch kind, score := r.Byte(), math.Float64frombits(r.Uint64()); kind {
+	case scoreSet:
+		s.hasBase, s.base, s.baseDot, s.settled = true, score, v.Dot, readTotals(&r, math.MaxInt)
+	case scoreCounted:
+		if s.hasBase = r.Byte() == 1; s.hasBase {
+			s.baseDot, s.base = causal.ReadDot(&r), math.Float64frombits(r.Uint64())
 		}
-		s.baseDot, s.base, b = dotAt(b), scoreAt(b[dotSize:]), b[dotSize+8:]
+		s.settled = readTotals(&r, r.Count(totalSize))
+		s.running = readTotals(&r, math.MaxInt)
+	default:
+		r.Fail()
 	}
-	n, size := binary.Uvarint(b)
-	if size <= 0 || n > uint64(len(b)) {
-		return s, false
-	}
-	if s.settled, b, ok = readTotals(b[size:], int(n)); ok {
-		s.running, _, ok = readTotals(b, math.MaxInt)
-	}
-	return s, ok
+	return s, !r.Failed()
 }
 
 // total is the sum of one actor's increments to a member in one epoch, as of one of its writes.
@@ -259,44 +229,29 @@ func (t totals) latest(n int) totals {
 	return out
 }
 
-const totalSize = 8 + 8 + 8 + 8
+const totalSize = causal.DotSize + 8
 
 // append writes for each total: node, birth, epoch, time of the write (8 bytes each), length of the sum (uvarint), sum.
 func (t totals) append(b []byte) []byte {
 	var sum []byte
 	for _, one := range t {
-		b = binary.BigEndian.AppendUint64(b, uint64(one.actor.Node))
-		b = binary.BigEndian.AppendUint64(b, uint64(one.actor.Birth))
-		b = binary.BigEndian.AppendUint64(b, uint64(one.epoch))
-		b = binary.BigEndian.AppendUint64(b, uint64(one.at))
+		b = causal.AppendDot(b, causal.Dot{Actor: one.actor, Time: one.epoch})
 		sum = appendDyadic(sum[:0], one.sum)
-		b = binary.AppendUvarint(b, uint64(len(sum)))
-		b = append(b, sum...)
+		b = wire.AppendBytes(binary.BigEndian.AppendUint64(b, uint64(one.at)), sum)
 	}
 	return b
 }
 
-// readTotals reads at most n totals, up to the end of b. It reports false if b is malformed.
-func readTotals(b []byte, n int) (t totals, rest []byte, ok bool) {
-	for ; n > 0 && len(b) > 0; n-- {
-		if len(b) < totalSize {
-			return nil, nil, false
+// readTotals reads at most n totals, up to the end of r.
+func readTotals(r *wire.Reader, n int) (t totals) {
+	for ; n > 0 && r.Len() > 0; n-- {
+		began := causal.ReadDot(r)
+		one, ok := total{actor: began.Actor, epoch: began.Time, at: causal.Time(r.Uint64())}, false
+		if one.sum, ok = decodeDyadic(r.Bytes()); !ok || len(t) > 0 && t[len(t)-1].compare(one) >= 0 {
+			r.Fail()
+			return nil
 		}
-		var one total
-		one.actor.Node = causal.Node(binary.BigEndian.Uint64(b))
-		one.actor.Birth = causal.Time(binary.BigEndian.Uint64(b[8:]))
-		one.epoch = causal.Time(binary.BigEndian.Uint64(b[16:]))
-		one.at = causal.Time(binary.BigEndian.Uint64(b[24:]))
-		b = b[totalSize:]
-		size, m := binary.Uvarint(b)
-		if m <= 0 || size > uint64(len(b)-m) {
-			return nil, nil, false
-		}
-		end := m + int(size)
-		if one.sum, ok = decodeDyadic(b[m:end]); !ok || len(t) > 0 && t[len(t)-1].compare(one) >= 0 {
-			return nil, nil, false
-		}
-		t, b = append(t, one), b[end:]
+		t = append(t, one)
 	}
-	return t, b, true
+	return t
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // entryName names the cell of an entry: the type and the ID.
@@ -30,14 +31,14 @@ const maxPerID = 64
 func (s *StreamEntry) Values() [][][]byte {
 	var all [][][]byte
 	for i := range s.cell.Versions {
-		p := packed{rest: s.cell.Versions[i].Payload}
-		for p.more() && !p.bad && len(all) < maxPerID {
-			values := make([][]byte, 0, min(p.number(), uint64(len(p.rest))))
+		p := wire.NewReader(s.cell.Versions[i].Payload)
+		for p.Len() > 0 && len(all) < maxPerID {
+			values := make([][]byte, 0, min(p.Uvarint(), uint64(p.Len())))
 			for range cap(values) {
-				values = append(values, p.bytes())
+				values = append(values, p.Bytes())
 			}
 			same := func(o [][]byte) bool { return slices.EqualFunc(o, values, bytes.Equal) }
-			if !p.bad && !slices.ContainsFunc(all, same) {
+			if !p.Failed() && !slices.ContainsFunc(all, same) {
 				all = append(all, values)
 			}
 		}
@@ -58,7 +59,7 @@ func entryPayload(entries ...[][]byte) []byte {
 	for _, values := range entries {
 		b = binary.AppendUvarint(b, uint64(len(values)))
 		for _, v := range values {
-			b = appendBytes(b, v)
+			b = wire.AppendBytes(b, v)
 		}
 	}
 	return b

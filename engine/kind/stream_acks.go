@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // acks is what a replica had acknowledged in a group when it last removed a pending entry.
@@ -57,8 +58,8 @@ func acksOf(o cellSource, group []byte) []acks {
 			continue
 		}
 		a := acks{actor: v.Dot.Actor, context: context.With(v.Dot)}
-		for p := (packed{rest: rest}); p.more() && len(a.marks) < maxAckMarks; {
-			a.marks = append(a.marks, ackMark{epoch: causal.Time(p.number()), writer: p.actor(), id: p.id()})
+		for p := wire.NewReader(rest); p.Len() > 0 && len(a.marks) < maxAckMarks; {
+			a.marks = append(a.marks, ackMark{epoch: causal.Time(p.Uvarint()), writer: readActor(&p), id: readID(&p)})
 		}
 		all = append(all, a)
 	}

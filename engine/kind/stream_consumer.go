@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Consumer is a consumer of a group. A merge takes the maximum of each timestamp.
@@ -32,8 +33,8 @@ func ConsumerOf(o *object.Object, group, name []byte) *Consumer {
 func consumerOfCell(c *object.Cell) *Consumer {
 	out := &Consumer{Active: -1}
 	for i := range c.Versions {
-		p := packed{rest: c.Versions[i].Payload}
-		out.Seen, out.Active = max(out.Seen, p.signed()), max(out.Active, p.signed())
+		p := wire.NewReader(c.Versions[i].Payload)
+		out.Seen, out.Active = max(out.Seen, p.Varint()), max(out.Active, p.Varint())
 	}
 	return out
 }

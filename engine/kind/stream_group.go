@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Consumer groups are stored in attributes: cells whose name is None (1 byte), the type (1), a tag (1), and then for
@@ -179,11 +180,11 @@ func (g *StreamGroup) encode() []byte {
 }
 
 func decodeGroup(payload []byte) *StreamGroup {
-	p := packed{rest: payload}
-	g := &StreamGroup{set: causal.Time(p.number()), Last: p.id(), base: p.id(), before: p.id(), Read: p.signed()}
-	for p.more() {
-		actor := p.actor()
-		g.reach(actor, p.id())
+	p := wire.NewReader(payload)
+	g := &StreamGroup{set: causal.Time(p.Uvarint()), Last: readID(&p), base: readID(&p), before: readID(&p), Read: p.Varint()}
+	for p.Len() > 0 {
+		actor := readActor(&p)
+		g.reach(actor, readID(&p))
 	}
 	return g
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // headCell is in every stream, so that a stream without entries exists. Its name is shorter than that of any entry, and
@@ -128,11 +129,19 @@ func (h *StreamHead) put(e *object.Edit) {
 }
 
 func decodeHead(payload []byte) *StreamHead {
-	p := packed{rest: payload}
-	h := &StreamHead{Last: p.id(), MaxDeleted: p.id(), first: p.id(), home: causal.Node(p.number()), before: p.number()}
-	for h.writers = h.writerBuf[:0]; p.more(); {
-		w := h.writer(p.actor())
-		w.last, w.added = p.id(), p.number()
+	p := wire.NewReader(payload)
+	h := &StreamHead{Last: readID(&p), MaxDeleted: readID(&p), first: readID(&p), home: causal.Node(p.Uvarint()), before: p.Uvarint()}
+	for h.writers = h.writerBuf[:0]; p.Len() > 0; {
+		w := h.writer(readActor(&p))
+		w.last, w.added = readID(&p), p.Uvarint()
 	}
 	return h
+}
+
+func appendActor(b []byte, a causal.Actor) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.Node)), uint64(a.Birth))
+}
+
+func readActor(r *wire.Reader) causal.Actor {
+	return causal.Actor{Node: causal.Node(r.Uvarint()), Birth: causal.Time(r.Uvarint())}
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // StreamID identifies a stream entry: normally a Unix millisecond, and a sequence number within it.
@@ -145,3 +146,9 @@ func (h *StreamHead) Exhausted() bool { return h.Last.MS == math.MaxUint64 && h.
 func (h *StreamHead) MillisecondExhausted() bool {
 	return h.Last.Seq>>tagBits == math.MaxUint64>>tagBits
 }
+
+func appendID(b []byte, id StreamID) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(b, id.MS), id.Seq)
+}
+
+func readID(r *wire.Reader) StreamID { return StreamID{r.Uvarint(), r.Uvarint()} }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A stream remembers the latest messages of idempotent producers, so that an XADD that is sent again adds nothing. A
@@ -66,12 +67,12 @@ func IdempotenceOf(o *object.Object) (m Idempotence, used bool) {
 		return m, false
 	}
 	for i := range c.Versions {
-		p := packed{rest: c.Versions[i].Payload}
-		if set, duration, size := causal.Time(p.number()), p.number(), p.number(); set >= m.set {
+		p := wire.NewReader(c.Versions[i].Payload)
+		if set, duration, size := causal.Time(p.Uvarint()), p.Uvarint(), p.Uvarint(); set >= m.set {
 			m.set, m.Duration, m.MaxSize = set, duration, size
 		}
-		m.Added, m.Duplicates = max(m.Added, p.number()), max(m.Duplicates, p.number())
-		m.oldest = earlierID(m.oldest, p.id())
+		m.Added, m.Duplicates = max(m.Added, p.Uvarint()), max(m.Duplicates, p.Uvarint())
+		m.oldest = earlierID(m.oldest, readID(&p))
 	}
 	return m, true
 }
@@ -169,9 +170,9 @@ func (m *Idempotence) sweep(e *object.Edit, o *object.Object, now int64) {
 		if swept == sweptPerMessage || !m.expired(id, now) {
 			return
 		}
-		key, payload := packed{rest: []byte(name[idSize:])}, packed{rest: c.Newest().Payload}
-		producer := key.bytes()
-		(&Message{Producer: producer, IID: key.rest, ID: id, sequence: payload.number()}).remove(e)
+		key, payload := wire.NewReader([]byte(name[idSize:])), wire.NewReader(c.Newest().Payload)
+		producer := key.Bytes()
+		(&Message{Producer: producer, IID: key.Peek(), ID: id, sequence: payload.Uvarint()}).remove(e)
 		swept++
 	}
 }
@@ -179,8 +180,8 @@ func (m *Idempotence) sweep(e *object.Edit, o *object.Object, now int64) {
 // evict removes a producer's messages with a sequence number. There are several after a partition.
 func evict(e *object.Edit, o *object.Object, producer []byte, sequence uint64) {
 	for iid, c := range streamCells(o, sequencePrefix(producer, sequence)) {
-		p := packed{rest: c.Newest().Payload}
-		(&Message{Producer: producer, IID: []byte(iid), ID: p.id(), sequence: sequence}).remove(e)
+		p := wire.NewReader(c.Newest().Payload)
+		(&Message{Producer: producer, IID: []byte(iid), ID: readID(&p), sequence: sequence}).remove(e)
 	}
 }
 
@@ -208,13 +209,13 @@ func sequencePrefix(producer []byte, sequence uint64) []byte {
 
 // sequencedMessage reads a cell of sequenceCells, whose name is given without the prefix that all of them share.
 func sequencedMessage(name string, c *object.Cell) (Message, bool) {
-	key, payload := packed{rest: []byte(name)}, packed{rest: c.Newest().Payload}
-	producer := key.bytes()
-	if len(key.rest) < sequenceSize {
+	key, payload := wire.NewReader([]byte(name)), wire.NewReader(c.Newest().Payload)
+	producer := key.Bytes()
+	if key.Len() < sequenceSize {
 		return Message{}, false
 	}
-	sequence := binary.BigEndian.Uint64(key.rest)
-	return Message{Producer: producer, IID: key.rest[sequenceSize:], ID: payload.id(), sequence: sequence}, true
+	sequence := binary.BigEndian.Uint64(key.Peek())
+	return Message{Producer: producer, IID: key.Peek()[sequenceSize:], ID: readID(&payload), sequence: sequence}, true
 }
 
 func messageName(producer, iid []byte) object.CellName {
@@ -226,8 +227,8 @@ func messageOf(o cellSource, producer, iid []byte) (Message, bool) {
 	if c == nil {
 		return Message{}, false
 	}
-	p := packed{rest: c.Newest().Payload}
-	return Message{Producer: producer, IID: iid, ID: p.id(), sequence: p.number()}, true
+	p := wire.NewReader(c.Newest().Payload)
+	return Message{Producer: producer, IID: iid, ID: readID(&p), sequence: p.Uvarint()}, true
 }
 
 func (m *Message) sequenceName() object.CellName {
@@ -235,7 +236,7 @@ func (m *Message) sequenceName() object.CellName {
 }
 
 func (m *Message) expiryName() object.CellName {
-	return object.CellName(append(appendBytes(m.ID.appendName(streamAttribute(expiryCells)), m.Producer), m.IID...))
+	return object.CellName(append(wire.AppendBytes(m.ID.appendName(streamAttribute(expiryCells)), m.Producer), m.IID...))
 }
 
 func (m *Message) put(e *object.Edit) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // In a tree, each pending cell has two local cells. Their names are the index (1 byte), the group as in the pending
@@ -27,8 +28,8 @@ func isPendingName(name object.CellName) bool {
 }
 
 func appendPendingIndex(b []byte, index byte, c *object.Cell) []byte {
-	p, idAt := packed{rest: c.Newest().Payload}, len(c.Name)-idSize
-	delivered, _, consumer := p.signed(), p.number(), p.bytes()
+	p, idAt := wire.NewReader(c.Newest().Payload), len(c.Name)-idSize
+	delivered, _, consumer := p.Varint(), p.Uvarint(), p.Bytes()
 	state := ownedState
 	switch {
 	case !hasDelivery(c):
@@ -38,7 +39,7 @@ func appendPendingIndex(b []byte, index byte, c *object.Cell) []byte {
 	}
 	b = append(append(append(b, index), c.Name[attributeAt:idAt]...), state)
 	if index == ownerIndex {
-		b = appendBytes(b, consumer)
+		b = wire.AppendBytes(b, consumer)
 	} else {
 		b = binary.BigEndian.AppendUint64(b, uint64(delivered)^1<<63)
 	}
@@ -125,7 +126,7 @@ func OwnersOf(o *object.Object, group []byte) Owners {
 
 // Entries yields a consumer's pending entries in ascending order, starting at an ID.
 func (w Owners) Entries(consumer []byte, from StreamID) iter.Seq2[StreamID, *Pending] {
-	prefix := w.index.state(ownedState) + SortKey(appendBytes(nil, consumer))
+	prefix := w.index.state(ownedState) + SortKey(wire.AppendBytes(nil, consumer))
 	return w.index.entries(prefix+SortKey(from.appendName(nil)), prefix+MaxSortKey)
 }
 
@@ -147,9 +148,9 @@ func (w Owners) Counts() PendingCounts {
 		x.ascend(from, func(key SortKey) bool {
 			if more = key < end; more {
 				prefix := key[:len(key)-idSize]
-				consumer := packed{rest: []byte(prefix[len(owned):])}
+				consumer := wire.NewReader([]byte(prefix[len(owned):]))
 				from = prefix + MaxSortKey
-				n.Owned[string(consumer.bytes())] = x.rank(from) - x.rank(prefix)
+				n.Owned[consumer.Text()] = x.rank(from) - x.rank(prefix)
 			}
 			return false
 		})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Pending is an entry that was delivered to a consumer of a group and not acknowledged.
@@ -42,20 +43,20 @@ func pendingName(group []byte, id StreamID) object.CellName {
 func (p *Pending) encode() []byte {
 	b := make([]byte, 0, 48+len(p.Consumer))
 	b = binary.AppendUvarint(binary.AppendVarint(b, p.Delivered), p.Deliveries)
-	return appendBytes(b, []byte(p.Consumer))
+	return wire.AppendBytes(b, p.Consumer)
 }
 
 func pendingOfCell(c *object.Cell) *Pending {
-	p := packed{rest: c.Newest().Payload}
-	return &Pending{Delivered: p.signed(), Deliveries: p.number(), Consumer: string(p.bytes())}
+	p := wire.NewReader(c.Newest().Payload)
+	return &Pending{Delivered: p.Varint(), Deliveries: p.Uvarint(), Consumer: p.Text()}
 }
 
 func trailerOf(v *causal.Version) []byte {
-	p := packed{rest: v.Payload}
-	p.signed()
-	p.number()
-	p.bytes()
-	return p.rest
+	p := wire.NewReader(v.Payload)
+	p.Varint()
+	p.Uvarint()
+	p.Bytes()
+	return p.Peek()
 }
 
 // isClaim is false for a claim under another dot than its own: COPY on a node of an older release makes such a version,
@@ -75,10 +76,10 @@ func deliveryMarks(id StreamID, v *causal.Version) (marks []ackMark) {
 	if len(trailer) == 0 || trailer[0] != deliveryTag {
 		return nil
 	}
-	p := packed{rest: trailer[1:]}
-	epoch := causal.Time(p.number())
-	for p.more() && len(marks) < maxPerID {
-		marks = append(marks, ackMark{epoch: epoch, writer: p.actor(), id: id})
+	p := wire.NewReader(trailer[1:])
+	epoch := causal.Time(p.Uvarint())
+	for p.Len() > 0 && len(marks) < maxPerID {
+		marks = append(marks, ackMark{epoch: epoch, writer: readActor(&p), id: id})
 	}
 	return marks
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // XNACK releases a pending entry: it has no owner, and is claimed before all others, in the order of release. That is a
@@ -40,8 +41,8 @@ func Release(e *object.Edit, group []byte, id StreamID, deliveries uint64) {
 	name, sequence := releasesName(group), uint64(0)
 	if c := e.Cell(name); c != nil {
 		for i := range c.Versions {
-			p := packed{rest: c.Versions[i].Payload}
-			sequence = max(sequence, p.number())
+			p := wire.NewReader(c.Versions[i].Payload)
+			sequence = max(sequence, p.Uvarint())
 		}
 	}
 	sequence++

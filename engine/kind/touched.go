@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // These functions map the touched cells of a delta to the parts of a Redis value.
@@ -105,8 +106,8 @@ func TouchedOfStream(d *object.Delta) (t TouchedStream) {
 		case what == pendingCells && isID:
 			t.Pending = append(t.Pending, TouchedPending{group, id})
 		case what == messageCells && inGroup && len(c.Versions) > 0:
-			p := packed{rest: c.Newest().Payload}
-			t.Messages = append(t.Messages, Message{Producer: group, IID: within, ID: p.id(), sequence: p.number()})
+			p := wire.NewReader(c.Newest().Payload)
+			t.Messages = append(t.Messages, Message{Producer: group, IID: within, ID: readID(&p), sequence: p.Uvarint()})
 		}
 	}
 	slices.SortFunc(t.Messages, func(a, b Message) int { return cmp.Compare(a.sequence, b.sequence) })

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // ErrCorrupt means that bytes are not the encoding of an object or a delta.
@@ -47,9 +48,7 @@ func appendCells(b []byte, cells []Cell, context causal.Context) []byte {
 }
 
 func appendCell(b []byte, c *Cell, context causal.Context) []byte {
-	b = binary.AppendUvarint(b, uint64(len(c.Name)))
-	b = append(b, c.Name...)
-	b = binary.AppendUvarint(b, uint64(len(c.Versions)))
+	b = binary.AppendUvarint(wire.AppendBytes(b, c.Name), uint64(len(c.Versions)))
 	for j := range c.Versions {
 		v := &c.Versions[j]
 		b = binary.AppendUvarint(b, uint64(actorIndex(context, v.Dot.Actor)))
@@ -72,7 +71,7 @@ func appendPayload(b []byte, v *causal.Version) []byte {
 func AppendVersions(b []byte, versions []causal.Version) []byte {
 	b = binary.AppendUvarint(b, uint64(len(versions)))
 	for i := range versions {
-		b = appendDot(b, versions[i].Dot)
+		b = causal.AppendDot(b, versions[i].Dot)
 		b = appendPayload(b, &versions[i])
 	}
 	return b
@@ -80,17 +79,16 @@ func AppendVersions(b []byte, versions []causal.Version) []byte {
 
 // AppendCell appends a self-contained encoding of a cell: its length-prefixed name, then AppendVersions.
 func AppendCell(b []byte, c *Cell) []byte {
-	b = append(binary.AppendUvarint(b, uint64(len(c.Name))), c.Name...)
-	return AppendVersions(b, c.Versions)
+	return AppendVersions(wire.AppendBytes(b, c.Name), c.Versions)
 }
 
 // DecodeCells visits cells that AppendCell has written, until visit fails. Names and payloads share memory with b,
 // which must not change afterwards; the cell and its versions are valid during the visit.
 func DecodeCells(b []byte, visit func(*Cell) error) error {
 	var cell Cell
-	for d := (decoder{b: b}); len(d.b) > 0; {
-		cell.Name = CellName(view(d.bytes()))
-		if cell.Versions = d.dotted(cell.Versions); d.failed {
+	for d := (decoder{Reader: wire.NewReader(b)}); d.Len() > 0; {
+		cell.Name = CellName(view(d.Bytes()))
+		if cell.Versions = d.dotted(cell.Versions); d.Failed() {
 			return ErrCorrupt
 		}
 		if err := visit(&cell); err != nil {
@@ -100,32 +98,11 @@ func DecodeCells(b []byte, visit func(*Cell) error) error {
 	return nil
 }
 
-func appendDot(b []byte, d causal.Dot) []byte {
-	b = binary.BigEndian.AppendUint64(b, uint64(d.Node))
-	b = binary.BigEndian.AppendUint64(b, uint64(d.Birth))
-	return binary.BigEndian.AppendUint64(b, uint64(d.Time))
-}
-
-// dotOf reads a dot from dotSize bytes.
-func dotOf(b []byte) causal.Dot {
-	return causal.Dot{
-		Actor: causal.Actor{
-			Node:  causal.Node(binary.BigEndian.Uint64(b)),
-			Birth: causal.Time(binary.BigEndian.Uint64(b[8:])),
-		},
-		Time: causal.Time(binary.BigEndian.Uint64(b[16:])),
-	}
-}
-
 // DecodeVersionsIn reads what AppendVersions has written, at least one version, into room. The payloads are part of b.
 func DecodeVersionsIn(room []causal.Version, b []byte) ([]causal.Version, error) {
-	const head = 1 + dotSize // of one version, as most cells have
-	if len(b) > head && b[0] == 1 && b[head] < 0x80 && int(b[head]) == len(b)-head-1 {
-		return append(room[:0], causal.Version{Dot: dotOf(b[1:]), Payload: b[head+1 : len(b) : len(b)]}), nil
-	}
-	d := decoder{b: b}
+	d := decoder{Reader: wire.NewReader(b)}
 	out := d.dotted(room)
-	if d.failed || len(d.b) != 0 {
+	if !d.Done() {
 		return nil, ErrCorrupt
 	}
 	return out, nil
@@ -133,19 +110,13 @@ func DecodeVersionsIn(room []causal.Version, b []byte) ([]causal.Version, error)
 
 // dotted decodes one or more versions with explicit dots, reusing the memory of room.
 func (d *decoder) dotted(room []causal.Version) []causal.Version {
-	n := d.count(dotSize + 1)
+	n := d.Count(causal.DotSize + 1)
 	if n == 0 {
-		d.fail()
+		d.Fail()
 	}
 	out := slices.Grow(room[:0], n)
 	for range n {
-		if len(d.b) < dotSize {
-			d.fail()
-			break
-		}
-		dot := dotOf(d.b)
-		d.b = d.b[dotSize:]
-		out = append(out, causal.Version{Dot: dot, Payload: d.bytes()})
+		out = append(out, causal.Version{Dot: causal.ReadDot(&d.Reader), Payload: d.Bytes()})
 	}
 	return out
 }
@@ -189,9 +160,9 @@ func DecodeIn(room *Room, b []byte) (*Object, error) {
 	if o.Context, b, err = causal.DecodeContext(room.context[:0], b); err != nil {
 		return nil, err
 	}
-	d := decoder{b: b, context: o.Context, versions: room.versions[:0], arena: room.arena}
+	d := decoder{Reader: wire.NewReader(b), context: o.Context, versions: room.versions[:0], arena: room.arena}
 	o.Cells = d.cells(room.cells[:0], 1)
-	if d.failed || len(d.b) != 0 {
+	if !d.Done() {
 		return nil, ErrCorrupt
 	}
 	return o, nil
@@ -200,7 +171,7 @@ func DecodeIn(room *Room, b []byte) (*Object, error) {
 // AppendDelta appends the encoding of d: base, dot, flags, touched cells, and the patch if there is one.
 func AppendDelta(b []byte, d *Delta) []byte {
 	b = causal.AppendContext(b, d.Base)
-	b = appendDot(b, d.Dot)
+	b = causal.AppendDot(b, d.Dot)
 	var flags byte
 	if d.Cleared {
 		flags |= deltaCleared
@@ -216,7 +187,6 @@ func AppendDelta(b []byte, d *Delta) []byte {
 const (
 	deltaCleared = 1
 	deltaPatched = 2
-	dotSize      = 24
 )
 
 // DecodeDelta reads a delta. Its names and payloads share memory with b, which must not change afterwards.
@@ -232,69 +202,29 @@ func (a *Arena) DecodeDelta(b []byte) (*Delta, error) {
 	if d.Base, b, err = causal.DecodeContext(a.context(nil, usualContext), b); err != nil {
 		return nil, err
 	}
-	if len(b) < dotSize+1 || b[dotSize]&^(deltaCleared|deltaPatched) != 0 {
+	dec := decoder{Reader: wire.NewReader(b), arena: a}
+	d.Dot = causal.ReadDot(&dec.Reader)
+	flags := dec.Byte()
+	if flags&^(deltaCleared|deltaPatched) != 0 || d.Dot.Time == 0 || d.Base.Covers(d.Dot) {
 		return nil, ErrCorrupt
 	}
-	d.Dot = dotOf(b)
-	if d.Dot.Time == 0 || d.Base.Covers(d.Dot) {
-		return nil, ErrCorrupt
-	}
-	d.Cleared = b[dotSize]&deltaCleared != 0
-	dec := decoder{b: b[dotSize+1:], context: a.contextOf(d), arena: a}
+	d.Cleared, dec.context = flags&deltaCleared != 0, a.contextOf(d)
 	d.Touched = dec.cells(nil, 0)
-	if b[dotSize]&deltaPatched != 0 {
-		if d.Patch = dec.patch(); d.value() == nil {
-			return nil, ErrCorrupt
-		}
+	if flags&deltaPatched != 0 {
+		d.Patch = dec.patch()
 	}
-	if dec.failed || len(dec.b) != 0 {
+	if !dec.Done() || (d.Patch != nil && d.value() == nil) {
 		return nil, ErrCorrupt
 	}
 	return d, nil
 }
 
-// decoder reads cells from the front of b. After a failure it yields nothing more.
+// decoder reads cells.
 type decoder struct {
-	b        []byte
+	wire.Reader
 	context  causal.Context
 	versions []causal.Version // preallocated for the remaining cells
 	arena    *Arena
-	failed   bool
-}
-
-func (d *decoder) fail() { d.b, d.failed = nil, true }
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.fail()
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-// bytes reads a length and that many bytes.
-func (d *decoder) bytes() []byte {
-	n := d.uvarint()
-	if d.failed || n > uint64(len(d.b)) {
-		d.fail()
-		return nil
-	}
-	out := d.b[:n:n]
-	d.b = d.b[n:]
-	return out
-}
-
-// count reads a number of items that take at least size bytes each, so that a hostile count cannot make it allocate
-// more than a small multiple of the input.
-func (d *decoder) count(size int) int {
-	n := d.uvarint()
-	if left := uint64(len(d.b)); d.failed || n > left || n*uint64(size) > left {
-		d.fail()
-		return 0
-	}
-	return int(n)
 }
 
 const (
@@ -304,7 +234,7 @@ const (
 
 // cells reads a list of cells into dst, which is empty, each with at least minVersions versions.
 func (d *decoder) cells(dst []Cell, minVersions int) []Cell {
-	n := d.count(minCell)
+	n := d.Count(minCell)
 	if n > cap(dst) {
 		dst = d.arena.Cells(n)
 	}
@@ -312,15 +242,15 @@ func (d *decoder) cells(dst []Cell, minVersions int) []Cell {
 		d.versions = d.arena.Versions(n) // most cells have one
 	}
 	for range n {
-		name := CellName(view(d.bytes()))
+		name := CellName(view(d.Bytes()))
 		if len(dst) > 0 && dst[len(dst)-1].Name >= name {
-			d.fail()
+			d.Fail()
 		}
 		versions := d.cellVersions()
 		if len(versions) < minVersions {
-			d.fail()
+			d.Fail()
 		}
-		if d.failed {
+		if d.Failed() {
 			return nil
 		}
 		dst = append(dst, Cell{Name: name, Versions: versions})
@@ -329,7 +259,7 @@ func (d *decoder) cells(dst []Cell, minVersions int) []Cell {
 }
 
 func (d *decoder) cellVersions() []causal.Version {
-	n := d.count(minVersion)
+	n := d.Count(minVersion)
 	if n == 0 {
 		return nil
 	}
@@ -340,17 +270,16 @@ func (d *decoder) cellVersions() []causal.Version {
 		d.versions = d.versions[n:cap(d.versions)]
 	}
 	for range n {
-		actor := d.uvarint()
-		if d.failed || actor >= uint64(len(d.context)) || len(d.b) < 8 {
-			d.fail()
+		actor := d.Uvarint()
+		if actor >= uint64(len(d.context)) {
+			d.Fail()
 			return nil
 		}
-		dot := causal.Dot{Actor: d.context[actor].Actor, Time: causal.Time(binary.BigEndian.Uint64(d.b))}
-		d.b = d.b[8:]
-		payload := d.bytes()
-		if d.failed || dot.Time == 0 || dot.Time > d.context[actor].Time ||
+		dot := causal.Dot{Actor: d.context[actor].Actor, Time: causal.Time(d.Uint64())}
+		payload := d.Bytes()
+		if d.Failed() || dot.Time == 0 || dot.Time > d.context[actor].Time ||
 			len(out) > 0 && out[len(out)-1].Dot.Compare(dot) >= 0 {
-			d.fail()
+			d.Fail()
 			return nil
 		}
 		out = append(out, causal.Version{Dot: dot, Payload: payload})

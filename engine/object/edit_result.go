@@ -108,7 +108,7 @@ func (e *Edit) AppendDelta(b []byte, o *Object) []byte {
 	}
 	touched := [1]Cell{e.changed[0]}
 	d := e.delta(touched[:], o)
-	size := dotSize*(len(d.Base)+1) + len(touched[0].Name) + deltaRest
+	size := causal.DotSize*(len(d.Base)+1) + len(touched[0].Name) + deltaRest
 	for i := range touched[0].Versions {
 		size += minVersion + len(touched[0].Versions[i].Payload)
 	}

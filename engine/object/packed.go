@@ -2,10 +2,10 @@ package object
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The packed encoding is how a store keeps an object's context and inline cells. Unlike the encoding of Append it is
@@ -89,20 +89,17 @@ func appendPackedCell(b []byte, c *Cell, context causal.Context, short bool) []b
 
 // DecodePacked is the inverse of AppendPacked. The object is in the arena, and shares names and payloads with b.
 func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
-	room, d := arena.Room(), decoder{b: b, arena: arena}
+	room, d := arena.Room(), decoder{Reader: wire.NewReader(b), arena: arena}
 	o, plain, short := &room.object, false, false
-	n := d.count(1 + 2*8)
+	n := d.Count(1 + 2*8)
 	o.Context = arena.context(room.context[:], n)[:n]
 	for i := range o.Context {
-		if len(d.b) == 0 {
-			return nil, ErrCorrupt
-		}
-		e, tags := &o.Context[i], d.b[0]
-		e.Node, d.b, short = self, d.b[1:], tags&tagShort != 0
+		e, tags := &o.Context[i], d.Byte()
+		e.Node, short = self, tags&tagShort != 0
 		if tags&tagSelf == 0 {
-			e.Node = causal.Node(d.fixed())
+			e.Node = causal.Node(d.Uint64LE())
 		}
-		e.Birth, e.Time = causal.Time(d.fixed()), causal.Time(d.fixed())
+		e.Birth, e.Time = causal.Time(d.Uint64LE()), causal.Time(d.Uint64LE())
 		if tags&tagBirth != 0 {
 			o.Birth = e.Birth
 		}
@@ -111,32 +108,22 @@ func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
 		}
 	}
 	if plain {
-		room.versions[0].Payload, d.b = slices.Clip(d.b), nil
+		room.versions[0].Payload = d.Rest()
 		room.cells[0].Name, room.cells[0].Versions = ValueCell, room.versions[:]
 		o.Cells = room.cells[:]
 	} else {
 		d.context = o.Context
 		o.Cells = d.packedCells(room, short)
 	}
-	if d.failed || len(d.b) > 0 {
+	if !d.Done() {
 		return nil, ErrCorrupt
 	}
 	return o, nil
 }
 
-func (d *decoder) fixed() uint64 {
-	if len(d.b) < 8 {
-		d.fail()
-		return 0
-	}
-	n := binary.LittleEndian.Uint64(d.b)
-	d.b = d.b[8:]
-	return n
-}
-
 func (d *decoder) packedCells(room *Room, short bool) []Cell {
 	const minPackedVersion = 2
-	n := d.count(1 + minPackedVersion)
+	n := d.Count(1 + minPackedVersion)
 	cells, versions := room.cells[:min(n, 1)], room.versions[:]
 	if n > 1 {
 		cells, versions = d.arena.Cells(n)[:n], d.arena.Versions(n)[:n]
@@ -144,37 +131,37 @@ func (d *decoder) packedCells(room *Room, short bool) []Cell {
 	for i := range cells {
 		c := &cells[i]
 		c.Versions = versions[i : i+1 : i+1]
-		head := d.uvarint()
+		head := d.Uvarint()
 		size, unhashed := head/2, false
 		if short {
 			size, unhashed = head/4, head&2 != 0
 		}
-		if size > uint64(len(d.b)) || (unhashed && size == 0) {
-			d.fail()
+		name := d.Take(size)
+		if d.Failed() || (unhashed && size == 0) {
+			d.Fail()
 			return nil
 		}
-		name := d.b[:size]
 		if unhashed {
 			name = AppendElementName(d.arena.Bytes(ElementAt-1+len(name)), Kind(name[0]), name[1:])
 		}
-		c.Name, d.b = CellName(view(name)), d.b[size:]
+		c.Name = CellName(view(name))
 		if head%2 == 1 {
-			count := max(d.count(minPackedVersion), 1)
+			count := max(d.Count(minPackedVersion), 1)
 			c.Versions = d.arena.Versions(count)[:count]
 		}
 		for j := range c.Versions {
 			actor := uint64(0)
 			if len(d.context) > 1 {
-				actor = d.uvarint()
+				actor = d.Uvarint()
 			}
 			if actor >= uint64(len(d.context)) {
-				d.fail()
+				d.Fail()
 				return nil
 			}
 			v := &c.Versions[j]
 			v.Dot = causal.Dot(d.context[actor])
-			v.Dot.Time -= causal.Time(d.uvarint())
-			v.Payload = d.bytes()
+			v.Dot.Time -= causal.Time(d.Uvarint())
+			v.Payload = d.Bytes()
 		}
 	}
 	return cells

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // LongString is the length at which a partially written string becomes a mem.Text.
@@ -161,10 +162,9 @@ func (d *Delta) patched(o *Object) []Cell {
 
 // append appends the encoding of the patch: dot, number of parts, and each part's offset and bytes.
 func (p *Patch) append(b []byte) []byte {
-	b = binary.AppendUvarint(appendDot(b, p.From), uint64(len(p.Parts)))
+	b = binary.AppendUvarint(causal.AppendDot(b, p.From), uint64(len(p.Parts)))
 	for _, part := range p.Parts {
-		b = binary.AppendUvarint(b, uint64(part.At))
-		b = append(binary.AppendUvarint(b, uint64(len(part.Bytes))), part.Bytes...)
+		b = wire.AppendBytes(binary.AppendUvarint(b, uint64(part.At)), part.Bytes)
 	}
 	return b
 }
@@ -173,19 +173,10 @@ func (p *Patch) append(b []byte) []byte {
 const longestText = 1 << 40
 
 func (d *decoder) patch() *Patch {
-	if len(d.b) < dotSize {
-		d.fail()
-		return nil
-	}
-	p := &Patch{From: dotOf(d.b)}
-	d.b = d.b[dotSize:]
-	p.Parts = make([]PatchPart, d.count(2))
+	p := &Patch{From: causal.ReadDot(&d.Reader)}
+	p.Parts = make([]PatchPart, d.Count(2))
 	for i := range p.Parts {
-		at := d.uvarint()
-		if at > longestText {
-			d.fail()
-		}
-		p.Parts[i] = PatchPart{int(at), d.bytes()}
+		p.Parts[i] = PatchPart{int(d.UvarintMax(longestText)), d.Bytes()}
 	}
 	return p
 }

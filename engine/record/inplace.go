@@ -63,4 +63,6 @@ func (p *InPlace) save() {
 }
 
 // CanPut reports whether Writer.Put of an object is possible under a latch. A new tree needs commits of its own.
-func (p *InPlace) CanPut(o *object.Object) bool { return o.Outline.External() || !p.w.needsTree(o) }
+func (p *InPlace) CanPut(old *Stored, o *object.Object) bool {
+	return o.Outline.External() || !p.w.needsTree(old.Object, o)
+}

@@ -137,7 +137,7 @@ func (p *page) decode(b []byte, context causal.Context) bool {
 	n, attributes := int64(r.Byte()), int64(r.Byte())
 	count.Elements, count.Attributes = n-attributes, attributes
 	p.outline.Bytes = int64(r.Uvarint())
-	for range r.UvarintMax(uint64(r.Len())) {
+	for range r.Count(1) {
 		var a causal.Actor
 		if number := r.UvarintMax(uint64(len(context))); number > 0 {
 			a = context[number-1].Actor

@@ -150,7 +150,7 @@ func (c Codec) Decode(r storage.Record, h *Header, arena *Arena, limit Limit) (*
 		h.Due = int64(in.Uvarint())
 	}
 	if flags&hasDebts != 0 {
-		for range in.UvarintMax(uint64(in.Len())) {
+		for range in.Count(2) {
 			h.Debts = append(h.Debts, Debt{Owner(in.Text()), int64(in.Uvarint())})
 		}
 	}

@@ -47,7 +47,7 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 	slot := storage.SlotOf(old.Key.Group)
 	var h Header
 	flat := o
-	if o.Outline.External() || w.needsTree(o) || keepsExpiringString(old.Object, o) {
+	if o.Outline.External() || w.needsTree(old.Object, o) {
 		flat, h.Tree = w.writeTree(slot, old, o)
 	} else if o.Outline == nil && len(o.Cells) > maxPlainCells {
 		flat = w.withPage(o)
@@ -158,37 +158,40 @@ func (w *Writer) withPage(o *object.Object) *object.Object {
 	return &object.Object{Context: o.Context, Cells: inline, Birth: o.Birth, Outline: k}
 }
 
-// needsTree reports whether an object without a tree is too large for a record.
-func (w *Writer) needsTree(o *object.Object) bool { return w.isLargeCollection(o) || w.isLongString(o) }
+// needsTree reports whether an object without a tree is too large for a record. before is the object that it replaces.
+func (w *Writer) needsTree(before, o *object.Object) bool {
+	return w.isLargeCollection(o) || w.needsBlocks(before, o)
+}
 
 func (w *Writer) isLargeCollection(o *object.Object) bool {
+	if o.Outline == nil && len(o.Cells) == 1 && !o.Cells[0].Name.InTree() {
+		return false
+	}
 	cells, size := o.Content()
 	limit := w.layout.InlineBytes
 	return max(size, cells*minCellBytes) > max(limit, 0) &&
 		(o.NumCells() > fewCells || limit < 0 || size > w.layout.LongBytes)
 }
 
-// All writers wait while a batch is logged, whereas a new tree is written ahead in small commits. So once a batch has
-// fullBatch bytes, strings above mediumBytes go to trees too.
+// A string above mediumBytes is too long for a batch that has fullBatch bytes, or to be copied for a new deadline.
 const fullBatch, mediumBytes = 4 << 20, 32 << 10
 
-func (w *Writer) isLongString(o *object.Object) bool {
-	limit := w.layout.LongBytes
-	if w.batch.Len() > fullBatch {
-		limit = min(limit, mediumBytes)
-	}
-	c := o.Cell(object.ValueCell)
-	return c != nil && len(c.Versions) == 1 && (c.Versions[0].Text != nil || c.Versions[0].Len() > limit)
-}
-
-// keepsExpiringString reports whether a write keeps the value of an expiring string above mediumBytes. Sessions extend
-// their deadline with every use, and in a record each would copy and log the whole value.
-func keepsExpiringString(before, after *object.Object) bool {
-	c := after.Cell(object.ValueCell)
-	if c == nil || len(c.Versions) != 1 || c.Versions[0].Len() <= mediumBytes || before == nil {
+// needsBlocks reports whether a string is too expensive as a record, which every write logs whole while other writers
+// wait. A new tree is instead written ahead in small commits, and later writes log only the blocks that they change.
+func (w *Writer) needsBlocks(before, o *object.Object) bool {
+	c := o.InlineCell(object.ValueCell)
+	if c == nil || len(c.Versions) != 1 {
 		return false
 	}
-	return before.Deadline() != object.NoDeadline && before.Context.Covers(c.Versions[0].Dot)
+	switch v := &c.Versions[0]; {
+	case v.Text != nil || len(v.Payload) > w.layout.LongBytes:
+		return true
+	case len(v.Payload) <= mediumBytes:
+		return false
+	default:
+		renewed := before != nil && before.Deadline() != object.NoDeadline && before.Context.Covers(v.Dot)
+		return renewed || w.batch.Len() > fullBatch
+	}
 }
 
 // writeTree writes the part of an object that belongs in a tree, and returns the rest.

@@ -170,7 +170,8 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 			g.wrote, g.changes = true, g.changes+e.edit.Changes()
 			return true
 		default:
-			if e.result = access.pruned(e.Key.Key, access.resultOf(e.edit)); !p.store.CanPut(e.result) {
+			e.result = access.pruned(e.Key.Key, access.resultOf(e.edit))
+			if !p.store.CanPut(&e.Stored, e.result) {
 				return false
 			}
 		}

@@ -113,6 +113,10 @@ func (r *Reader) Uint64LE() uint64 {
 
 // Uvarint reads what binary.AppendUvarint wrote.
 func (r *Reader) Uvarint() uint64 {
+	if b := r.b; len(b) > 0 && b[0] < 0x80 {
+		r.b = b[1:]
+		return uint64(b[0])
+	}
 	v, n := binary.Uvarint(r.b)
 	if n <= 0 {
 		r.Fail()
@@ -130,6 +134,17 @@ func (r *Reader) UvarintMax(limit uint64) uint64 {
 		return 0
 	}
 	return v
+}
+
+// Count reads a number of items that take at least size bytes each, and fails if they cannot follow. A wrong count thus
+// makes nobody allocate more than a small multiple of the message.
+func (r *Reader) Count(size int) int {
+	n := r.Uvarint()
+	if left := uint64(len(r.b)); n > left || n*uint64(size) > left {
+		r.Fail()
+		return 0
+	}
+	return int(n)
 }
 
 // Varint reads what binary.AppendVarint wrote.

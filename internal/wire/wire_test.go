@@ -31,6 +31,17 @@ var fields = []struct {
 	{"Key", "\x03\x02ab", func(r *Reader) any { return r.Key() }, Key{3, "ab"}},
 }
 
+func TestCountIsBoundedByWhatFollows(t *testing.T) {
+	for encoded, want := range map[string]int{
+		"\x02abcd": 2, "\x02abc": 0, "\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01ab": 0, "": 0,
+	} {
+		r := NewReader([]byte(encoded))
+		if got := r.Count(2); got != want || r.Failed() != (want == 0) {
+			t.Errorf("%q: got %d, failed %v", encoded, got, r.Failed())
+		}
+	}
+}
+
 func TestFields(t *testing.T) {
 	for _, f := range fields {
 		t.Run(f.name, func(t *testing.T) {
