@@ -244,8 +244,7 @@ func copyStream(e *object.Edit, o *object.Object) {
 	})
 	for name, g := range StreamGroups(o) {
 		group := []byte(name)
-		_, start := g.undelivered(from)
-		(&StreamGroup{Last: g.Last, Read: g.Read, set: e.Dot().Time, base: start}).put(e, group)
+		(&StreamGroup{Last: g.Last, Read: g.Read, set: e.Dot().Time, base: g.deliveredUpTo(o, from)}).put(e, group)
 		for consumer, c := range Consumers(o, group) {
 			PutConsumer(e, group, []byte(consumer), *c)
 		}

@@ -1,6 +1,9 @@
 package kind
 
 import (
+	"iter"
+	"slices"
+
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -20,22 +23,15 @@ type Delivery struct {
 }
 
 // Deliver visits up to limit entries that have not been delivered to a group; 0 means no limit. Its cost is
-// proportional to the result, except once after a partition, when it also scans the entries added since the partition
-// began.
+// proportional to the result, except once for each new writer, when it also searches the delivered entries for late
+// ones of that writer.
 func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEntry)) *Delivery {
 	d := &Delivery{group: *g}
 	h := HeadOf(o)
-	some, behind := g.undelivered(h)
-	from, ok := behind.Next()
-	if !some || !ok {
-		return d
-	}
-	d.group.seen = append([]streamPosition(nil), g.seen...)
 	counts := &streamCounts{o: o, h: h}
-	passed := 0
-	for entry := range StreamEntries(o, from, MaxStreamID) {
-		left := func(actor causal.Actor) bool { return g.position(actor).Before(entry.ID) }
-		if !g.Last.Before(entry.ID) && !entry.writtenBy(left) {
+	passed, searched := 0, MaxStreamID
+	for entry := range g.candidates(o, h) {
+		if g.hasDelivered(&entry) {
 			passed++
 			continue
 		}
@@ -45,20 +41,59 @@ func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEn
 		marks := make([]ackMark, len(entry.cell.Versions))
 		for i := range marks {
 			marks[i] = ackMark{epoch: g.set, writer: entry.cell.Versions[i].Dot.Actor, id: entry.ID}
-			d.group.reach(marks[i].writer, entry.ID)
 		}
 		d.marks = append(d.marks, marks)
 		if limit > 0 && int64(len(d.IDs)) >= limit {
+			searched = entry.ID
 			break
 		}
 	}
-	if len(d.IDs) == 0 && passed >= manyPassed {
-		for i := range h.writers {
-			d.group.reach(h.writers[i].actor, h.writers[i].last)
+	if d.changed = len(d.IDs) > 0 || passed >= manyPassed; d.changed {
+		d.advance(h, searched)
+	}
+	return d
+}
+
+// advance moves the positions to the end of a search. No earlier entry of a writer can arrive after a later one.
+func (d *Delivery) advance(h *StreamHead, searched StreamID) {
+	g := &d.group
+	g.seen = slices.Clone(g.seen)
+	for _, marks := range d.marks { // the head may have dropped their writers
+		for _, m := range marks {
+			g.reach(m.writer, m.id)
 		}
 	}
-	d.changed = len(d.IDs) > 0 || passed >= manyPassed
-	return d
+	for _, w := range h.writers {
+		if reached := earlierID(w.last, searched); g.position(w.actor).Before(reached) {
+			g.reach(w.actor, reached)
+		}
+	}
+}
+
+// candidates yields the entries from the first that may be undelivered.
+func (g *StreamGroup) candidates(o *object.Object, h *StreamHead) iter.Seq[StreamEntry] {
+	some, behind := g.undelivered(h)
+	from, ok := behind.Next()
+	if !some || !ok {
+		o = nil
+	}
+	return StreamEntries(o, from, MaxStreamID)
+}
+
+func (g *StreamGroup) hasDelivered(entry *StreamEntry) bool {
+	late := func(actor causal.Actor) bool { return g.position(actor).Before(entry.ID) }
+	return !g.Last.Before(entry.ID) && !entry.writtenBy(late)
+}
+
+// deliveredUpTo returns the group's position as one ID, below which nothing is left to deliver.
+func (g *StreamGroup) deliveredUpTo(o *object.Object, h *StreamHead) StreamID {
+	for entry := range g.candidates(o, h) {
+		if !g.hasDelivered(&entry) {
+			before, _ := entry.ID.Previous()
+			return earlierID(before, g.Last)
+		}
+	}
+	return g.Last
 }
 
 // Changed reports whether the group has advanced.

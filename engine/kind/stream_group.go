@@ -181,7 +181,8 @@ func (g *StreamGroup) encode() []byte {
 
 func decodeGroup(payload []byte) *StreamGroup {
 	p := wire.NewReader(payload)
-	g := &StreamGroup{set: causal.Time(p.Uvarint()), Last: readID(&p), base: readID(&p), before: readID(&p), Read: p.Varint()}
+	g := &StreamGroup{set: causal.Time(p.Uvarint())}
+	g.Last, g.base, g.before, g.Read = readID(&p), readID(&p), readID(&p), p.Varint()
 	for p.Len() > 0 {
 		actor := readActor(&p)
 		g.reach(actor, readID(&p))

@@ -130,7 +130,8 @@ func (h *StreamHead) put(e *object.Edit) {
 
 func decodeHead(payload []byte) *StreamHead {
 	p := wire.NewReader(payload)
-	h := &StreamHead{Last: readID(&p), MaxDeleted: readID(&p), first: readID(&p), home: causal.Node(p.Uvarint()), before: p.Uvarint()}
+	h := &StreamHead{Last: readID(&p), MaxDeleted: readID(&p), first: readID(&p)}
+	h.home, h.before = causal.Node(p.Uvarint()), p.Uvarint()
 	for h.writers = h.writerBuf[:0]; p.Len() > 0; {
 		w := h.writer(readActor(&p))
 		w.last, w.added = readID(&p), p.Uvarint()

@@ -236,7 +236,8 @@ func (m *Message) sequenceName() object.CellName {
 }
 
 func (m *Message) expiryName() object.CellName {
-	return object.CellName(append(wire.AppendBytes(m.ID.appendName(streamAttribute(expiryCells)), m.Producer), m.IID...))
+	name := m.ID.appendName(streamAttribute(expiryCells))
+	return object.CellName(append(wire.AppendBytes(name, m.Producer), m.IID...))
 }
 
 func (m *Message) put(e *object.Edit) {

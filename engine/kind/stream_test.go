@@ -215,6 +215,48 @@ func TestRemovedLateEntriesAreNotLookedForTwice(t *testing.T) {
 	}
 }
 
+// readGroup delivers entries to the group on node 1, and returns their IDs.
+func readGroup(o *object.Object, time causal.Time, limit int64) (*object.Object, []StreamID) {
+	d := Deliver(o, GroupOf(o, theGroup), limit, func(*StreamEntry) {})
+	return at(o, 1, time, func(e *object.Edit) { d.Put(e, theGroup) }), d.IDs
+}
+
+// withNewWriter returns a stream whose group has read 1 and 3 but not 4, when another writer adds 5.
+func withNewWriter() *object.Object {
+	o := at(nil, 1, 10, func(e *object.Edit) {
+		xadd(1, 3, 4)(e)
+		SetGroup(e, theGroup, StreamID{}, EntriesUnknown)
+	})
+	o, _ = readGroup(o, 20, 2)
+	return at(o, 2, 30, xadd(5))
+}
+
+func TestACopyKeepsThePositionOfAGroup(t *testing.T) {
+	late := at(nil, 3, 15, xadd(2))
+	for name, c := range map[string]struct {
+		o    *object.Object
+		want []StreamID
+	}{
+		"a new writer": {withNewWriter(), []StreamID{{4, 0}, {5, 0}}},
+		"a late entry": {object.Join(withNewWriter(), late), []StreamID{{2, 0}, {3, 0}, {4, 0}, {5, 0}}},
+	} {
+		copied := at(nil, 4, 40, func(e *object.Edit) { Copy(e, c.o, func() {}) })
+		if _, got := readGroup(copied, 50, 0); !slices.Equal(got, c.want) {
+			t.Errorf("with %s, the copy delivers %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestAGroupWithABacklogSearchesOnceForANewWriter(t *testing.T) {
+	o, _ := readGroup(withNewWriter(), 40, 1)
+	if _, behind := GroupOf(o, theGroup).undelivered(HeadOf(o)); behind != (StreamID{4, 0}) {
+		t.Errorf("the next read searches after %v", behind)
+	}
+	if _, got := readGroup(o, 50, 0); !slices.Equal(got, []StreamID{{5, 0}}) {
+		t.Errorf("it delivers %v", got)
+	}
+}
+
 func TestApproximateTrim(t *testing.T) {
 	var ids []uint64
 	for i := range uint64(250) {

@@ -107,7 +107,8 @@ func TouchedOfStream(d *object.Delta) (t TouchedStream) {
 			t.Pending = append(t.Pending, TouchedPending{group, id})
 		case what == messageCells && inGroup && len(c.Versions) > 0:
 			p := wire.NewReader(c.Newest().Payload)
-			t.Messages = append(t.Messages, Message{Producer: group, IID: within, ID: readID(&p), sequence: p.Uvarint()})
+			m := Message{Producer: group, IID: within, ID: readID(&p), sequence: p.Uvarint()}
+			t.Messages = append(t.Messages, m)
 		}
 	}
 	slices.SortFunc(t.Messages, func(a, b Message) int { return cmp.Compare(a.sequence, b.sequence) })

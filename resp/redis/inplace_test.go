@@ -175,7 +175,7 @@ func TestWhatRunsInPlace(t *testing.T) {
 	}
 }
 
-// A write in place has the latch, so it must not take it again to read pages ahead, as a task does when memory is short.
+// A write in place has the latch. It must not take it again to read pages ahead, as a task does in a full cache.
 func TestLongElementsAreWrittenInPlaceToAFullCache(t *testing.T) {
 	for _, c := range []struct{ add, count string }{
 		{"hsetex k ex 1000 fields 1 f%d %s", "hlen k"},
