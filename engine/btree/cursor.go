@@ -13,6 +13,22 @@ type position struct {
 	at           [usualDepth]uint16
 	depth        int
 	known, found bool
+
+	missed *node // the latest that was read from disk
+	whole  *page // its page, once it was needed again
+}
+
+// read reads a page from disk. Keys that are looked up in order need the same leaf dozens of times, and the cache may
+// take only one key of it, or nothing. So the second miss in a row reads the whole leaf, and keeps it.
+func (p *position) read(t *Tree, n *node, key string) *page {
+	if p.missed != n {
+		p.missed, p.whole = n, nil
+		return t.loadFor(n, &key)
+	}
+	if p.whole == nil {
+		p.whole = t.load(n)
+	}
+	return p.whole
 }
 
 func (p *position) add(i int) {
@@ -38,6 +54,7 @@ func (c *Cursor) restart() *position {
 // take returns the position of a key that is about to be written, or nil if it is unknown.
 func (c *Cursor) take(key string) *position {
 	known := c.last.known && c.last.key == key
+	c.last.missed, c.last.whole = nil, nil
 	if p := c.restart(); known {
 		return p
 	}

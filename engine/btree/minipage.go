@@ -56,6 +56,9 @@ func (p *page) has(key string) bool {
 	return known
 }
 
+// needsRead reports whether a node's page leaves a key on disk.
+func (p *page) needsRead(key string) bool { return p == nil || p.archive != nil || (p.mini() && !p.has(key)) }
+
 // state returns the change that gives a key what it has in a leaf.
 func (p *page) state(key string) change {
 	i, found := p.search(key)

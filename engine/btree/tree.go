@@ -108,7 +108,11 @@ func (t *Tree) get(key string, way *position) (value []byte, ok bool) {
 	for !p.leaf() {
 		i := p.childFor(key)
 		way.add(i)
-		p = t.loadFor(p.children[i].node, &key)
+		if n := p.children[i].node; way != nil && n.page.Load().needsRead(key) {
+			p = way.read(t, n, key)
+		} else {
+			p = t.loadFor(n, &key)
+		}
 	}
 	if p.mini() {
 		c, _ := p.find(key)

@@ -205,7 +205,9 @@ func (t *Tree) merge(path []level, p *page) {
 	if parent.at > 0 {
 		neighbor = &parent.children[parent.at-1]
 	}
-	if int(neighbor.count)+len(p.slots) > maxEntries*3/4 || t.load(neighbor.node).live+p.live > maxBytes*3/4 {
+	entries := int(neighbor.count) + len(p.slots)
+	estimate := entries * p.live / len(p.slots) // spares each further deletion a read of a full neighbor
+	if entries > maxEntries*3/4 || estimate > maxBytes*3/4 || t.load(neighbor.node).live+p.live > maxBytes*3/4 {
 		return
 	}
 	to := t.own(&neighbor.node)
