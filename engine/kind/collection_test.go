@@ -103,7 +103,7 @@ func TestDraw(t *testing.T) {
 			members = append(members, fmt.Sprint(i))
 		}
 		o := at(nil, 1, 1, sadd(members...))
-		for _, n := range []int{1, 3, size, size + 5} {
+		for _, n := range []int{1, 3, size / 2, size - 1, size, size + 5} {
 			once, again := map[string]bool{}, 0
 			for el := range Draw(o, object.Set, int64(n), false) {
 				once[el.Name] = true
@@ -133,6 +133,21 @@ func TestDrawIsFair(t *testing.T) {
 	for _, m := range members {
 		if n := drawn[m]; n < draws/size/5 || n > draws/size*5 {
 			t.Errorf("%s was drawn %d times of %d", m, n, draws)
+		}
+	}
+}
+
+func TestDistinctDrawsAreFair(t *testing.T) {
+	const draws, each = 10_000, 10_000 * 2 / 5
+	o, drawn := at(nil, 1, 1, sadd("a", "b", "c", "d", "e")), map[string]int{}
+	for range draws {
+		for el := range Draw(o, object.Set, 2, false) {
+			drawn[el.Name]++
+		}
+	}
+	for el := range Elements(o, object.Set, 0) {
+		if n := drawn[el.Name]; n < each*9/10 || n > each*11/10 { // eight standard deviations
+			t.Errorf("%s was drawn %d times, want about %d", el.Name, n, each)
 		}
 	}
 }

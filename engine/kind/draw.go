@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// wholeDraw is the collection size up to which Draw reads all elements if it needs many, or knows no ranks.
+	// wholeDraw is the collection size up to which Draw may hold all elements in memory.
 	wholeDraw = 512
 	// window is the number of neighbors that Draw chooses among in a large collection. Always taking the first element
 	// after a random hash would favor those that follow large gaps.
 	window = 32
 )
 
-// Draw yields up to n distinct random elements. If again is set, elements may repeat, and it yields exactly n.
+// Draw yields up to n distinct random elements. As in Redis, their order need not be random. If again is set, elements
+// may repeat, and it yields exactly n.
 func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
 	total := o.Count(kind)
 	switch {
@@ -29,11 +30,14 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 			return func(yield func(Element) bool) { yield(el) }
 		}
 	}
-	many, small := n > total/4, total <= wholeDraw
-	if (many && (small || !again)) || (small && !hasRanks(o)) {
-		return drawFromAll(o, kind, n, again)
+	switch many, small := n > total/4, total <= wholeDraw; {
+	case !many && (!small || hasRanks(o)), again && !small:
+		return drawFromWindows(o, kind, n, again)
+	case again:
+		return drawFromAll(o, kind, n)
+	default:
+		return drawInOrder(o, kind, n, total)
 	}
-	return drawFromWindows(o, kind, n, again)
 }
 
 // drawOne draws an element by its rank. It reports false unless the object hasRanks.
@@ -49,22 +53,31 @@ func (el Element) clone() Element {
 	return Element{el.Hash, string(c.Name[elementAt:]), &c}
 }
 
-func drawFromAll(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
+// drawInOrder takes n of total elements in one pass, and keeps none in memory: Knuth's selection sampling.
+func drawInOrder(o *object.Object, kind object.Kind, n, total int64) iter.Seq[Element] {
+	return func(yield func(Element) bool) {
+		wanted, left := n, total
+		for el := range Elements(o, kind, 0) {
+			if rand.Int64N(left) < wanted {
+				wanted--
+				if !yield(el) || wanted == 0 {
+					return
+				}
+			}
+			left--
+		}
+	}
+}
+
+// drawFromAll draws elements of a small collection, which may repeat.
+func drawFromAll(o *object.Object, kind object.Kind, n int64) iter.Seq[Element] {
 	var all []Element
 	for el := range Elements(o, kind, 0) {
 		all = append(all, el.clone())
 	}
 	return func(yield func(Element) bool) {
-		for i := 0; int64(i) < n && (again || i < len(all)) && len(all) > 0; i++ {
-			if again {
-				if !yield(all[rand.IntN(len(all))]) {
-					return
-				}
-				continue
-			}
-			j := i + rand.IntN(len(all)-i)
-			all[i], all[j] = all[j], all[i]
-			if !yield(all[i]) {
+		for left := n; left > 0 && len(all) > 0; left-- {
+			if !yield(all[rand.IntN(len(all))]) {
 				return
 			}
 		}
