@@ -12,8 +12,6 @@ type (
 	Forwarded = coordinator.Forwarded
 	// Remainder is the part of a reply that has not been produced yet.
 	Remainder = coordinator.Remainder
-	// Pieces is a Remainder held in memory.
-	Pieces = coordinator.Pieces
 	// Mode says what a command does to its keys.
 	Mode = coordinator.Mode
 	// Runner runs commands at their coordinator.

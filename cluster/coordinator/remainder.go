@@ -8,17 +8,17 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Long replies are streamed. A command that scans many cells runs on its own goroutine, outside the shard, and emits
-// its output in pages. The first page is its Reply, and the command counts as done with it. Its Remainder produces the
-// other pages on demand. A large string is emitted directly from the store, without a copy.
+// Long replies are streamed. A command that reads many cells or a large string runs on its own goroutine, outside the
+// shard, and emits its output in pages. The first page is its Reply, and the command counts as done with it. Its
+// Remainder produces the other pages on demand.
 
 // PageBytes is roughly how much of a long reply is in memory at a time. A page may exceed it by one element.
 const PageBytes = 128 << 10
 
 // Remainder is the part of a reply that has not been produced yet. It is not safe for concurrent use.
 type Remainder interface {
-	// Next returns the next part of the reply, or io.EOF at the end. Any other error leaves the reply incomplete. The
-	// caller owns the result, except that a string of a megabyte or more belongs to the store and must not be changed.
+	// Next returns the next part of the reply, which the caller then owns, or io.EOF at the end. Any other error leaves
+	// the reply incomplete.
 	Next() ([]byte, error)
 	// Close discards the unread part.
 	Close()
@@ -79,22 +79,6 @@ func (p *pages) Next() ([]byte, error) {
 
 // Close ends the command.
 func (p *pages) Close() { p.once.Do(func() { close(p.gone) }) }
-
-// Pieces is a Remainder held in memory.
-type Pieces [][]byte
-
-// Next returns the next piece.
-func (p *Pieces) Next() ([]byte, error) {
-	if len(*p) == 0 {
-		return nil, io.EOF
-	}
-	b := (*p)[0]
-	*p = (*p)[1:]
-	return b, nil
-}
-
-// Close does nothing.
-func (p *Pieces) Close() {}
 
 // Drop closes the remainder of an unwanted reply.
 func (c *Command) Drop() {

@@ -209,7 +209,6 @@ func runPaged(runner Runner, access *engine.Access, command *Command, overlay []
 	switch {
 	case p.first != nil:
 		command.Reply = append(command.Reply, own.Reply...)
-		command.Remainder = own.Remainder
 	case access.Failed() == nil:
 		p.send(own.Reply)
 		if access.Failed() == nil {

@@ -326,7 +326,7 @@ func decoders() map[string]struct {
 			return err
 		}},
 		"reply": {appendOutcome(nil, &Command{Reply: []byte("+OK\r\n")}, nil), outcome},
-		"begun": {appendOutcome(nil, &Command{Reply: []byte("$9"), Remainder: &Pieces{}},
+		"begun": {appendOutcome(nil, &Command{Reply: []byte("$9"), Remainder: &pages{}},
 			func(Remainder) uint64 { return 7 }), outcome},
 		"named error": {appendOutcome(nil, &Command{Err: ErrNoQuorum}, nil), outcome},
 		"other error": {appendOutcome(nil, &Command{Err: errors.New("no")}, nil), outcome},

@@ -4,6 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // A bitmap is a string, so its concurrent values are siblings. Bit 0 is the most significant bit of the first byte.
@@ -26,22 +29,28 @@ func SetBit(b []byte, at int64, bit byte) {
 	}
 }
 
-// CountBits returns the number of ones from bit first up to bit last, both within b.
-func CountBits(b []byte, first, last int64) (n int64) {
-	if first > last {
-		return 0
-	}
-	from, to := first>>3, last>>3
-	for at := from; at <= to; {
-		if at > from && at+8 <= to {
-			n += int64(bits.OnesCount64(binary.BigEndian.Uint64(b[at:])))
-			at += 8
-			continue
+// CountBits returns the number of ones from bit first up to bit last, both within a string.
+func CountBits(o *object.Object, first, last int64) (n int64) {
+	for at, b := range Pieces(o, int(first>>3), int(last>>3)+1) {
+		head, tail := int64(at), int64(at+len(b)-1)
+		n += countOnes(b) - int64(bits.OnesCount8(b[0]&^edge(head, first, last)))
+		if tail > head {
+			n -= int64(bits.OnesCount8(b[len(b)-1] &^ edge(tail, first, last)))
 		}
-		n += int64(bits.OnesCount8(b[at] & edge(at, first, last)))
-		at++
 	}
 	return n
+}
+
+func countOnes(b []byte) int64 {
+	n, word := 0, binary.LittleEndian
+	for ; len(b) >= 32; b = b[32:] {
+		n += bits.OnesCount64(word.Uint64(b)) + bits.OnesCount64(word.Uint64(b[8:])) +
+			bits.OnesCount64(word.Uint64(b[16:])) + bits.OnesCount64(word.Uint64(b[24:]))
+	}
+	for _, c := range b {
+		n += bits.OnesCount8(c)
+	}
+	return int64(n)
 }
 
 // edge masks the bits of byte at that are from first to last.
@@ -56,25 +65,18 @@ func edge(at, first, last int64) byte {
 	return mask
 }
 
-// FindBit returns the first bit in [first, last] with the given value, or -1. Both bounds must be within b.
-func FindBit(b []byte, bit byte, first, last int64) int64 {
-	var flip uint64
-	if bit == 0 {
-		flip = math.MaxUint64
-	}
-	from, to := first>>3, last>>3
-	for at := from; at <= to; {
-		if at > from && at+8 <= to {
-			if word := binary.BigEndian.Uint64(b[at:]) ^ flip; word != 0 {
-				return at<<3 + int64(bits.LeadingZeros64(word))
+// FindBit returns the first bit in [first, last] with the given value, or -1. Both bounds must be within the string.
+func FindBit(o *object.Object, bit byte, first, last int64) int64 {
+	other := uint64(bit) - 1 // a word of the other value
+	for start, b := range Pieces(o, int(first>>3), int(last>>3)+1) {
+		for at := int64(start); len(b) > 0; at, b = at+1, b[1:] {
+			for len(b) > 8 && binary.LittleEndian.Uint64(b) == other {
+				at, b = at+8, b[8:]
 			}
-			at += 8
-			continue
+			if c := (b[0] ^ byte(other)) & edge(at, first, last); c != 0 {
+				return at<<3 + int64(bits.LeadingZeros8(c))
+			}
 		}
-		if c := (b[at] ^ byte(flip)) & edge(at, first, last); c != 0 {
-			return at<<3 + int64(bits.LeadingZeros8(c))
-		}
-		at++
 	}
 	return -1
 }
@@ -94,12 +96,27 @@ const (
 	BitOne   // set in exactly one bitmap
 )
 
-// CombineBits returns the result of an operation, as long as the longest of the bitmaps.
-func CombineBits(how BitOperation, bitmaps [][]byte) []byte {
-	size := 0
-	for _, b := range bitmaps {
-		size = max(size, len(b))
+// combineBytes is how much of each string CombineBits has in memory at a time.
+const combineBytes = 256 << 10
+
+// CombineBits returns the result of an operation on strings, any of which may be nil. size is that of the longest.
+func CombineBits(how BitOperation, sources []*object.Object, size int) []byte {
+	parts := make([][]byte, len(sources))
+	combineAt := func(at int) []byte {
+		for i, o := range sources {
+			parts[i] = Substring(o, at, at+combineBytes)
+		}
+		return combineParts(how, min(combineBytes, size-at), parts)
 	}
+	out := combineAt(0)
+	out = mem.GrowShared(out, size-len(out))
+	for len(out) < size {
+		out = append(out, combineAt(len(out))...)
+	}
+	return out
+}
+
+func combineParts(how BitOperation, size int, bitmaps [][]byte) []byte {
 	first, others := bitmaps[0], bitmaps[1:]
 	switch how {
 	case BitNot:

@@ -7,6 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	_ "github.com/kindredkv/kindred/internal/testkit" // seeds rapid
 )
 
@@ -21,24 +23,34 @@ func bitsOf(b []byte) []byte {
 	return out
 }
 
-// someBits are bytes with long runs, so that words of one value are met.
-func someBits(t *rapid.T) []byte {
+// someBits are bytes with long runs, so that words of one value are met. Some end around the limit of a part.
+func someBits(t *rapid.T, part int) []byte {
 	var b []byte
+	ends := rapid.SampledFrom([]int{0, 0, part - 10, part, 2 * part})
 	for range rapid.IntRange(1, 4).Draw(t, "runs") {
 		b = append(b, bytes.Repeat([]byte{rapid.SampledFrom([]byte{0, 0xff, 0x80, 1, 0x5a}).Draw(t, "byte")},
-			rapid.IntRange(1, 20).Draw(t, "length"))...)
+			max(0, ends.Draw(t, "end")-len(b))+rapid.IntRange(1, 40).Draw(t, "length"))...)
 	}
 	return b
 }
 
+// stringOf returns a key with a string, which may be in blocks.
+func stringOf(t *rapid.T, b []byte) *object.Object {
+	o := at(nil, 1, 1, func(e *object.Edit) { Set(e, b, false) })
+	if rapid.Bool().Draw(t, "blocks") {
+		return o.WithText()
+	}
+	return o
+}
+
 func TestBitsAreCountedAndFound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := someBits(t)
-		plain := bitsOf(b)
+		b := someBits(t, mem.BlockBytes)
+		o, plain := stringOf(t, b), bitsOf(b)
 		first := rapid.IntRange(0, len(plain)-1).Draw(t, "first")
 		last := rapid.IntRange(first, len(plain)-1).Draw(t, "last")
 		within := plain[first : last+1]
-		if got, want := CountBits(b, int64(first), int64(last)), bytes.Count(within, []byte{1}); got != int64(want) {
+		if got, want := CountBits(o, int64(first), int64(last)), bytes.Count(within, []byte{1}); got != int64(want) {
 			t.Fatalf("CountBits(%x, %d, %d) = %d, want %d", b, first, last, got, want)
 		}
 		for bit := range byte(2) {
@@ -46,7 +58,7 @@ func TestBitsAreCountedAndFound(t *testing.T) {
 			if want >= 0 {
 				want += first
 			}
-			if got := FindBit(b, bit, int64(first), int64(last)); got != int64(want) {
+			if got := FindBit(o, bit, int64(first), int64(last)); got != int64(want) {
 				t.Fatalf("FindBit(%x, %d, %d, %d) = %d, want %d", b, bit, first, last, got, want)
 			}
 		}
@@ -60,20 +72,23 @@ func TestBitsAreCountedAndFound(t *testing.T) {
 
 func TestBitmapsAreCombined(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := someBits(t), someBits(t)
+		a, b := someBits(t, combineBytes), someBits(t, combineBytes)
+		both, size := []*object.Object{stringOf(t, a), stringOf(t, b)}, max(len(a), len(b))
 		at := func(b []byte, i int) byte {
 			if i < len(b) {
 				return b[i]
 			}
 			return 0
 		}
-		and, or, xor := CombineBits(BitAnd, [][]byte{a, b}), CombineBits(BitOr, [][]byte{a, b}),
-			CombineBits(BitXor, [][]byte{a, b})
-		not := CombineBits(BitNot, [][]byte{a})
-		for i := range max(len(a), len(b)) {
+		and, or, xor := CombineBits(BitAnd, both, size), CombineBits(BitOr, both, size), CombineBits(BitXor, both, size)
+		not := CombineBits(BitNot, both[:1], len(a))
+		if len(and) != size || len(not) != len(a) {
+			t.Fatalf("results of %d and %d bytes for %d and %d", len(and), len(not), len(a), len(b))
+		}
+		for i := range size {
 			x, y := at(a, i), at(b, i)
 			if and[i] != x&y || or[i] != x|y || xor[i] != x^y || i < len(a) && not[i] != ^x {
-				t.Fatalf("byte %d of %x and %x: %x %x %x %x", i, a, b, and, or, xor, not)
+				t.Fatalf("byte %d, of %x and %x: %x %x %x", i, x, y, and[i], or[i], xor[i])
 			}
 		}
 	})
@@ -86,7 +101,7 @@ func TestNumbersInBitmaps(t *testing.T) {
 		if n.Signed && rapid.Bool().Draw(t, "widest") {
 			n.Bits = 64
 		}
-		b := append(someBits(t), make([]byte, 9)...)
+		b := append(someBits(t, 0), make([]byte, 9)...)
 		at := rapid.Int64Range(0, int64(len(b)-9)*8).Draw(t, "at")
 		before := bitsOf(b)
 		value, ok := n.Fit(rapid.Int64().Draw(t, "value"), Wrap)

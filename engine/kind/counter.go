@@ -33,6 +33,18 @@ func counterOf(o *object.Object) counterState {
 	return t
 }
 
+// numberOf is counterOf for arithmetic, and accepts nil. Of a long string it reads enough to show that it is no number.
+func numberOf(o *object.Object) counterState {
+	switch {
+	case o == nil:
+		return counterState{}
+	case isText(o):
+		return counterState{base: Substring(o, 0, maxFloatText+1)}
+	default:
+		return counterOf(o)
+	}
+}
+
 // newest returns the dot of the latest write that contributes to the visible value.
 func (t *counterState) newest() causal.Dot {
 	dot := t.baseDot
@@ -112,10 +124,7 @@ type Addition struct {
 // Add prepares adding delta to the integer value of o, which is 0 if o is nil, and returns the new value. It fails with
 // ErrNotInteger or ErrOverflow.
 func Add(o *object.Object, delta int64) (Addition, int64, error) {
-	var t counterState
-	if o != nil {
-		t = counterOf(o)
-	}
+	t := numberOf(o)
 	return t.add(delta)
 }
 
@@ -138,10 +147,7 @@ func (t *counterState) add(delta int64) (Addition, int64, error) {
 
 // AddFloat is Add for floating-point numbers. It fails with ErrNotFloat or ErrNotFinite.
 func AddFloat(o *object.Object, delta *big.Float) (Addition, []byte, error) {
-	var t counterState
-	if o != nil {
-		t = counterOf(o)
-	}
+	t := numberOf(o)
 	return t.addFloat(delta)
 }
 

@@ -62,10 +62,7 @@ func MaxFloat() *big.Float {
 // AddFloatWithin is AddFloat within bounds, for a finite delta. The outcome has numbers as Redis prints them. It fails
 // with ErrNotFloat, ErrInfinite or ErrAppliedInfinite.
 func AddFloatWithin(o *object.Object, delta *big.Float, b Bounds[*big.Float]) (Bounded[[]byte], error) {
-	var t counterState
-	if o != nil {
-		t = counterOf(o)
-	}
+	t := numberOf(o)
 	before, exact, ok := t.float()
 	switch {
 	case !ok:

@@ -65,6 +65,10 @@ func putSeen(e *object.Edit, value []byte, seen causal.Context) {
 	})
 }
 
+// SketchText returns a string for the functions on sketches. One that is too long for a sketch is cut, but not so much
+// that it could be one.
+func SketchText(o *object.Object) []byte { return Substring(o, 0, hllHeaderSize+2*hllRegisters+1) }
+
 // DenseSketchHeader returns the header of a string that is a dense sketch without siblings, and otherwise nil.
 func DenseSketchHeader(o *object.Object) []byte {
 	if o == nil {

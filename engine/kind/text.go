@@ -2,6 +2,7 @@ package kind
 
 import (
 	"bytes"
+	"iter"
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
@@ -30,6 +31,14 @@ func Substring(o *object.Object, from, to int) []byte {
 	value := Value(o)
 	to = min(to, len(value))
 	return value[min(from, to):to:to]
+}
+
+// Pieces yields the bytes in [from, to), which must be within the string: see mem.Text.Pieces.
+func Pieces(o *object.Object, from, to int) iter.Seq2[int, []byte] {
+	if isText(o) {
+		return o.Text().Pieces(from, to)
+	}
+	return mem.TextOf(Value(o)).Pieces(from, to)
 }
 
 // Overwrite writes part into the string at an offset, padding with zeros if necessary. The key keeps its deadline.

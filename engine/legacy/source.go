@@ -42,7 +42,10 @@ func (s *source) open(row []byte) (err error) {
 }
 
 func (s *source) joinPieces() (row []byte, err error) {
-	s.Blocks(0, int(min(s.pieces.size, 1<<30)), func(_ int, piece []byte) { row = mem.Append(row, piece) })
+	s.Blocks(0, int(min(s.pieces.size, 1<<30)), func(_ int, piece []byte) bool {
+		row = mem.Append(row, piece)
+		return true
+	})
 	if s.err == nil && uint64(len(row)) != s.pieces.size {
 		return nil, fmt.Errorf("%w: pieces have %d of %d bytes", disk.ErrCorrupt, len(row), s.pieces.size)
 	}
@@ -50,13 +53,12 @@ func (s *source) joinPieces() (row []byte, err error) {
 }
 
 // Blocks implements mem.BlockSource.
-func (s *source) Blocks(from, to int, visit func(number int, block []byte)) {
+func (s *source) Blocks(from, to int, visit func(number int, block []byte) bool) {
 	prefix := generationStart(s.slot, s.pieces.generation) + "\xff"
-	keyOf := func(number int) string { return prefix + string(binary.BigEndian.AppendUint32(nil, uint32(number))) }
-	s.err = cmp.Or(s.err, each(s.rows, keyOf(from), keyOf(to), func(key, block []byte) error {
+	keyOf := func(number int) []byte { return binary.BigEndian.AppendUint32([]byte(prefix), uint32(number)) }
+	s.err = cmp.Or(s.err, s.rows.Scan(keyOf(from), keyOf(to), func(key, block []byte) bool {
 		s.bytes += int64(len(block))
-		visit(int(binary.BigEndian.Uint32(key[len(key)-4:])), block)
-		return nil
+		return visit(int(binary.BigEndian.Uint32(key[len(key)-4:])), block)
 	}))
 }
 

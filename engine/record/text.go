@@ -20,13 +20,10 @@ func blockKey(buf *[4]byte, number int) string {
 }
 
 // Blocks implements mem.BlockSource.
-func (b blocks) Blocks(from, to int, visit func(number int, block []byte)) {
+func (b blocks) Blocks(from, to int, visit func(number int, block []byte) bool) {
 	b.tree.Ascend(blockKey(new([4]byte), from), func(key string, block []byte) bool {
 		number := int(binary.BigEndian.Uint32([]byte(key)))
-		if number < to {
-			visit(number, block)
-		}
-		return number+1 < to
+		return number < to && visit(number, block) && number+1 < to
 	})
 }
 

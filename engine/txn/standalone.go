@@ -67,13 +67,17 @@ func (access *Access) assign(to object.Key, o *object.Object) {
 // if the object has no tree or has expired fields, and where Rename does.
 func (access *Access) Duplicate(from, to object.Key) bool {
 	o := access.movable(from, to)
-	if o == nil || !o.Outline.External() || access.Visible(o) != o {
+	if !o.HasTree() || access.Visible(o) != o {
 		return false
 	}
-	if access.mayTouch(o.NumCells()) {
+	switch t := o.Text(); {
+	case t != nil && access.MayAllocate(int64(t.Len())):
+		access.assign(to, o) // the commit copies blocks that are not the key's own
+		access.meter.bytes += t.Len()
+	case t == nil && access.mayTouch(o.NumCells()):
 		access.build(to, o.Context, func(b *record.Builder) { b.CopyOf(o) })
-		access.noteCopy(from, to, o)
 	}
+	access.noteCopy(from, to, o)
 	return true
 }
 

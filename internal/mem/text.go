@@ -17,8 +17,8 @@ const BlockBytes = 2 << 10
 
 // BlockSource provides the stored blocks of a text.
 type BlockSource interface {
-	// Blocks visits the blocks in [from, to) in order. A block is valid only during its visit.
-	Blocks(from, to int, visit func(number int, block []byte))
+	// Blocks visits the blocks in [from, to) in order, until visit returns false. A block is valid during its visit.
+	Blocks(from, to int, visit func(number int, block []byte) bool)
 }
 
 // Text is an immutable string in blocks. With returns a new one that shares the unchanged blocks.
@@ -38,7 +38,8 @@ func NewText(treeID uint64, size int, source BlockSource) *Text {
 	return &Text{treeID: treeID, size: size, source: source}
 }
 
-// Guard sets a function that Part asks before it reads a number of bytes. If that refuses, Part returns nothing.
+// Guard sets a function that Part and Pieces ask before they have read a number of bytes. If that refuses, Part returns
+// nothing, and Pieces ends.
 func (t *Text) Guard(may func(bytes int) bool) *Text {
 	t.may = may
 	return t
@@ -75,9 +76,10 @@ func (t *Text) blockWith(number, from int, part []byte) []byte {
 		return bytes.Clone(part)
 	}
 	var out []byte
-	t.each(number, number+1, func(_ int, block []byte) {
+	t.each(number, number+1, func(_ int, block []byte) bool {
 		out = make([]byte, max(to, len(block)))
 		copy(out, block)
+		return false
 	})
 	if out == nil {
 		out = make([]byte, to)
@@ -86,8 +88,8 @@ func (t *Text) blockWith(number, from int, part []byte) []byte {
 	return out
 }
 
-// each visits the blocks in [from, to), including changes.
-func (t *Text) each(from, to int, visit func(number int, block []byte)) {
+// each is BlockSource.Blocks, including changes.
+func (t *Text) each(from, to int, visit func(number int, block []byte) bool) {
 	if to-from == 1 {
 		if block, ok := t.changed.Get(from); ok {
 			visit(from, block)
@@ -95,17 +97,17 @@ func (t *Text) each(from, to int, visit func(number int, block []byte)) {
 		}
 	}
 	changed := t.changed.Iter()
-	more := changed.Seek(from)
+	pending, more := changed.Seek(from), true
 	changedBelow := func(number int) {
-		for more && changed.Key() < number {
-			visit(changed.Key(), changed.Value())
-			more = changed.Next()
+		for ; more && pending && changed.Key() < number; pending = changed.Next() {
+			more = visit(changed.Key(), changed.Value())
 		}
 	}
-	t.source.Blocks(from, to, func(number int, block []byte) {
-		if changedBelow(number); !more || changed.Key() != number {
-			visit(number, block)
+	t.source.Blocks(from, to, func(number int, block []byte) bool {
+		if changedBelow(number); more && (!pending || changed.Key() != number) {
+			more = visit(number, block)
 		}
+		return more
 	})
 	changedBelow(to)
 }
@@ -113,14 +115,11 @@ func (t *Text) each(from, to int, visit func(number int, block []byte)) {
 // Blocks yields the blocks that are not stored yet or, if all is set, every nonzero block.
 func (t *Text) Blocks(all bool) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
-		more := true
 		if !all && t.treeID != 0 {
 			t.changed.Scan(yield)
 			return
 		}
-		t.each(0, blocks(t.size), func(number int, block []byte) {
-			more = more && (isZero(block) || yield(number, block))
-		})
+		t.each(0, blocks(t.size), func(number int, block []byte) bool { return isZero(block) || yield(number, block) })
 	}
 }
 
@@ -152,31 +151,48 @@ func (t *Text) Part(from, to int) []byte {
 func (t *Text) Append(b []byte) []byte { return t.appendPart(b, 0, t.size) }
 
 func (t *Text) appendPart(b []byte, from, to int) []byte {
-	if from >= to {
-		return b
-	}
-	var turn Yielder
-	at := from // the offset up to which b is filled
-	t.each(from/BlockBytes, blocks(to), func(number int, block []byte) {
-		start := number * BlockBytes
-		b = appendZeros(b, start-at)
-		at = max(at, start)
-		if end := min(to, start+len(block)); at < end {
-			b = append(b, block[at-start:end-start]...)
-			at = end
-		}
-		turn.Add(BlockBytes)
+	t.walk(from, to, func(_ int, piece []byte) bool {
+		b = append(b, piece...)
+		return true
 	})
-	return appendZeros(b, to-at)
+	return b
 }
 
-func appendZeros(b []byte, n int) []byte {
-	var turn Yielder
-	for ; n > 0; n -= BlockBytes {
-		b = append(b, zeros[:min(n, BlockBytes)]...)
-		turn.Add(BlockBytes)
+// Pieces yields the bytes in [from, to) without copying them, a block or less at a time and with its offset. A piece is
+// valid for one iteration, and must not be modified.
+func (t *Text) Pieces(from, to int) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		t.walk(from, to, func(at int, piece []byte) bool {
+			return (t.may == nil || t.may(at+len(piece)-from)) && yield(at, piece)
+		})
 	}
-	return b
+}
+
+// walk is Pieces without the guard.
+func (t *Text) walk(from, to int, visit func(at int, piece []byte) bool) {
+	var turn Yielder
+	at, more := from, from < to
+	take := func(piece []byte) {
+		more = visit(at, piece)
+		at += len(piece)
+		turn.Add(len(piece))
+	}
+	zerosUpTo := func(end int) {
+		for more && at < end {
+			take(zeros[:min(end-at, BlockBytes)])
+		}
+	}
+	if more {
+		t.each(from/BlockBytes, blocks(to), func(number int, block []byte) bool {
+			start := number * BlockBytes
+			zerosUpTo(start)
+			if end := min(to, start+len(block)); more && at < end {
+				take(block[at-start : end-start])
+			}
+			return more
+		})
+	}
+	zerosUpTo(to)
 }
 
 // Same reports whether two texts are equal, without reading the blocks that they share.
@@ -202,8 +218,10 @@ func (t *Text) Same(other *Text) bool {
 type ByteSource []byte
 
 // Blocks implements BlockSource.
-func (s ByteSource) Blocks(from, to int, visit func(number int, block []byte)) {
+func (s ByteSource) Blocks(from, to int, visit func(number int, block []byte) bool) {
 	for number := from; number < min(to, blocks(len(s))); number++ {
-		visit(number, s[number*BlockBytes:min((number+1)*BlockBytes, len(s))])
+		if more := visit(number, s[number*BlockBytes:min((number+1)*BlockBytes, len(s))]); !more {
+			return
+		}
 	}
 }

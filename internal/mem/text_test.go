@@ -12,10 +12,10 @@ import (
 // stored are blocks as a store has them.
 type stored map[int][]byte
 
-func (s stored) Blocks(from, to int, visit func(number int, block []byte)) {
-	for number := from; number < to; number++ {
+func (s stored) Blocks(from, to int, visit func(number int, block []byte) bool) {
+	for number, more := from, true; more && number < to; number++ {
 		if block, ok := s[number]; ok {
-			visit(number, bytes.Clone(block))
+			more = visit(number, bytes.Clone(block))
 		}
 	}
 }
@@ -54,6 +54,7 @@ func TestTextsAreLikeStrings(t *testing.T) {
 				t.Fatalf("a text of %d bytes differs from the string, or its part from %d to %d does",
 					len(value), from, to)
 			}
+			checkPieces(t, x, value, from, to, 1+rng.IntN(8))
 			if rng.IntN(5) == 0 {
 				all := rng.IntN(4) == 0
 				written := stored{}
@@ -65,6 +66,23 @@ func TestTextsAreLikeStrings(t *testing.T) {
 				x = NewText(1, x.Len(), saved)
 			}
 		}
+	}
+}
+
+// checkPieces reads up to some pieces of a text that should be value.
+func checkPieces(t *testing.T, x *Text, value []byte, from, to, most int) {
+	t.Helper()
+	for at, piece := range x.Pieces(from, to) {
+		if at != from || len(piece) == 0 || !bytes.HasPrefix(value[from:to], piece) {
+			t.Fatalf("a wrong piece of %d bytes at %d, want one at %d", len(piece), at, from)
+		}
+		from, most = from+len(piece), most-1
+		if most == 0 {
+			return
+		}
+	}
+	if from != to {
+		t.Fatalf("the pieces end at %d, want %d", from, to)
 	}
 }
 

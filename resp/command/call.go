@@ -29,7 +29,6 @@ type Call struct {
 	// Gathering is positive while the output follows something not yet known, such as its length, so it cannot be
 	// paged.
 	Gathering int
-	Pieces    [][]byte // earlier parts of the reply, which precede Reply
 
 	longestReply int
 	measured     bool // WillBeTooLong has measured the reply

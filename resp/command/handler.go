@@ -141,10 +141,6 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 		call.lookups.addTo(&h.Stats)
 	}
 	c.Reply = call.Reply.Buf
-	if call.Pieces != nil {
-		pieces := cluster.Pieces(append(call.Pieces[1:], c.Reply))
-		c.Reply, c.Remainder = call.Pieces[0], &pieces
-	}
 	*call = Call{}
 	h.calls.Put(call)
 	if c.FollowerRead {

@@ -6,7 +6,6 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -202,10 +201,7 @@ func bitCount(c *command.Call) {
 		c.Reply.Int(0)
 		return
 	}
-	start, bits := first&^7, kind.Substring(o, int(first>>3), int(last>>3)+1)
-	if c.Access.Refused() == nil { // otherwise the command is retried on the slow path
-		c.Reply.Int(kind.CountBits(bits, first-start, last-start))
-	}
+	c.Reply.Int(kind.CountBits(o, first, last))
 }
 
 // BITPOS key bit [start [end [BYTE | BIT]]]
@@ -249,25 +245,17 @@ func bitPos(c *command.Call) {
 			return
 		}
 	}
-	c.Reply.Int(findBit(c, o, byte(bit), part, len(c.Args) > 4))
+	c.Reply.Int(findBit(o, byte(bit), part, len(c.Args) > 4))
 }
 
-func findBit(c *command.Call, o *object.Object, bit byte, part bitRange, ended bool) int64 {
+func findBit(o *object.Object, bit byte, part bitRange, ended bool) int64 {
 	size := int64(kind.Length(o))
 	first, last, ok := part.of(size)
 	if !ok {
 		return -1
 	}
-	// The parts double, so the cost follows the distance to the bit.
-	for step := int64(8 * mem.BlockBytes); first <= last; first, step = first+step, 2*step {
-		start, end := first&^7, min(last, first+step-1)
-		bits := kind.Substring(o, int(first>>3), int(end>>3)+1)
-		if c.Access.Refused() != nil { // the command is retried on the slow path
-			return -1
-		}
-		if at := kind.FindBit(bits, bit, first-start, end-start); at >= 0 {
-			return start + at
-		}
+	if at := kind.FindBit(o, bit, first, last); at >= 0 {
+		return at
 	}
 	if bit == 0 && !ended {
 		return size * 8
@@ -303,15 +291,19 @@ func bitOp(c *command.Call) {
 		c.Fail(failure)
 		return
 	}
-	var values [][]byte
+	var sources []*object.Object
+	size := 0
 	for i := 3; i < len(c.Args); i++ {
 		o, ok := readString(c, c.Key(i))
 		if !ok {
 			return
 		}
-		values = append(values, kind.Value(o))
+		sources, size = append(sources, o), max(size, kind.Length(o))
 	}
-	target, result := c.Key(2), kind.CombineBits(how, values)
+	if !c.Access.MayAllocate(int64(size)) {
+		return
+	}
+	target, result := c.Key(2), kind.CombineBits(how, sources, size)
 	switch {
 	case len(result) > 0:
 		kind.Set(c.Access.Edit(target), result, false)

@@ -138,7 +138,7 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 //
 // A reply that scans many cells is not built in memory. It is sent in pages during the scan.
 func replyList(c *command.Call, known int64, header func(n int), body func(add func())) {
-	if !c.Command.Pageable() || c.Gathering > 0 {
+	if !pageable(c) {
 		listInPlace(c, max(0, int(known)), header, body)
 		return
 	}
@@ -149,13 +149,20 @@ func replyList(c *command.Call, known int64, header func(n int), body func(add f
 	header(n)
 	body(func() {
 		n--
-		if len(c.Reply.Buf) >= cluster.PageBytes {
-			c.Command.Page(c.Reply.Buf)
-			c.Reply.Buf = mem.Grow(nil, pageCapacity)
-		}
+		sendFullPage(c)
 	})
 	if n != 0 && c.Access.Failed() == nil {
 		panic("data: a list reply differs from its announced length")
+	}
+}
+
+// pageable reports whether the reply so far may be sent while the command runs.
+func pageable(c *command.Call) bool { return c.Command.Pageable() && c.Gathering == 0 }
+
+func sendFullPage(c *command.Call) {
+	if len(c.Reply.Buf) >= cluster.PageBytes && pageable(c) {
+		c.Command.Page(c.Reply.Buf)
+		c.Reply.Buf = mem.Grow(nil, pageCapacity)
 	}
 }
 

@@ -96,7 +96,7 @@ const maxPatchedElements = 8
 func rewriteSketch(c *command.Call, o *object.Object, elements [][]byte) (changed int, ok bool) {
 	text := kind.NewHLL()
 	if o != nil {
-		text = kind.Value(o)
+		text = kind.SketchText(o)
 	}
 	text, changed, err := kind.HLLAdd(text, elements)
 	if err != nil {
@@ -122,7 +122,7 @@ func sketches(c *command.Call, i int) (texts [][]byte, ok bool) {
 		if o == nil {
 			continue
 		}
-		text := kind.Value(o)
+		text := kind.SketchText(o)
 		if i+1 < len(c.Args) { // the merge validates the last one
 			if err := kind.ValidateHLL(text); err != nil {
 				c.Fail(sketchError(err))
@@ -175,7 +175,7 @@ func storeSketch(c *command.Call) {
 	}
 	texts := [][]byte{c.Args[2]}
 	if o != nil {
-		texts = append(texts, kind.Value(o))
+		texts = append(texts, kind.SketchText(o))
 	}
 	mergeSketches(c, key, texts)
 }
@@ -191,7 +191,7 @@ func pfDebug(c *command.Call) {
 		c.Fail("ERR The specified key does not exist")
 		return
 	}
-	text := kind.Value(o)
+	text := kind.SketchText(o)
 	ranks, err := kind.HLLRanks(text)
 	isDense := err == nil && kind.IsDenseHLL(text)
 	switch {

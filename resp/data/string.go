@@ -4,6 +4,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -227,21 +228,37 @@ func valueOrNull(c *command.Call, o *object.Object) {
 		c.Reply.Null()
 		return
 	}
-	replyValue(c, kind.Value(o))
+	if o.Text() == nil {
+		if value := kind.Value(o); len(value) <= largeValue {
+			c.Reply.Bulk(value)
+			return
+		}
+	}
+	replySubstring(c, o, 0, kind.Length(o))
 }
 
-// largeValue is the size from which a string is sent without copying it.
+// largeValue is the size above which a string is sent in pages, if the command allows that.
 const largeValue = 1 << 20
 
-// replyValue replies with a stored string. A read-only command sends a large one without copying it.
-func replyValue(c *command.Call, v []byte) {
-	if len(v) < largeValue || c.Command.Mode&cluster.Paged == 0 || !c.Access.ReadOnly() {
-		c.Reply.Bulk(v)
+// replySubstring replies with the bytes in [from, to), which must be within the string.
+func replySubstring(c *command.Call, o *object.Object, from, to int) {
+	size := to - from
+	if size <= mem.BlockBytes {
+		c.Reply.Bulk(kind.Substring(o, from, to))
 		return
 	}
-	c.Reply.BulkHead(len(v))
-	c.Pieces = append(c.Pieces, c.Reply.Buf, v[:len(v):len(v)])
-	c.Reply.Buf = []byte("\r\n")
+	if size > largeValue && !c.Access.MayAllocate(int64(size)) {
+		return
+	}
+	c.Reply.BulkHead(size)
+	if !pageable(c) {
+		c.Reply.Buf = mem.GrowShared(c.Reply.Buf, size+len("\r\n"))
+	}
+	for _, piece := range kind.Pieces(o, from, to) {
+		c.Reply.Raw(piece)
+		sendFullPage(c)
+	}
+	c.Reply.Raw([]byte("\r\n"))
 }
 
 // fits reports whether a string of that size may be stored, and writes the error reply if not.

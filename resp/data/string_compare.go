@@ -64,7 +64,11 @@ func (k comparison) holds(c *command.Call, o *object.Object, operand []byte) (me
 
 // digestOf is the 64-bit XXH3 hash of a string in lower-case hexadecimal, which clients may compute themselves.
 func digestOf(o *object.Object) string {
-	return fmt.Sprintf("%0*x", digestLength, xxh3.Hash(kind.Value(o)))
+	hash := xxh3.New()
+	for _, piece := range kind.Pieces(o, 0, kind.Length(o)) {
+		_, _ = hash.Write(piece) // it never fails
+	}
+	return fmt.Sprintf("%0*x", digestLength, hash.Sum64())
 }
 
 // DIGEST key

@@ -76,7 +76,7 @@ func getRange(c *command.Call) {
 		c.Reply.BulkString("")
 		return
 	}
-	replyValue(c, kind.Substring(o, int(start), int(end)+1))
+	replySubstring(c, o, int(start), int(end)+1)
 }
 
 // fromEnd resolves a negative index against size, and clamps the result at 0.

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/zeebo/xxh3"
 )
 
 // repeated returns a command with a format repeated for the numbers from 1 to n.
@@ -71,6 +73,32 @@ func allocated(f func()) uint64 {
 	f()
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
+}
+
+// A string may be larger than memory, so a command with a short reply must not assemble it.
+func TestLongStringsAreReadInBlocks(t *testing.T) {
+	const size = 64 << 20
+	n := newKeyspace(t)
+	n.cluster.store.SetStandalone(true)
+	s := n.session()
+	n.run(s, fmt.Sprint("setbit bits ", 8*size-1, " 1"), "setbit bits 7 1")
+	value := make([]byte, size)
+	value[0], value[size-1] = 1, 1
+	digest := fmt.Sprintf("%016x", xxh3.Hash(value))
+	for _, c := range []struct{ lines, want string }{
+		{"bitcount bits;bitcount bits 8 -2 bit", "[2 0]"},
+		{"bitpos bits 1 1", fmt.Sprint([]int{8*size - 1})},
+		{"digest bits", "[" + digest + "]"},
+		{"copy bits twin;setbit bits 0 1;delex twin ifdeq " + digest, "[1 0 1]"},
+		{"incr bits;incrbyfloat bits 1", "not an integer"},
+		{"pfcount bits;pfadd bits a;pfmerge bits", "not a valid HyperLogLog"},
+	} {
+		var got string
+		used := allocated(func() { got = fmt.Sprint(n.replies(t, s, batchOf(strings.Split(c.lines, ";")...))) })
+		if !strings.Contains(got, c.want) || used > size/8 {
+			t.Errorf("%s: %s, want %s; it allocated %d bytes", c.lines, got, c.want, used)
+		}
+	}
 }
 
 // Four times the input must take about four times the memory. Quadratic work would take sixteen times.
