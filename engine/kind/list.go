@@ -240,7 +240,8 @@ func take(e *object.Edit, side Side, n int64, look func(Item)) {
 			break
 		}
 	}
-	if int64(len(names)) == o.Count(object.List) && clearBut(e, o, nil) {
+	if taken := int64(len(names)); RetainPays(e, o, taken) {
+		Retain(e, o, object.List, Between(o, object.List, AllSortKeys, side == Left, 0, o.Count(object.List)-taken))
 		return
 	}
 	e.Expect(len(names))
@@ -249,23 +250,14 @@ func take(e *object.Edit, side Side, n int64, look func(Item)) {
 	}
 }
 
-// Trim keeps only the n elements starting at index first. Its cost is proportional to the elements kept or those
-// removed, whichever are fewer.
+// Trim keeps only the n elements starting at index first.
 func Trim(e *object.Edit, first, n int64) {
 	o := e.Object()
 	total := o.Count(object.List)
 	n = max(0, min(n, total-first))
-	if n < total-n {
-		var stay []SortKey
-		for it := range ItemsFrom(o, first) {
-			if int64(len(stay)) == n {
-				break
-			}
-			stay = append(stay, it.SortKey.clone())
-		}
-		if clearBut(e, o, stay) {
-			return
-		}
+	if RetainPays(e, o, total-n) {
+		Retain(e, o, object.List, Between(o, object.List, AllSortKeys, false, first, n))
+		return
 	}
 	left, right := min(first, total), total-first-n
 	if n == 0 {
@@ -273,24 +265,6 @@ func Trim(e *object.Edit, first, n int64) {
 	}
 	take(e, Left, left, func(Item) {})
 	take(e, Right, right, func(Item) {})
-}
-
-// clearBut clears a list in a tree, except for the elements in stay. It does nothing if the edit already has changes,
-// or the key holds anything besides the list.
-func clearBut(e *object.Edit, o *object.Object, stay []SortKey) bool {
-	deadline := 0
-	if o.Cell(object.ExpiryCell) != nil {
-		deadline = 1
-	}
-	if e.Changed() || !o.Outline.External() || int64(o.NumCells()) != o.Count(object.List)+int64(deadline) {
-		return false
-	}
-	e.Clear()
-	for _, s := range stay {
-		e.Keep(listName(s))
-	}
-	e.Keep(object.ExpiryCell) // until End
-	return true
 }
 
 func (s SortKey) clone() SortKey { return SortKey(strings.Clone(string(s))) }

@@ -277,8 +277,10 @@ func TestApproximateTrim(t *testing.T) {
 		{StreamTrim{MinID: StreamID{120, 0}, Approximate: true}, 100},
 		{StreamTrim{MinID: StreamID{1000, 0}, Approximate: true}, 250},
 	} {
-		if got := c.trim.Doomed(o); len(got) != c.want {
-			t.Errorf("%+v removes %d, want %d", c.trim, len(got), c.want)
+		var got int64
+		after := at(o, 1, 2, func(e *object.Edit) { got = c.trim.Apply(o, func() *object.Edit { return e }) })
+		if left := StreamLength(after); int(got) != c.want || int(left) != len(ids)-c.want {
+			t.Errorf("%+v removes %d and leaves %d, want to remove %d", c.trim, got, left, c.want)
 		}
 	}
 }

@@ -1,10 +1,6 @@
 package kind
 
-import (
-	"math"
-
-	"github.com/kindredkv/kindred/engine/object"
-)
+import "github.com/kindredkv/kindred/engine/object"
 
 // ReferencePolicy selects how deleting an entry affects the groups that refer to it.
 type ReferencePolicy uint8
@@ -32,27 +28,52 @@ type StreamTrim struct {
 // stream-node-max-entries.
 const trimBlock = 100
 
-// Drop removes the entries that Doomed returned from the stream o, according to the policy.
-func (t *StreamTrim) Drop(e *object.Edit, o *object.Object, ids []StreamID) {
+// Apply trims the stream o, which may be nil, and returns the number of entries removed. It calls edit only if there
+// are any.
+func (t *StreamTrim) Apply(o *object.Object, edit func() *object.Edit) int64 {
+	if t.Policy == KeepReferences {
+		n := t.excess(o)
+		if n > 0 {
+			dropFirst(edit(), o, n)
+		}
+		return n
+	}
+	ids := t.choose(o)
 	switch {
 	case len(ids) == 0:
 	case t.Policy == OnlyAcknowledged: // entries may stay between them
+		e := edit()
 		for _, id := range ids {
 			e.Remove(entryName(id))
 		}
 		EndRemovals(e)
-	case t.Policy == DeleteReferences:
-		ReferencesOf(o).Drop(func() *object.Edit { return e }, ids)
-		DropEntries(e, ids)
 	default:
-		DropEntries(e, ids)
+		ReferencesOf(o).Drop(edit, ids)
+		dropFirst(edit(), edit().Object(), int64(len(ids)))
 	}
+	return int64(len(ids))
 }
 
-// doomedOneByOne is Doomed for the policies that look at each entry, which makes an approximate trim exact up to its
-// limit. As in Redis, a trim by length ends with the first block that it could not remove as a whole even if no group
-// needed it.
-func (t *StreamTrim) doomedOneByOne(o *object.Object) (ids []StreamID) {
+// excess returns the number of entries to remove, whatever refers to them.
+func (t *StreamTrim) excess(o *object.Object) int64 {
+	length := StreamLength(o)
+	n := length - t.MaxLength
+	if !t.ByLength {
+		n = CountBetween(o, object.Stream, SortKeyRange{From: "\x00", Below: SortKey(t.MinID.appendName(nil))})
+	}
+	if t.Limit > 0 {
+		n = min(n, t.Limit)
+	}
+	if t.Approximate && n < length {
+		n -= n % trimBlock
+	}
+	return max(n, 0)
+}
+
+// choose returns the entries to remove under the policies that look at each, which makes an approximate trim exact up
+// to its limit. As in Redis, a trim by length ends with the first block that it could not remove as a whole even if no
+// group needed it.
+func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
 	references, length := ReferencesOf(o), StreamLength(o)
 	seen, lastBlock := int64(0), false
 	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
@@ -77,57 +98,27 @@ func (t *StreamTrim) doomedOneByOne(o *object.Object) (ids []StreamID) {
 	return ids
 }
 
-// DropEntries removes the entries that Doomed returned.
-func DropEntries(e *object.Edit, ids []StreamID) {
-	if len(ids) == 0 {
-		return
-	}
-	for _, id := range ids {
-		e.Remove(entryName(id))
+// dropFirst removes the first n entries of o, the edit's object.
+func dropFirst(e *object.Edit, o *object.Object, n int64) {
+	var last StreamID
+	if RetainPays(e, o, n) {
+		stay := StreamLength(o) - n
+		for s := range Between(o, object.Stream, AllSortKeys, true, 0, stay+1) {
+			last, _ = idOf(string(s))
+		}
+		Retain(e, o, object.Stream, Between(o, object.Stream, AllSortKeys, true, 0, stay))
+	} else {
+		for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
+			e.Remove(entryName(entry.ID))
+			last, n = entry.ID, n-1
+			if n == 0 {
+				break
+			}
+		}
 	}
 	h := headOfCell(e.Cell(headCell))
-	if first, ok := ids[len(ids)-1].Next(); ok {
+	if first, ok := last.Next(); ok {
 		h.first = laterID(h.first, first)
 		h.put(e)
 	}
-}
-
-// Doomed returns the entries to remove, in time proportional to their number.
-func (t *StreamTrim) Doomed(o *object.Object) (ids []StreamID) {
-	if t.Policy != KeepReferences {
-		return t.doomedOneByOne(o)
-	}
-	length := StreamLength(o)
-	excess := int64(math.MaxInt64)
-	if t.ByLength {
-		if excess = length - t.MaxLength; excess <= 0 {
-			return nil
-		}
-	}
-	limit := int64(math.MaxInt64)
-	if t.Limit > 0 {
-		limit = t.Limit
-	}
-	block := int64(1)
-	if t.Approximate {
-		block = trimBlock
-	}
-	if t.ByLength && excess < length && t.Approximate {
-		excess -= excess % block
-	}
-	whole := 0 // the ids of whole blocks
-	if min(excess, limit) == 0 {
-		return nil
-	}
-	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
-		seen := int64(len(ids)) + 1
-		if seen > min(excess, limit) || !t.ByLength && !entry.ID.Before(t.MinID) {
-			break
-		}
-		ids = append(ids, entry.ID)
-		if seen%block == 0 || seen == length {
-			whole = len(ids)
-		}
-	}
-	return ids[:whole]
 }

@@ -194,16 +194,20 @@ func (w *streamWorld) trim(r *replica) {
 	w.change(r, func(e *object.Edit, s *streamOp) bool {
 		s.removes = opSet{}
 		keep := w.int("keep", 0, 10)
-		doomed := (&StreamTrim{ByLength: true, MaxLength: int64(keep)}).Doomed(r.object)
 		held := w.entries(r)
-		if ids := sortedIDs(held); !slices.Equal(doomed, ids[:max(0, len(ids)-keep)]) {
-			w.t.Fatalf("trimmed %v of %v to %d", doomed, ids, keep)
+		n := (&StreamTrim{ByLength: true, MaxLength: int64(keep)}).Apply(r.object, func() *object.Edit { return e })
+		var left []StreamID
+		for entry := range StreamEntries(e.Object(), StreamID{}, MaxStreamID) {
+			left = append(left, entry.ID)
 		}
-		for _, id := range doomed {
+		ids := sortedIDs(held)
+		if int(n) != max(0, len(ids)-keep) || !slices.Equal(left, ids[n:]) {
+			w.t.Fatalf("trimmed %d of %v to %d, which left %v", n, ids, keep, left)
+		}
+		for _, id := range ids[:n] {
 			maps.Copy(s.removes, held[id])
 		}
-		DropEntries(e, doomed)
-		return len(doomed) > 0
+		return n > 0
 	})
 }
 

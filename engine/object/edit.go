@@ -273,10 +273,16 @@ func (e *Edit) Clear() {
 	e.folded, e.since = nil, nil
 }
 
-// Keep restores the base's versions of a cell after Clear.
-func (e *Edit) Keep(name CellName) {
-	if c := e.base.Cell(name); c != nil {
-		e.set(name, c.Versions)
+// Retain removes every cell but some, which keep their versions. Unlike after Clear, touched cells stay touched.
+func (e *Edit) Retain(cells []Cell) {
+	for i := range e.changed {
+		e.changed[i].Versions = nil
+	}
+	e.touches++
+	e.cleared, e.patch, e.folded, e.since = true, nil, nil, nil
+	e.Expect(len(cells))
+	for _, c := range cells {
+		e.set(c.Name, c.Versions)
 	}
 }
 

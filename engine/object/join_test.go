@@ -61,8 +61,13 @@ func (w *world) edit(i int) {
 			e.Put(name, payload)
 		}
 	case "keep":
-		e.Clear()
-		e.Keep(ExpiryCell)
+		var stay []Cell
+		for c := range e.Object().From("") {
+			if rapid.Bool().Draw(w.t, "stays") {
+				stay = append(stay, c.Clone())
+			}
+		}
+		e.Retain(stay)
 		e.Put(name, payload)
 	default:
 		seen := w.context(w.pick("token of"))

@@ -195,7 +195,7 @@ func xAdd(c *command.Call) {
 		remember(c, o, kind.Message{Producer: a.producer, IID: a.iid, ID: id})
 	}
 	if a.trim != nil {
-		a.trim.Drop(e, o, a.trim.Doomed(e.Object()))
+		a.trim.Apply(e.Object(), func() *object.Edit { return e })
 	}
 	c.Reply.BulkString(id.String())
 }
@@ -227,12 +227,9 @@ func xTrim(c *command.Call) {
 	if !ok {
 		return
 	}
-	doomed := a.trim.Doomed(o)
-	if len(doomed) > 0 {
-		a.trim.Drop(c.Access.Edit(key), o, doomed)
-	}
-	countChanges(c, c.Key(1), len(doomed))
-	c.Reply.Int(int64(len(doomed)))
+	removed := a.trim.Apply(o, func() *object.Edit { return c.Access.Edit(key) })
+	countChanges(c, key, int(removed))
+	c.Reply.Int(removed)
 }
 
 // XDEL key id [id ...]: the number of entries removed.

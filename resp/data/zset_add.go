@@ -228,9 +228,39 @@ func removeRange(c *command.Call, by ordering) {
 		return
 	}
 	q := rangeQuery{bounds: bounds, limit: -1}
-	found := slices.Collect(q.of(o))
+	var found []kind.SortKey
+	for s := range q.of(o) {
+		found = append(found, s)
+		if len(found) == longRange {
+			if removed := removeMost(c, key, o, &q); removed > 0 {
+				c.Reply.Int(removed)
+				return
+			}
+		}
+	}
 	removeScored(c, key, found)
 	c.Reply.Int(int64(len(found)))
+}
+
+// longRange is the number of members from which a range is worth counting before it is removed.
+const longRange = 100
+
+// removeMost removes a range if that is most of its sorted set, and returns the number of members removed.
+func removeMost(c *command.Call, key object.Key, o *object.Object, q *rangeQuery) int64 {
+	first, n := kind.RankWindow(o.Count(object.ZSet), q.first, q.last)
+	if q.by != byRank {
+		r := q.in(o, false)
+		first, n = kind.RankOf(o, object.ZSet, r.From), kind.CountBetween(o, object.ZSet, r)
+	}
+	e := c.Access.Edit(key)
+	if !kind.RetainPays(e, o, n) {
+		return 0
+	}
+	kind.Retain(e, o, object.ZSet, kind.Between(o, object.ZSet, kind.AllSortKeys, false, 0, first),
+		kind.Between(o, object.ZSet, kind.AllSortKeys, false, first+n, -1))
+	kind.End(e)
+	e.Count(int(n))
+	return n
 }
 
 func removeScored(c *command.Call, key object.Key, found []kind.SortKey) {

@@ -31,7 +31,7 @@ func TestCheapCommandsOnLargeKeys(t *testing.T) {
 	for i := range size {
 		n.run(s, fmt.Sprint("xadd x ", i+1, " f v"))
 	}
-	n.run(s, "xgroup create x g 0", "xreadgroup group g many count 16999 streams x >",
+	n.run(s, "copy x long", "copy x other", "xgroup create x g 0", "xreadgroup group g many count 16999 streams x >",
 		"xreadgroup group g one streams x >", "xack x g 1")
 
 	run := func(lines string) (reply string, stopped bool) {
@@ -58,7 +58,10 @@ func TestCheapCommandsOnLargeKeys(t *testing.T) {
 		{"xgroup delconsumer x g one", "[1]"},
 		{"rename z a;rename s z;rename a s;zadd s 0 new;zcard s;scard z", "[OK OK OK 1 17001 17000]"},
 		{"del x;rename bits x;append x !", "[1 OK 2500002]"},
-		{"move l 1;select 1;llen l", "[1 OK 17000]"},
+		{"zremrangebyscore s 2 16999;zrange s 0 -1", "[16998 [new m00001 m17000]]"},
+		{"xadd long maxlen 2 17001 f v;xtrim long minid 17001;xlen long", "[17001-0 1 1]"},
+		{"xtrim other minid 17000;xrange other - +", "[16999 [[17000-0 [f v]]]]"},
+		{"move l 1;select 1;rpush l last;ltrim l -2 -1;lrange l 0 -1", "[1 OK 17001 OK [m17000 last]]"},
 	} {
 		if got, stopped := run(c.lines); got != c.want || stopped {
 			t.Errorf("%s: %s, want %s; expensive: %t", c.lines, got, c.want, stopped)
