@@ -47,7 +47,7 @@ func (b *Builder) Put(c *object.Cell) error {
 	switch {
 	case len(c.Versions) == 0:
 	case c.Name.InTree():
-		b.folder.replace(b, &b.cells.outline, &object.Cell{Name: c.Name}, c)
+		b.folder.replace(b, b, &b.cells.outline, &object.Cell{Name: c.Name}, c)
 	default:
 		b.inline = append(b.inline, c.Clone())
 	}

@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -24,9 +25,16 @@ type folder struct {
 func (f *folder) fold(to storage.Entries, o *object.Object) *object.Object {
 	k, out, cells := o.Outline, &f.outline, CellsOf(o)
 	out.Counts, out.Bytes, out.Tree, out.Changed = append(out.Counts[:0], k.Counts...), k.Bytes, cells, nil
+	indexes := to
+	if len(k.Changed) >= manyCells {
+		indexes = &unsorted{}
+	}
 	for i := range k.Changed {
 		c := &k.Changed[i]
-		f.replace(to, out, &object.Cell{Name: c.Name, Versions: k.Stored(c.Name)}, c)
+		f.replace(to, indexes, out, &object.Cell{Name: c.Name, Versions: k.Stored(c.Name)}, c)
+	}
+	if u, ok := indexes.(*unsorted); ok {
+		u.writeSorted(to)
 	}
 	f.object.Context, f.object.Cells, f.object.Birth, f.object.Outline = o.Context, o.Cells, o.Birth, nil
 	if len(out.Counts) > 0 {
@@ -37,8 +45,8 @@ func (f *folder) fold(to storage.Entries, o *object.Object) *object.Object {
 	return &f.object
 }
 
-// replace writes one cell and what is derived from it, and counts it in the outline.
-func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *object.Cell) {
+// replace writes one cell, and to indexes what is derived from it. It counts the cell in the outline.
+func (f *folder) replace(to, indexes storage.Entries, k *object.Outline, before, after *object.Cell) {
 	k.Replace(before, after)
 	switch {
 	case len(after.Versions) > 0:
@@ -54,10 +62,38 @@ func (f *folder) replace(to storage.Entries, k *object.Outline, before, after *o
 			continue
 		}
 		if len(f.oldIndex) > 0 {
-			to.Delete(mem.AsString(f.oldIndex))
+			indexes.Delete(mem.AsString(f.oldIndex))
 		}
 		if len(f.newIndex) > 0 {
-			to.Set(mem.AsString(f.newIndex), nil)
+			indexes.Set(mem.AsString(f.newIndex), nil)
+		}
+	}
+}
+
+// manyCells is the number of changed cells from which the changes of their indexes are sorted. In the order of the
+// cells each goes to a random leaf, which may be on disk.
+const manyCells = 1024
+
+// unsorted collects changes of index entries, which have distinct keys and no values.
+type unsorted []indexChange
+
+type indexChange struct {
+	key     string
+	deleted bool
+}
+
+func (u *unsorted) Set(key string, _ []byte) {
+	*u = mem.Push(*u, indexChange{strings.Clone(key), false})
+}
+func (u *unsorted) Delete(key string) { *u = mem.Push(*u, indexChange{strings.Clone(key), true}) }
+
+func (u *unsorted) writeSorted(to storage.Entries) {
+	slices.SortFunc(*u, func(a, b indexChange) int { return strings.Compare(a.key, b.key) })
+	for _, c := range *u {
+		if c.deleted {
+			to.Delete(c.key)
+		} else {
+			to.Set(c.key, nil)
 		}
 	}
 }

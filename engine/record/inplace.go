@@ -40,7 +40,8 @@ func (p *InPlace) Fold(s *Stored, e *object.Edit) bool {
 	}
 	for i := range changed {
 		c := &changed[i]
-		p.w.folder.replace(&p.Latched, o.Outline, &object.Cell{Name: c.Name, Versions: cells.Versions(c.Name)}, c)
+		before := object.Cell{Name: c.Name, Versions: cells.Versions(c.Name)}
+		p.w.folder.replace(&p.Latched, &p.Latched, o.Outline, &before, c)
 	}
 	cells.lastName = ""
 	o.Context[actor-1].Time = e.Dot().Time

@@ -62,3 +62,17 @@ func TestTrimsBehaveLikeRedis(t *testing.T) {
 		d.compareTransaction(batchOf(lines...))
 	}
 }
+
+// The index of a sorted set gets the changes of a large command in another order than its members.
+func TestLargeChangesOfSortedSetsBehaveLikeRedis(t *testing.T) {
+	testkit.NeedRedis(t)
+	n := newKeyspace(t)
+	d := &differential{t: t, redis: startRedis(t), node: n, session: n.session()}
+	for _, change := range []string{
+		repeated("zadd z", "%[1]d m%[1]d", 3000), repeated("zadd z", "-%[1]d m%[1]d", 2000),
+		"zremrangebyrank z 500 2000", "zunionstore z 2 z z", "zpopmax z 1100",
+	} {
+		d.compareTransaction(batchOf(change))
+		d.compareTransaction(batchOf("zrange z 0 -1 withscores"))
+	}
+}
