@@ -77,7 +77,7 @@ func joinCells(a []Cell, aContext causal.Context, b []Cell, bContext causal.Cont
 
 // replaceFactor is how many times fewer cells a newer object must have to replace the tree, instead of being compared
 // with it cell by cell.
-const replaceFactor = 8
+const replaceFactor = 4
 
 // join is Join for an object a with outline k, and an object b whose cells are all inline. Only cells of the tree that
 // end up different are recorded as changed.
