@@ -116,50 +116,12 @@ func (d *decoder) compressed() []byte {
 		return nil
 	}
 	d.budget -= int64(size)
-	out, ok := decompressLZF(in, int(size))
-	if !ok {
+	out, rest, ok := appendLZF(make([]byte, 0, size), in, int(size))
+	if !ok || len(out) != int(size) || len(rest) > 0 {
 		d.fail()
+		return nil
 	}
 	return out
-}
-
-// maxRatio is LZF's maximum expansion: three bytes encode at most 264.
-const maxRatio = 88
-
-// decompressLZF decompresses size bytes. A control byte c below 32 is followed by c+1 literals. Otherwise its upper
-// three bits are a length, and its lower five bits and one more byte are the distance of a back reference.
-func decompressLZF(in []byte, size int) ([]byte, bool) {
-	out := make([]byte, 0, size)
-	for len(in) > 0 {
-		control := int(in[0])
-		in = in[1:]
-		if control < 32 {
-			n := control + 1
-			if n > len(in) || n > size-len(out) {
-				return nil, false
-			}
-			out, in = append(out, in[:n]...), in[n:]
-			continue
-		}
-		n := control >> 5
-		if n == 7 && len(in) > 0 {
-			n += int(in[0])
-			in = in[1:]
-		}
-		if len(in) == 0 {
-			return nil, false
-		}
-		back := (control&0x1f)<<8 + int(in[0]) + 1
-		in = in[1:]
-		n += 2
-		if back > len(out) || n > size-len(out) {
-			return nil, false
-		}
-		for range n { // source and destination may overlap
-			out = append(out, out[len(out)-back])
-		}
-	}
-	return out, len(out) == size
 }
 
 func (d *decoder) strings(n uint64) (out [][]byte) {

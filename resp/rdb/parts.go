@@ -6,11 +6,15 @@ import "fmt"
 // fit in the change of a serial key.
 const partBytes = 256 << 10
 
-// parts is a value being read: its type, the header before its element count, and the number of elements left.
+// A string is split only if it is longer than wholeParts parts, since clients can see it partly written.
+const wholeParts = 64
+
+// parts is a value being read: its type, the header before its length, and the number of elements or bytes left.
 type parts struct {
 	kind    byte
 	head    []byte
-	element func() uint64 // skips an element and returns its size
+	element func() uint64  // skips an element and returns its size
+	text    func(n uint64) // keeps about n more bytes of a string
 	left    uint64
 	count   int // parts returned so far
 }
@@ -34,15 +38,40 @@ func (r *Reader) begin(kind byte) {
 		s.pass(8, nil)
 	}
 	p.element = r.elements(kind)
-	if p.element != nil {
+	switch {
+	case p.element != nil:
 		p.head = append(p.head, s.kept...)
 		s.kept = s.kept[:0]
 		p.left = s.number()
 		s.kept = s.kept[:0]
-	} else {
+	case kind == typeString:
+		r.beginString(p)
+	default:
 		r.whole(kind)
 	}
 	r.open = p
+}
+
+// beginString skips a short string, and prepares to read a long one in parts.
+func (r *Reader) beginString(p *parts) {
+	s := r.s
+	stored, size, compressed := s.stringHead()
+	if size <= wholeParts*r.partBytes {
+		s.pass(stored, nil)
+		return
+	}
+	p.left, p.text = size, func(n uint64) { s.pass(n, nil) }
+	if compressed {
+		s.keeps = false
+		z := &lzfReader{in: s.take(stored), left: size}
+		p.text = func(n uint64) {
+			s.kept = append(s.kept, z.next(n)...)
+			if len(s.kept) == 0 {
+				s.fail(ErrFormat)
+			}
+		}
+	}
+	s.kept = s.kept[:0]
 }
 
 // elements returns a function that skips one element, or nil if the type cannot be split into parts.
@@ -79,7 +108,7 @@ func (r *Reader) elements(kind byte) func() uint64 {
 // whole skips a value that is not split.
 func (r *Reader) whole(kind byte) {
 	switch kind {
-	case typeString, typeHashZipmap, typeListZiplist, typeSetIntset, typeZSetZiplist, typeHashZiplist, typeHashListpack,
+	case typeHashZipmap, typeListZiplist, typeSetIntset, typeZSetZiplist, typeHashZiplist, typeHashListpack,
 		typeZSetListpack, typeSetListpack:
 		r.s.skipString()
 	case typeHashListpackEx:
@@ -159,12 +188,17 @@ func (r *Reader) part() (*Record, error) {
 		size += p.element()
 		n++
 	}
+	if p.text != nil {
+		p.text(min(p.left, r.partBytes))
+		n = uint64(len(s.kept))
+		p.left -= n
+	}
 	if s.err != nil {
 		return nil, s.err
 	}
 	e := &r.record
 	b := append(e.Payload[:0], p.kind)
-	if p.element != nil {
+	if p.element != nil || p.text != nil {
 		b = appendLength(append(b, p.head...), n)
 	}
 	b = append(b, s.kept...)

@@ -27,7 +27,7 @@ type Record struct {
 }
 
 // Reader reads an RDB file of Redis 2.8 or later, or of Valkey, record by record. It holds one value at a time, or one
-// part of a large list, set, hash or sorted set.
+// part of a large string, list, set, hash or sorted set.
 type Reader struct {
 	s       *source
 	valkey  bool

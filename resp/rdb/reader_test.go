@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -163,6 +165,53 @@ func TestParts(t *testing.T) {
 	}
 }
 
+// A long string comes in parts too, however Redis has stored it.
+func TestPartsOfStrings(t *testing.T) {
+	const partBytes = 1 << 10
+	rng := rand.New(rand.NewPCG(testkit.Seed, 1))
+	var text, packed []byte
+	for len(text) <= wholeParts*partBytes {
+		literal := fmt.Append(nil, rng.Int64())
+		text, packed = append(text, literal...), append(append(packed, byte(len(literal)-1)), literal...)
+		n, back := 9+rng.IntN(256), 1+rng.IntN(min(len(text), []int{3, maxDistance}[rng.IntN(2)]))
+		packed = append(packed, 7<<5|byte((back-1)>>8), byte(n-9), byte(back-1))
+		for range n {
+			text = append(text, text[len(text)-back])
+		}
+	}
+	compressed := func(in []byte, size int) []byte {
+		return append(appendLength(appendLength([]byte{special | lzfText}, len(in)), size), in...)
+	}
+	for name, c := range map[string]struct {
+		stored []byte
+		err    error
+	}{
+		"plain":      {appendString(nil, text), io.EOF},
+		"compressed": {compressed(packed, len(text)), io.EOF},
+		"too short":  {compressed(packed, len(text)+1), ErrFormat},
+		"too long":   {compressed(packed, len(text)-1), ErrFormat},
+		"left over":  {compressed(append(bytes.Clone(packed), 0, 'x'), len(text)), ErrFormat},
+	} {
+		r := NewReader(bytes.NewReader(slices.Concat([]byte("REDIS0004\x00\x01k"), c.stored, []byte{opEnd})))
+		r.partBytes = partBytes
+		var got []byte
+		rec, err := r.Next()
+		for ; err == nil; rec, err = r.Next() {
+			v, invalid := Decode(bytes.Clone(rec.Payload), 2*partBytes)
+			if invalid != nil || len(rec.Payload) > 2*partBytes {
+				t.Fatalf("%s: part %d has %d bytes: %v", name, rec.Part, len(rec.Payload), invalid)
+			}
+			got = append(got, v.Elements[0]...)
+			if rec.More != (len(got) < len(text)) && c.err == io.EOF {
+				t.Fatalf("%s: More is %t after %d bytes", name, rec.More, len(got))
+			}
+		}
+		if !errors.Is(err, c.err) || (c.err == io.EOF && !bytes.Equal(got, text)) {
+			t.Errorf("%s: %d of %d bytes and %v, want %v", name, len(got), len(text), err, c.err)
+		}
+	}
+}
+
 // What older and newer versions write, and other programs, in the smallest files.
 func TestVersions(t *testing.T) {
 	const at = "\x88\x13\x00\x00\x00\x00\x00\x00" // 5000
@@ -304,8 +353,10 @@ func FuzzReader(f *testing.F) {
 		parts := streamParts(form)
 		f.Add([]byte("REDIS0011" + parts[:1] + "\x01k" + parts[1:]))
 	}
+	f.Add([]byte("REDIS0004\x00\x01k\xc3\x05\x41\x09\x00a\xe0\xff\x00\xff"))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		r := NewReader(bytes.NewReader(file))
+		r.partBytes = 2
 		for {
 			rec, err := r.Next()
 			if err != nil {

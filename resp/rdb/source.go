@@ -139,23 +139,26 @@ func (s *source) number() uint64 {
 	return n
 }
 
-// skipString skips a string and returns its decompressed size.
-func (s *source) skipString() (size uint64) {
+// stringHead reads the header of a string: how many bytes follow, and how many they stand for.
+func (s *source) stringHead() (stored, size uint64, compressed bool) {
 	n, isSpecial := s.length()
 	switch {
 	case !isSpecial:
-		s.pass(n, nil)
-		return n
+		return n, n, false
 	case n <= int32Text:
-		s.pass(1<<n, nil)
-		return 1 << n
+		return 1 << n, 1 << n, false
 	case n == lzfText:
-		packed, size := s.number(), s.number()
-		s.pass(packed, nil)
-		return size
+		return s.number(), s.number(), true
 	}
 	s.fail(ErrFormat)
-	return 0
+	return 0, 0, false
+}
+
+// skipString skips a string and returns its decompressed size.
+func (s *source) skipString() uint64 {
+	stored, size, _ := s.stringHead()
+	s.pass(stored, nil)
+	return size
 }
 
 // maxText bounds names and other strings that are not values.

@@ -40,7 +40,7 @@ const Unfinished int64 = 253_402_299_012_345
 // records converts the records of an RDB file to units, in order.
 type records struct {
 	unfinished int64 // the deadline of a value before its last part, or 0
-	length     int   // of the list whose parts are being converted
+	length     int   // so far, of the list or string whose parts are being converted
 }
 
 // unit converts the next record. The payload is copied.
@@ -59,14 +59,14 @@ func (s *records) unit(r *rdb.Record) (*Unit, error) {
 		return nil, fmt.Errorf("the value of %.100q: %w", r.Key, err)
 	}
 	if r.Part == 0 {
-		u.Commands, s.length = [][][]byte{restoreCommand(r, s.unfinished)}, len(v.Elements)
+		u.Commands, s.length = [][][]byte{restoreCommand(r, s.unfinished)}, lengthOf(v)
 		return u, nil
 	}
-	u.Commands = addCommands(r.Key, v)
+	u.Commands = addCommands(r.Key, v, s.length)
 	if v.Kind == rdb.List {
 		u.Undo = words("LTRIM", string(r.Key), "0", strconv.Itoa(s.length-1))
-		s.length += len(v.Elements)
 	}
+	s.length += lengthOf(v)
 	switch {
 	case r.More:
 	case r.Expires != 0:
@@ -82,9 +82,20 @@ func restoreCommand(r *rdb.Record, expires int64) [][]byte {
 	return append(restore, words("REPLACE", "ABSTTL")...)
 }
 
-// addCommands returns the commands that add the elements of a value to a key of its type.
-func addCommands(key []byte, v *rdb.Value) (commands [][][]byte) {
+func lengthOf(v *rdb.Value) int {
+	if v.Kind == rdb.String {
+		return len(v.Elements[0])
+	}
+	return len(v.Elements)
+}
+
+// addCommands returns the commands that add a value to a key of its type, which has a length.
+func addCommands(key []byte, v *rdb.Value, length int) (commands [][][]byte) {
 	switch v.Kind {
+	case rdb.String:
+		text := v.Elements[0]
+		zeros := len(text) - max(1, len(bytes.TrimLeft(text, "\x00"))) // a sparse bitmap stays sparse
+		return [][][]byte{{[]byte("SETRANGE"), key, number(int64(length + zeros)), text[zeros:]}}
 	case rdb.List:
 		return [][][]byte{append([][]byte{[]byte("RPUSH"), key}, v.Elements...)}
 	case rdb.Set:

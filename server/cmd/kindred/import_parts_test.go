@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -24,9 +26,13 @@ func listFile(t *testing.T) string {
 	for i := range longList {
 		list.Elements = append(list.Elements, []byte(listElement(i)))
 	}
+	return fileWith(t, "list", list)
+}
+
+func fileWith(t *testing.T, key string, v *rdb.Value) string {
 	var b bytes.Buffer
 	file := rdb.NewFile(&b, time.Now())
-	if err := file.Add(0, "list", 0, list); err != nil {
+	if err := file.Add(0, key, 0, v); err != nil {
 		t.Fatal(err)
 	}
 	if err := file.End(); err != nil {
@@ -96,4 +102,20 @@ func TestImportKeepsOnlyCompleteKeys(t *testing.T) {
 		t.Errorf("the key is complete: %+v", got)
 	}
 	c.want("1", "LLEN", "list")
+}
+
+// A string of the maximum length does not fit in RESTORE, and this one is also too long for one serial write.
+func TestImportOfLongestString(t *testing.T) {
+	t.Parallel()
+	text := make([]byte, 33<<20)
+	for i := 1; i < len(text)-1<<20; i += 300_001 {
+		text[i] = byte(1 + i%255)
+	}
+	file := fileWith(t, "bits", &rdb.Value{Kind: rdb.String, Elements: [][]byte{text}})
+	n := threeZones(t)[0]
+	c := n.client()
+	c.want("OK", "CONFIG", "SET", "serial-keys", "bits", "proto-max-bulk-len", fmt.Sprint(len(text)))
+	n.cli(0, "import", file)
+	c.want(fmt.Sprintf("%016x", xxh3.Hash(text)), "DIGEST", "bits")
+	c.want("-1", "TTL", "bits")
 }
