@@ -219,11 +219,15 @@ func SetStream(e *object.Edit, last StreamID, added *uint64, maxDeleted *StreamI
 	h.put(e)
 }
 
-// LoadStream fills a cleared key with a stream: its entries in ascending order, the last ID, the greatest deleted ID,
-// and the number of entries ever added. An ID may have several entries. All are attributed to the edit's actor.
+// LoadStream creates or extends a stream, given entries in ascending order, the last ID, the greatest deleted ID, and
+// the number of entries ever added. An ID may have several entries. All are attributed to the edit's actor.
 func LoadStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries iter.Seq2[StreamID, [][][]byte]) {
 	h := &StreamHead{Last: last, MaxDeleted: maxDeleted, first: last}
-	*h.writer(e.Dot().Actor) = streamWriter{actor: e.Dot().Actor, last: last, added: added}
+	if c := e.Cell(headCell); c != nil {
+		h.join(headOfCell(c))
+	}
+	w := h.writer(e.Dot().Actor)
+	w.last, w.added = laterID(w.last, last), w.added+added-min(added, h.Added())
 	for id, values := range entries {
 		h.first = earlierID(h.first, id)
 		e.Put(entryName(id), entryPayload(values...))

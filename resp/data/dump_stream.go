@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -98,8 +99,22 @@ func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
 	return out
 }
 
-// restoreStream creates a stream at a key that does not exist. As after a copy, automatic IDs continue after its last
-// ID.
+// kindred.xload key payload: a later part of a stream, as rdb.Reader makes them.
+func loadStreamPart(c *command.Call) {
+	v, err := rdb.Decode(c.Args[2], c.Settings.ProtoMaxBulkLen)
+	if err != nil || v.Kind != rdb.StreamKind {
+		c.Fail("ERR Bad data format")
+		return
+	}
+	if _, ok := readForUpdate(c, c.Key(1), object.Stream); ok {
+		e := c.Access.Edit(c.Key(1))
+		kind.BeginStream(e)
+		restoreStream(e, v.Stream)
+		c.Reply.SimpleString("OK")
+	}
+}
+
+// restoreStream creates or extends a stream. As after a copy, automatic IDs continue after its last ID.
 func restoreStream(e *object.Edit, s *rdb.Stream) {
 	kind.LoadStream(e, kind.StreamID(s.Last), kind.StreamID(s.MaxDeleted), s.Added, func(yield func(
 		kind.StreamID, [][][]byte,

@@ -133,6 +133,12 @@ func InternalSpecs() []command.Spec {
 			Summary: "Used internally by XREADGROUP: delivers entries of one stream to a consumer.",
 		}),
 		row(command.Spec{
+			Name: "xload", Arity: 3, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyInsert},
+			Complexity: "O(N) with the size of the payload", Mode: repeatable, Run: loadStreamPart,
+			Summary: "Used internally by import and follow: adds the entries and groups of a payload to a stream.",
+		}),
+		row(command.Spec{
 			Name: "end", Arity: 3, Flags: command.ReadOnly,
 			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Complexity: "O(1)",

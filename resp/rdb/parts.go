@@ -1,13 +1,16 @@
 package rdb
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // partBytes bounds the size of a part. Even one of short elements must be written well within a request's timeout, and
 // fit in the change of a serial key.
 const partBytes = 256 << 10
 
-// A string is split only if it is longer than wholeParts parts, since clients can see it partly written.
-const wholeParts = 64
+// A string or stream is split only if it is longer than wholeParts parts, since clients can see it partly written.
+const wholeParts = 16
 
 // parts is a value being read: its type, the header before its length, and the number of elements or bytes left.
 type parts struct {
@@ -16,6 +19,7 @@ type parts struct {
 	element func() uint64  // skips an element and returns its size
 	text    func(n uint64) // keeps about n more bytes of a string
 	left    uint64
+	stream  streamSoFar
 	count   int // parts returned so far
 }
 
@@ -81,7 +85,7 @@ func (r *Reader) elements(kind byte) func() uint64 {
 	switch kind {
 	case typeList, typeSet, typeListQuick:
 		return s.skipString
-	case typeHash:
+	case typeHash, typeStream, typeStream2, typeStream3, typeStream4, typeStream5: // a node has an ID and entries
 		return pair
 	case typeZSet:
 		return func() uint64 {
@@ -114,8 +118,6 @@ func (r *Reader) whole(kind byte) {
 	case typeHashListpackEx:
 		r.s.pass(8, nil)
 		r.s.skipString()
-	case typeStream, typeStream2, typeStream3, typeStream4, typeStream5:
-		r.stream(kind)
 	default:
 		r.failType(kind)
 	}
@@ -127,89 +129,54 @@ func (r *Reader) failType(kind byte) {
 		ErrFormat, r.record.Key, kind))
 }
 
-// times reads a count and calls do that many times.
-func (s *source) times(do func()) {
-	for n := s.number(); n > 0 && s.err == nil; n-- {
-		do()
-	}
-}
-
-func (s *source) numbers(n int) {
-	for range n {
-		s.number()
-	}
-}
-
-// stream skips a stream; see Stream.append for the layout.
-func (r *Reader) stream(kind byte) {
-	s := r.s
-	s.times(func() { s.skipString(); s.skipString() })
-	s.numbers(3)
-	if kind > typeStream {
-		s.numbers(5)
-	}
-	s.times(func() {
-		s.skipString()
-		s.numbers(2)
-		if kind > typeStream {
-			s.number()
-		}
-		s.times(func() { s.pass(16+8, nil); s.number() })
-		s.times(func() {
-			s.skipString()
-			s.pass(8, nil)
-			if kind > typeStream2 {
-				s.pass(8, nil)
-			}
-			s.times(func() { s.pass(16, nil) })
-		})
-		if kind >= typeStream5 {
-			s.times(func() { s.pass(16, nil) })
-		}
-	})
-	if kind >= typeStream4 {
-		s.numbers(2)
-		s.times(func() {
-			s.skipString()
-			s.times(func() { s.skipString(); s.numbers(2) })
-		})
-		s.numbers(2)
-	}
-}
-
 // part reads the next part of the value and returns it as a payload.
 func (r *Reader) part() (*Record, error) {
-	p, s := r.open, r.s
-	n := uint64(0)
-	for size := uint64(0); p.element != nil && p.left > 0 && s.err == nil; p.left-- {
-		if size >= r.partBytes {
-			break
-		}
-		size += p.element()
-		n++
-	}
-	if p.text != nil {
-		p.text(min(p.left, r.partBytes))
-		n = uint64(len(s.kept))
-		p.left -= n
+	p, s, e := r.open, r.s, &r.record
+	n := r.keepPart(p)
+	form := 1 + slices.Index(streamTypes, p.kind)
+	if form > 0 && p.left == 0 {
+		s.skipAfterNodes(p.kind)
 	}
 	if s.err != nil {
 		return nil, s.err
 	}
-	e := &r.record
 	b := append(e.Payload[:0], p.kind)
 	if p.element != nil || p.text != nil {
 		b = appendLength(append(b, p.head...), n)
 	}
 	b = append(b, s.kept...)
-	e.Payload = appendFooter(b, payloadVersion(p.kind))
 	e.Part, e.More = p.count, p.left > 0
+	if form == 0 || (e.Part == 0 && !e.More) {
+		e.Payload = appendFooter(b, payloadVersion(p.kind))
+	} else {
+		e.Payload, s.err = p.stream.payload(b[1:], form, e.More)
+	}
+	if s.err != nil {
+		return nil, s.err
+	}
 	p.count++
 	s.kept = s.kept[:0]
 	if !e.More {
 		r.open, s.keeps = nil, false
 	}
 	return e, nil
+}
+
+// keepPart reads the next elements or bytes of a value into source.kept, and returns their number.
+func (r *Reader) keepPart(p *parts) (n uint64) {
+	s, limit := r.s, r.partBytes
+	if p.count == 0 && slices.Contains(streamTypes, p.kind) {
+		limit *= wholeParts
+	}
+	if p.text != nil {
+		p.text(min(p.left, limit))
+		n = uint64(len(s.kept))
+	}
+	for size := uint64(0); p.element != nil && n < p.left && size < limit && s.err == nil; n++ {
+		size += p.element()
+	}
+	p.left -= n
+	return n
 }
 
 // payloadVersion returns a version for a type that is low enough for older nodes to accept.

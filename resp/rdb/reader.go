@@ -21,13 +21,13 @@ type Record struct {
 	// Payload is the value as DUMP gives it. It is valid until the next record is read.
 	Payload []byte
 	// Part counts the earlier parts of the value, and More is set if another follows. Each part is a valid value, to be
-	// appended to the earlier ones.
+	// appended to the earlier ones. That of a stream has the counts so far, and the last has the groups.
 	Part int
 	More bool
 }
 
 // Reader reads an RDB file of Redis 2.8 or later, or of Valkey, record by record. It holds one value at a time, or one
-// part of a large string, list, set, hash or sorted set.
+// part of a large one.
 type Reader struct {
 	s       *source
 	valkey  bool

@@ -40,7 +40,7 @@ func read(r *Reader) (all []Record, values []*Value, err error) {
 		}
 		var v *Value
 		if rec.Library == nil {
-			if v, err = Decode(rec.Payload, 1<<30); err != nil {
+			if v, err = Decode(bytes.Clone(rec.Payload), 1<<30); err != nil {
 				return all, values, err
 			}
 		}
@@ -49,6 +49,10 @@ func read(r *Reader) (all []Record, values []*Value, err error) {
 			last.Elements = append(last.Elements, v.Elements...)
 			last.Members = append(last.Members, v.Members...)
 			last.Deadlines = append(last.Deadlines, v.Deadlines...)
+			if v.Stream != nil {
+				v.Stream.Entries = append(last.Stream.Entries, v.Stream.Entries...)
+				last.Stream = v.Stream
+			}
 			continue
 		}
 		values = append(values, v)
@@ -208,6 +212,35 @@ func TestPartsOfStrings(t *testing.T) {
 		}
 		if !errors.Is(err, c.err) || (c.err == io.EOF && !bytes.Equal(got, text)) {
 			t.Errorf("%s: %d of %d bytes and %v, want %v", name, len(got), len(text), err, c.err)
+		}
+	}
+}
+
+// The parts of a stream have its entries, and the last has all the rest, in every form that is written.
+func TestPartsOfStreams(t *testing.T) {
+	whole := &Stream{Last: ID{2000, 0}, MaxDeleted: ID{7, 7}, Added: 1500, Idempotence: &Idempotence{Duration: 5}}
+	for i := range uint64(1000) {
+		whole.Entries = append(whole.Entries, Entry{ID{1 + i, 1}, [][]byte{[]byte("f"), fmt.Appendf(nil, "%99d", i)}})
+	}
+	whole.Groups = []Group{{
+		Name: []byte("g"), Last: ID{2, 1}, Read: 2, Consumers: []Consumer{{[]byte("c"), 9, 8}}, Nacked: []ID{{2, 1}},
+		Pending: []Pending{{ID{1, 1}, 5, 1, 0}, {ID{2, 1}, 0, 1, NoConsumer}},
+	}}
+	for form := range streamForms {
+		payload := encodeStream(whole, form)
+		want, err := Decode(payload, 1<<30)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := NewReader(bytes.NewReader(closed("REDIS0012" + string(payload[:1]) + "\x01k" +
+			string(payload[1:len(payload)-footer]))))
+		r.partBytes = 1 << 10
+		all, values, err := read(r)
+		if err != nil || len(all) != 1 || r.record.Part < 10 {
+			t.Fatalf("form %d: %d keys in %d parts, %v", form, len(all), r.record.Part, err)
+		}
+		if !reflect.DeepEqual(values[0], want) {
+			t.Errorf("form %d: the parts are another stream", form)
 		}
 	}
 }

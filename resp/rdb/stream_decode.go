@@ -35,7 +35,12 @@ func (d *decoder) idOfLengths() ID {
 
 // stream reads a stream of one of the five forms.
 func (d *decoder) stream(form int) *Value {
-	s := &Stream{}
+	s := &Stream{Entries: d.streamNodes()}
+	d.afterNodes(s, form, uint64(len(s.Entries)))
+	return &Value{Kind: StreamKind, Stream: s}
+}
+
+func (d *decoder) streamNodes() (entries []Entry) {
 	nodes := d.count()
 	for i := uint64(0); i < nodes && !d.failed; i++ {
 		first := decoder{b: d.string()}
@@ -43,13 +48,17 @@ func (d *decoder) stream(form int) *Value {
 		if first.failed || len(first.b) > 0 {
 			d.fail()
 		}
-		s.Entries = append(s.Entries, d.streamNode(id)...)
+		entries = append(entries, d.streamNode(id)...)
 	}
-	if d.number() != uint64(len(s.Entries)) {
+	return entries
+}
+
+// afterNodes reads the rest of a stream with so many entries.
+func (d *decoder) afterNodes(s *Stream, form int, entries uint64) {
+	if d.number() != entries {
 		d.fail()
 	}
-	s.Last = d.idOfLengths()
-	s.Added = uint64(len(s.Entries))
+	s.Last, s.Added = d.idOfLengths(), entries
 	if form > 1 {
 		d.idOfLengths() // the first ID is redundant
 		s.MaxDeleted = d.idOfLengths()
@@ -62,7 +71,6 @@ func (d *decoder) stream(form int) *Value {
 	if form > 3 {
 		s.Idempotence = d.idempotence()
 	}
-	return &Value{Kind: StreamKind, Stream: s}
 }
 
 func (d *decoder) idempotence() *Idempotence {

@@ -62,7 +62,7 @@ func (s *records) unit(r *rdb.Record) (*Unit, error) {
 		u.Commands, s.length = [][][]byte{restoreCommand(r, s.unfinished)}, lengthOf(v)
 		return u, nil
 	}
-	u.Commands = addCommands(r.Key, v, s.length)
+	u.Commands = addCommands(r, v, s.length)
 	if v.Kind == rdb.List {
 		u.Undo = words("LTRIM", string(r.Key), "0", strconv.Itoa(s.length-1))
 	}
@@ -89,9 +89,11 @@ func lengthOf(v *rdb.Value) int {
 	return len(v.Elements)
 }
 
-// addCommands returns the commands that add a value to a key of its type, which has a length.
-func addCommands(key []byte, v *rdb.Value, length int) (commands [][][]byte) {
-	switch v.Kind {
+// addCommands returns the commands that add a record's value to its key, which has a length.
+func addCommands(r *rdb.Record, v *rdb.Value, length int) (commands [][][]byte) {
+	switch key := r.Key; v.Kind {
+	case rdb.StreamKind:
+		return [][][]byte{{[]byte("KINDRED.XLOAD"), key, bytes.Clone(r.Payload)}}
 	case rdb.String:
 		text := v.Elements[0]
 		zeros := len(text) - max(1, len(bytes.TrimLeft(text, "\x00"))) // a sparse bitmap stays sparse

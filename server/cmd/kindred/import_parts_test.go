@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -118,4 +119,27 @@ func TestImportOfLongestString(t *testing.T) {
 	n.cli(0, "import", file)
 	c.want(fmt.Sprintf("%016x", xxh3.Hash(text)), "DIGEST", "bits")
 	c.want("-1", "TTL", "bits")
+}
+
+// A stream in parts must count its entries once, also if a part is repeated, and its groups must go on as in Redis.
+func TestImportOfLongStream(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	from := redisServer(t, dir)
+	redis := from.client()
+	redis.do("EVAL", "for i = 1, 6000 do redis.call('xadd', 'x', i, 'f', string.rep(i, 300)) end", "0")
+	redis.all("XDEL x 5000\nXGROUP CREATE x g 4990\nXREADGROUP GROUP g c COUNT 5 STREAMS x >\nEXPIRE x 9999\nSAVE")
+
+	n := threeZones(t)[0]
+	server := replacingReply(t, n, "XLOAD", "-NOQUORUM too few replicas confirmed in time\r\n")
+	wantText(t, kindred(t, "import", filepath.Join(dir, "dump.rdb"), "-s", server), "NOQUORUM", "1 keys imported")
+	if n.dataset() != from.dataset() {
+		t.Error("the stream differs from that of Redis")
+	}
+	c := n.client()
+	wantText(t, c.do("XINFO", "STREAM", "x"), "length 5999", "max-deleted-entry-id 5000-0 entries-added 6000")
+	next := strings.Fields("XREADGROUP GROUP g c STREAMS x >")
+	if c.do(next...) != redis.do(next...) {
+		t.Error("the group reads other entries than in Redis")
+	}
 }
