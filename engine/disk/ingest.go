@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 )
@@ -15,8 +14,6 @@ const (
 	// splitBytes is the size from which an ingestion also starts a table where the first byte of the key changes. A
 	// table that spans two kinds of rows overlaps everything between them.
 	splitBytes = 256 << 10
-	// sublevelPoll is how often a waiting ingestion checks the depth of level 0.
-	sublevelPoll = 10 * time.Millisecond
 )
 
 // Ingest is an atomic change of rows, written to tables as it is built. Keys must not be empty, and keys and ranges
@@ -135,18 +132,4 @@ func (in *Ingest) Abort() {
 		}
 	}
 	in.paths = nil
-}
-
-// awaitCompactions waits while level 0 is too deep. It does not if compactions lack space, because they may depend on
-// the deletions in this very ingestion.
-func (d *Disk) awaitCompactions() error {
-	for !d.Failed() && !d.NearlyFull() && !d.space.starved.Load() {
-		if d.db.Metrics().Levels[0].Sublevels < maxSublevels {
-			break
-		}
-		if !d.sleep(sublevelPoll) {
-			return ErrClosed
-		}
-	}
-	return d.outcome(nil)
 }

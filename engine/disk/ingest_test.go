@@ -216,3 +216,25 @@ func BenchmarkGet(b *testing.B) {
 		})
 	}
 }
+
+// Ascending writes, as of a restore or a queue, overlap only the previous ingestion. Each then adds a sublevel, but
+// Pebble sees no key in more than two tables, and starts no compaction to wait for.
+func TestAscendingIngestionsAreCompacted(t *testing.T) {
+	d := open(t, testOptions(t, vfs.NewMem()))
+	defer closeDisk(t, d)
+	const ingestions = 4 * maxSublevels
+	for i := range ingestions {
+		in := d.NewIngest()
+		in.Set(rowKey(nil, i), []byte("new"))
+		in.Set(rowKey(nil, i+1), []byte("old"))
+		check(t, in.Commit())
+		if depth := d.db.Metrics().Levels[0].Sublevels; depth > maxSublevels {
+			t.Fatalf("%d sublevels after ingestion %d", depth, i)
+		}
+	}
+	for i := range ingestions {
+		if got := value(t, d, string(rowKey(nil, i))); got != "new" {
+			t.Errorf("row %d is %q", i, got)
+		}
+	}
+}
