@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 
@@ -12,8 +13,21 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// readBatch is how many keys are read at once.
-const readBatch = 512
+// Up to readBatch keys are read at once, and about readBytes. The first batch has firstBatch keys.
+const readBatch, firstBatch, readBytes = 512, 8, 8 << 20
+
+// reader reads keys in batches whose size follows that of the latest values.
+type reader struct{ keys int }
+
+// limit returns how many keys to read next.
+func (r *reader) limit() int { return cmp.Or(r.keys, firstBatch) }
+
+// adapt sets the limit after a batch. It at most doubles, since a few small values say little about the others.
+func (r *reader) adapt(keys, bytes int) {
+	if keys > 0 {
+		r.keys = min(readBatch, 2*r.limit(), max(1, readBytes*keys/max(bytes, 1)))
+	}
+}
 
 // value is a key as a quorum has it.
 type value struct {
@@ -24,7 +38,7 @@ type value struct {
 }
 
 // read reads keys, each with its version.
-func read(c command.Cluster, keys []object.Key) []value {
+func (r *reader) read(c command.Cluster, keys []object.Key) []value {
 	batch := make([]*cluster.Command, len(keys))
 	for i, key := range keys {
 		batch[i] = keyspace.KeyCommand("kindred.replicate", key, cluster.Read|cluster.Idempotent|cluster.NoTouch)
@@ -33,14 +47,16 @@ func read(c command.Cluster, keys []object.Key) []value {
 	if len(batch) > 0 && !c.Execute(batch, func() { close(done) }) {
 		<-done
 	}
-	values := make([]value, len(keys))
+	values, bytes := make([]value, len(keys)), 0
 	for i := range values {
 		v := &values[i]
 		v.Key, v.err = keys[i], batch[i].Err
 		if v.err == nil {
 			v.err = v.parse(batch[i].Reply)
 		}
+		bytes += len(v.payload)
 	}
+	r.adapt(len(keys), bytes)
 	return values
 }
 

@@ -29,6 +29,7 @@ type snapshot struct {
 	mapping   *metadata.Databases
 	libraries map[string][]byte
 	stream    *stream // nil if none follows
+	reader    reader
 }
 
 func (s *Master) newSnapshot(of *handshake) *snapshot {
@@ -114,16 +115,27 @@ func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error
 		if err != nil {
 			return err
 		}
-		for _, v := range read(s.h.Cluster, seen.of(scan.DB, found.Keys)) {
-			if err := s.writeKey(f, db, &v); err != nil {
-				return fmt.Errorf("key %.100q: %w", v.Key.Name, err)
-			}
+		if err := s.writeKeys(f, db, seen.of(scan.DB, found.Keys)); err != nil {
+			return err
 		}
 		scan.Cursor = found.Next
 		if scan.Cursor == 0 || ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
+}
+
+func (s *snapshot) writeKeys(f *rdb.File, db int, keys []object.Key) error {
+	for len(keys) > 0 {
+		n := min(len(keys), s.reader.limit())
+		for _, v := range s.reader.read(s.h.Cluster, keys[:n]) {
+			if err := s.writeKey(f, db, &v); err != nil {
+				return fmt.Errorf("key %.100q: %w", v.Key.Name, err)
+			}
+		}
+		keys = keys[n:]
+	}
+	return nil
 }
 
 func (s *snapshot) writeKey(f *rdb.File, db int, v *value) (err error) {

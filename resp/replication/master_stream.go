@@ -41,6 +41,7 @@ type stream struct {
 	// These belong to the goroutine that sends.
 	out                output
 	heldSince, flushed time.Time
+	reader             reader
 
 	mirrorMu sync.Mutex // guards mirror
 	mirror   *mirror
@@ -190,12 +191,12 @@ func (s *stream) push(b []byte) {
 // readStale reads some stale keys, and reports whether all of them could be read.
 func (s *stream) readStale() (ok bool) {
 	s.mirrorMu.Lock()
-	keys := s.mirror.toRead(readBatch)
+	keys := s.mirror.toRead(s.reader.limit())
 	s.mirrorMu.Unlock()
 	if len(keys) == 0 {
 		return true
 	}
-	values := read(s.h.Cluster, keys)
+	values := s.reader.read(s.h.Cluster, keys)
 	s.mirrorMu.Lock()
 	defer s.mirrorMu.Unlock()
 	ok = true
