@@ -57,7 +57,9 @@ func (p *page) has(key string) bool {
 }
 
 // needsRead reports whether a node's page leaves a key on disk.
-func (p *page) needsRead(key string) bool { return p == nil || p.archive != nil || (p.mini() && !p.has(key)) }
+func (p *page) needsRead(key string) bool {
+	return p == nil || p.archive != nil || (p.mini() && !p.has(key))
+}
 
 // state returns the change that gives a key what it has in a leaf.
 func (p *page) state(key string) change {
