@@ -30,13 +30,14 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 			return func(yield func(Element) bool) { yield(el) }
 		}
 	}
-	switch many, small := n > total/4, total <= wholeDraw; {
-	case !many && (!small || hasRanks(o)), again && !small:
-		return drawFromWindows(o, kind, n, again)
-	case again:
+	small := total <= wholeDraw
+	switch scans := n > total/4 || (small && !hasRanks(o)); {
+	case scans && !again:
+		return drawInOrder(o, kind, n, total)
+	case scans && small:
 		return drawFromAll(o, kind, n)
 	default:
-		return drawInOrder(o, kind, n, total)
+		return drawFromWindows(o, kind, n, again)
 	}
 }
 
