@@ -35,7 +35,7 @@ func TestAnExpensiveCommandOutlastsTheTimeout(t *testing.T) {
 			c := newClients(t, config)
 			defer c.Close()
 			origin, add := c.preferred("z")[1], []string{"ZADD", "z"}
-			for i := range 20_000 {
+			for i := range 40_000 {
 				add = append(add, "1", fmt.Sprint(i))
 			}
 			c.do(origin, add)
@@ -46,8 +46,9 @@ func TestAnExpensiveCommandOutlastsTheTimeout(t *testing.T) {
 					time.Sleep(3 * config.Settings.Timeout) // of fake time: the run outlasts the timeout
 				}
 			}))
-			c.wantWords(t, origin, "ZREMRANGEBYRANK z 1 -1", "(integer) 19999")
-			c.wantWords(t, origin, "ZCARD z", "(integer) 1")
+			// A removal is expensive if both what goes and what stays exceed the engine's MaxShardScan.
+			c.wantWords(t, origin, "ZREMRANGEBYRANK z 20000 -1", "(integer) 20000")
+			c.wantWords(t, origin, "ZCARD z", "(integer) 20000")
 			if runs.Load() != 1 {
 				t.Errorf("it has run %d times", runs.Load())
 			}
