@@ -75,7 +75,7 @@ var pure = map[string][]string{
 	"cluster/ring/quorum*":    {},
 
 	"engine/btree/*":        {"internal/mem"},
-	"engine/causal/*":       {"internal/mem"},
+	"engine/causal/*":       {"internal/mem", "internal/wire"},
 	"engine/kind/*":         {"engine/object", "engine/causal", "internal/mem", "internal/wire"},
 	"engine/kind/hll*":      {},
 	"engine/object/*":       {"engine/causal", "internal/mem", "internal/wire"},
