@@ -121,18 +121,33 @@ func endSave(s *command.Saves, now time.Time, changes uint64, err error) {
 
 var errStopping = errors.New("the node stops")
 
+// saveWriter fails when a file should not be continued, which may be within a large key.
+type saveWriter struct {
+	h    *command.Handler
+	stop context.Context
+	to   io.Writer
+}
+
+func (w saveWriter) Write(b []byte) (int, error) {
+	switch {
+	case w.stop.Err() != nil:
+		return 0, errStopping
+	case w.h.DiskFull():
+		return 0, errors.New("the disk is nearly full")
+	}
+	return w.to.Write(b)
+}
+
 // dump writes a snapshot of the store as an RDB file.
 func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []string) error {
 	began, databases := h.Now(), h.Cluster.Databases()
 	now := began.UnixMilli()
-	f := rdb.NewFile(w, began)
+	f := rdb.NewFile(saveWriter{h, stop, w}, began)
 	f.Libraries(libraries)
 	err := h.Dumps.Each(func(key object.Key, o *object.Object) error {
 		switch {
 		case stop.Err() != nil:
 			return errStopping
-		case h.DiskFull():
-			return errors.New("the disk is nearly full")
 		case o.Tombstone() || o.Expired(now) || int(databases.Shown(key.DB)) >= h.Settings().Databases:
 			// invisible to clients, and no Redis would load it
 			return nil

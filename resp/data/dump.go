@@ -51,52 +51,7 @@ func dump(c *command.Call) {
 	if o.Kind() == object.String && !isString(c, o) {
 		return
 	}
-	c.Reply.Bulk(rdb.Encode(Dumped(o)))
-}
-
-// Dumped returns the visible value of an object.
-func Dumped(o *object.Object) *rdb.Value {
-	v := &rdb.Value{}
-	switch of := o.Kind(); of {
-	case object.String:
-		v.Kind, v.Elements = rdb.String, [][]byte{kind.Value(o)}
-	case object.Hash:
-		v.Kind = rdb.Hash
-		dumpFields(v, o)
-	case object.Set:
-		v.Kind = rdb.Set
-		for el := range kind.All(o, of) {
-			v.Elements = append(v.Elements, []byte(el.Name))
-		}
-	case object.ZSet:
-		v.Kind = rdb.ZSet
-		for spot := range kind.Between(o, of, kind.AllSortKeys, false, 0, -1) {
-			v.Members = append(v.Members, rdb.Member{Name: []byte(spot.Member()), Score: spot.Score()})
-		}
-	case object.List:
-		v.Kind = rdb.List
-		for it := range kind.ItemsFrom(o, 0) {
-			v.Elements = append(v.Elements, bytes.Clone(it.Value()))
-		}
-	case object.Stream:
-		v.Kind, v.Stream = rdb.StreamKind, dumpedStream(o)
-	default:
-		panic("command: DUMP of a type that rdb does not write: " + of.String())
-	}
-	return v
-}
-
-func dumpFields(v *rdb.Value, o *object.Object) {
-	some := false
-	for el := range kind.All(o, object.Hash) {
-		at := kind.FieldDeadline(o, []byte(el.Name))
-		some = some || at != object.NoDeadline
-		v.Elements = append(v.Elements, []byte(el.Name), bytes.Clone(el.Value(o)))
-		v.Deadlines = append(v.Deadlines, at)
-	}
-	if !some {
-		v.Deadlines = nil
-	}
+	replyPayload(c, o)
 }
 
 // restoreOptions are the options of RESTORE.

@@ -11,26 +11,21 @@ import (
 
 // dumpedStream converts a stream to Redis's model: one entry per ID, and every owner of a pending entry is a consumer
 // of the group.
-func dumpedStream(o *object.Object) *rdb.Stream {
+func dumpedStream(o *object.Object) *rdb.Contents {
 	h := kind.HeadOf(o)
 	s := &rdb.Stream{Last: rdb.ID(h.Last), MaxDeleted: rdb.ID(h.MaxDeleted)}
-	for entry := range kind.StreamEntries(o, kind.StreamID{}, kind.MaxStreamID) {
-		all := entry.Values()
-		if len(all) == 0 {
-			continue
-		}
-		e := rdb.Entry{ID: rdb.ID(entry.ID)}
-		for _, v := range all[len(all)-1] {
-			e.Values = append(e.Values, bytes.Clone(v))
-		}
-		s.Entries = append(s.Entries, e)
-	}
-	s.Added = max(h.Added(), uint64(len(s.Entries)))
+	s.Added = max(h.Added(), uint64(kind.StreamLength(o)))
 	for name, g := range kind.StreamGroups(o) {
 		s.Groups = append(s.Groups, dumpedGroup(o, name, g))
 	}
 	s.Idempotence = dumpedIdempotence(o)
-	return s
+	return &rdb.Contents{Kind: rdb.StreamKind, Stream: s, Entries: func(yield func(rdb.Entry) bool) {
+		for entry := range kind.StreamEntries(o, kind.StreamID{}, kind.MaxStreamID) {
+			if all := entry.Values(); len(all) > 0 && !yield(rdb.Entry{ID: rdb.ID(entry.ID), Values: all[len(all)-1]}) {
+				return
+			}
+		}
+	}}
 }
 
 // dumpedIdempotence is nil for a stream that has never used it, which any Redis can load.

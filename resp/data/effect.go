@@ -40,7 +40,9 @@ func Effect(name string, before, after *object.Object, d *object.Delta) (command
 		return nil, false
 	default:
 		e.w.Buf = e.w.Buf[:0]
-		e.whole()
+		if ok := e.whole(); !ok {
+			return nil, false
+		}
 	}
 	return e.w.Buf, false
 }
@@ -71,16 +73,20 @@ func (e *effect) variadic(name string, args [][]byte) {
 
 func digitsOf[T int | int64](n T) []byte { return strconv.AppendInt(nil, int64(n), 10) }
 
-func (e *effect) whole() {
+// whole writes the whole value, and reports false if that cannot be read.
+func (e *effect) whole() (ok bool) {
 	at := e.after.Deadline()
 	switch {
 	case e.after.Kind() != object.String:
-		e.command("RESTORE", digitsOf(at), rdb.Encode(Dumped(e.after)), []byte("REPLACE"), []byte("ABSTTL"))
+		payload, err := Dumped(e.after).Payload()
+		e.command("RESTORE", digitsOf(at), payload, []byte("REPLACE"), []byte("ABSTTL"))
+		return err == nil
 	case at == object.NoDeadline:
 		e.command("SET", kind.Value(e.after))
 	default:
 		e.command("SET", kind.Value(e.after), []byte("PXAT"), digitsOf(at))
 	}
+	return true
 }
 
 // parts writes the change of a value that keeps its type. It reports false if only the whole value will do.
@@ -218,9 +224,9 @@ func (e *effect) members(of object.Kind, touched []kind.TouchedElement) {
 func replicate(c *command.Call) {
 	o := c.Access.Raw(c.Key(1))
 	version := changelog.VersionOf(o)
-	large, at, payload := 0, object.NoDeadline, []byte(nil)
-	if o != nil && !o.Tombstone() {
-		at, payload = o.Deadline(), rdb.Encode(Dumped(o))
+	large, at, exists := 0, object.NoDeadline, o != nil && !o.Tombstone()
+	if exists {
+		at = o.Deadline()
 	}
 	if changelog.IsLarge(o) {
 		large = 1
@@ -229,5 +235,9 @@ func replicate(c *command.Call) {
 	for _, n := range []uint64{uint64(version.Digest), uint64(version.Time), uint64(large), uint64(at)} {
 		c.Reply.Bulk(strconv.AppendUint(nil, n, 10))
 	}
-	c.Reply.Bulk(payload)
+	if exists {
+		replyPayload(c, o)
+	} else {
+		c.Reply.Bulk(nil)
+	}
 }

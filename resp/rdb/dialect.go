@@ -42,23 +42,31 @@ func (d Dialect) streamForm() int {
 // Encode returns the payload of a value for a server of the dialect. It omits what that server cannot hold: field TTLs
 // and the state of idempotent producers. Released entries then stay pending for a consumer with an empty name.
 func (d Dialect) Encode(v *Value) []byte {
+	c := v.Contents()
+	as := c.oldest()
 	switch {
 	case v.Kind == StreamKind:
-		return encodeStream(v.Stream, min(max(v.Stream.oldestForm(), 3), d.streamForm()))
-	case v.Deadlines == nil:
-		return Encode(v)
+		as = streamForms[min(max(v.Stream.oldestForm(), 3), d.streamForm())]
+	case d.Reads(as.kind):
 	case d == Valkey9:
-		return appendFooter(appendValkeyHash(nil, v), versionValkey)
-	case d.HasFieldTTLs():
-		return Encode(v)
+		as = encoding{typeHashValkey, versionValkey}
 	default:
-		return Encode(&Value{Kind: Hash, Elements: v.Elements})
+		as = encoding{typeHash, versionPlain}
 	}
+	return c.mustEncode(as)
 }
 
-// Convert re-encodes a payload from Encode for a server of the dialect.
+// Reads reports whether a server of the dialect reads a payload from Encode that begins with a byte.
+func (d Dialect) Reads(first byte) bool {
+	if first == typeHashMetadata {
+		return d.HasFieldTTLs() && d != Valkey9
+	}
+	return streamForm(first) <= d.streamForm()
+}
+
+// Convert re-encodes a payload from Encode, unless a server of the dialect reads it.
 func (d Dialect) Convert(payload []byte) ([]byte, error) {
-	if len(payload) >= footer && binary.LittleEndian.Uint16(payload[len(payload)-footer:]) <= versionStream {
+	if len(payload) > 0 && d.Reads(payload[0]) {
 		return payload, nil
 	}
 	v, err := Decode(payload, math.MaxInt64)
@@ -68,11 +76,8 @@ func (d Dialect) Convert(payload []byte) ([]byte, error) {
 	return d.Encode(v), nil
 }
 
-// streamForms are the type and the RDB version of each stream encoding that is written.
-var streamForms = map[int]struct {
-	kind    byte
-	version uint16
-}{
+// streamForms are the stream encodings that are written.
+var streamForms = map[int]encoding{
 	2: {typeStream2, versionStream},
 	3: {typeStream3, versionStream3},
 	4: {typeStream4, versionStream4},
@@ -80,8 +85,7 @@ var streamForms = map[int]struct {
 }
 
 func encodeStream(s *Stream, form int) []byte {
-	f := streamForms[form]
-	return appendFooter(s.append([]byte{f.kind}, form), f.version)
+	return (&Value{Kind: StreamKind, Stream: s}).Contents().mustEncode(streamForms[form])
 }
 
 // appendFooter appends the version and the checksum that end a payload.

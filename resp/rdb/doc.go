@@ -7,8 +7,9 @@
 // TTLs. Decode accepts every version up to 17, those of Valkey 9, and every encoding of Redis up to 8.8 except those of
 // release candidates. Arrays, vector sets and module types are rejected by name.
 //
-// A Dialect writes what one kind of server can read. A Reader streams a file and returns its values as payloads.
-// It splits a large value into parts, and decodes only what that needs.
+// Contents are encoded in pieces, as their elements are read. A Dialect writes what one kind of server can read. A
+// Reader streams a file and returns its values as payloads. It splits a large value into parts, and decodes only what
+// that needs.
 //
 // Payloads are untrusted input. Lengths are checked against the remaining bytes, and decompressed data and field names
 // shared by stream entries are limited by a budget. A collection other than a stream must not be empty, no collection

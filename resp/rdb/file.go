@@ -2,8 +2,8 @@ package rdb
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
-	"hash/crc64"
 	"io"
 	"strconv"
 	"time"
@@ -52,7 +52,7 @@ func newFile(w io.Writer, now time.Time, head string) *File {
 
 func (f *File) write(b []byte) {
 	if f.err == nil {
-		f.sum = ^crc64.Update(^f.sum, jones, b)
+		f.sum = extendChecksum(f.sum, b)
 		_, f.err = f.w.Write(b)
 	}
 }
@@ -63,25 +63,74 @@ func (f *File) Libraries(codes []string) {
 	f.write(payload[:len(payload)-footer])
 }
 
-// Add adds a key. at is its expiry time in Unix milliseconds, or 0. It returns the first write error so far.
-func (f *File) Add(database int, key string, at int64, v *Value) error {
-	return f.AddPayload(database, []byte(key), at, Encode(v))
+// Add adds a key. at is its expiry time in Unix milliseconds, or 0. It returns the first error so far.
+func (f *File) Add(database int, key string, at int64, c *Contents) error {
+	as := c.oldest()
+	e := encoder{b: f.head(database, key, at, as.kind), emit: func(piece []byte) error {
+		f.write(piece)
+		return f.err
+	}}
+	f.err = cmp.Or(f.err, e.value(c, as))
+	f.write(e.b)
+	f.buf = e.b
+	return f.err
+}
+
+// Pieces is a payload that may arrive in pieces.
+type Pieces struct {
+	Size  int
+	First []byte // not empty, unless Size is 0
+	// Next returns a further piece, and is called only while bytes are missing. The last piece may exceed Size.
+	Next func() ([]byte, error)
+}
+
+// each visits the first n bytes.
+func (p *Pieces) each(n int, visit func([]byte) error) (err error) {
+	for piece := p.First; err == nil; piece, err = p.Next() {
+		piece = piece[:min(len(piece), n)]
+		n -= len(piece)
+		if err := visit(piece); err != nil || n == 0 {
+			return err
+		}
+	}
+	return err
+}
+
+// Whole returns the payload in one piece.
+func (p *Pieces) Whole() ([]byte, error) {
+	if len(p.First) >= p.Size {
+		return p.First[:p.Size], nil
+	}
+	all := make([]byte, 0, p.Size)
+	err := p.each(p.Size, func(piece []byte) error {
+		all = append(all, piece...)
+		return nil
+	})
+	return all, err
 }
 
 // AddPayload is Add for a value that is already encoded.
-func (f *File) AddPayload(database int, key []byte, at int64, payload []byte) error {
+func (f *File) AddPayload(database int, key string, at int64, p Pieces) error {
+	f.buf = f.head(database, key, at, p.First[0])
+	f.write(f.buf)
+	p.First = p.First[1:]
+	f.err = p.each(p.Size-1-footer, func(piece []byte) error {
+		f.write(piece)
+		return f.err
+	})
+	return f.err
+}
+
+// head returns what precedes a key's value.
+func (f *File) head(database int, key string, at int64, kind byte) []byte {
 	b := f.buf[:0]
 	if database != f.database {
 		b, f.database = appendLength(append(b, opDatabase), database), database
 	}
 	if at != 0 {
-		b = binary.LittleEndian.AppendUint64(append(b, opMilliseconds), uint64(at))
+		b = appendMilliseconds(append(b, opMilliseconds), at)
 	}
-	b = appendString(append(b, payload[0]), key)
-	f.write(b)
-	f.write(payload[1 : len(payload)-footer])
-	f.buf = b
-	return f.err
+	return appendString(append(b, kind), key)
 }
 
 // End completes the file.

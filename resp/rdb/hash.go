@@ -1,33 +1,12 @@
 package rdb
 
 import (
-	"math"
 	"slices"
 	"strconv"
 )
 
-// appendExpiringHash appends a hash with field TTLs: the earliest deadline (8 bytes), the number of fields, and each
-// field's deadline, name and value. A deadline is 0 for none, or its distance from the earliest plus 1.
-func appendExpiringHash(b []byte, v *Value) []byte {
-	earliest := int64(math.MaxInt64)
-	for _, at := range v.Deadlines {
-		if at > 0 {
-			earliest = min(earliest, at, MaxFieldDeadline)
-		}
-	}
-	b = appendMilliseconds(append(b, typeHashMetadata), earliest)
-	b = appendLength(b, len(v.Deadlines))
-	for i, at := range v.Deadlines {
-		later := uint64(0)
-		if at > 0 {
-			later = uint64(min(at, MaxFieldDeadline)-earliest) + 1
-		}
-		b = appendLength(b, later)
-		b = appendString(appendString(b, v.Elements[2*i]), v.Elements[2*i+1])
-	}
-	return b
-}
-
+// expiringHash reads a hash with field TTLs: the earliest deadline (8 bytes), the number of fields, and each field's
+// deadline, name and value. A deadline is 0 for none, or its distance from the earliest plus 1.
 func (d *decoder) expiringHash() *Value {
 	v := &Value{Kind: Hash}
 	earliest := uint64(d.deadline(uint64(d.milliseconds())))
@@ -66,17 +45,6 @@ func (d *decoder) valkeyHash() *Value {
 		v.Deadlines = append(v.Deadlines, at)
 	}
 	return v.withoutNone()
-}
-
-func appendValkeyHash(b []byte, v *Value) []byte {
-	b = appendLength(append(b, typeHashValkey), len(v.Deadlines))
-	for i, at := range v.Deadlines {
-		if at == 0 {
-			at = -1
-		}
-		b = appendMilliseconds(appendString(appendString(b, v.Elements[2*i]), v.Elements[2*i+1]), at)
-	}
-	return b
 }
 
 // expiringListpack reads a small hash with field TTLs: the earliest deadline, then a listpack of names, values and

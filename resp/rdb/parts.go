@@ -2,7 +2,6 @@ package rdb
 
 import (
 	"fmt"
-	"slices"
 )
 
 // partBytes bounds the size of a part. Even one of short elements must be written well within a request's timeout, and
@@ -133,7 +132,7 @@ func (r *Reader) failType(kind byte) {
 func (r *Reader) part() (*Record, error) {
 	p, s, e := r.open, r.s, &r.record
 	n := r.keepPart(p)
-	form := 1 + slices.Index(streamTypes, p.kind)
+	form := streamForm(p.kind)
 	if form > 0 && p.left == 0 {
 		s.skipAfterNodes(p.kind)
 	}
@@ -165,7 +164,7 @@ func (r *Reader) part() (*Record, error) {
 // keepPart reads the next elements or bytes of a value into source.kept, and returns their number.
 func (r *Reader) keepPart(p *parts) (n uint64) {
 	s, limit := r.s, r.partBytes
-	if p.count == 0 && slices.Contains(streamTypes, p.kind) {
+	if p.count == 0 && streamForm(p.kind) > 0 {
 		limit *= wholeParts
 	}
 	if p.text != nil {

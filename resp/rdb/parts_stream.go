@@ -1,9 +1,15 @@
 package rdb
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // streamTypes are the types of the five forms of a stream, in order.
 var streamTypes = []byte{typeStream, typeStream2, typeStream3, typeStream4, typeStream5}
+
+// streamForm returns the form of a stream's type, counted from 1, or 0 for other types.
+func streamForm(kind byte) int { return 1 + slices.Index(streamTypes, kind) }
 
 // streamSoFar summarizes the earlier parts of a stream.
 type streamSoFar struct {

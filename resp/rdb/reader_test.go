@@ -73,7 +73,7 @@ func TestFilesAreRead(t *testing.T) {
 				Database: rapid.IntRange(0, 3).Draw(t, "database"), Key: fmt.Append(nil, i),
 				Expires: rapid.SampledFrom([]int64{0, 1, 1 << 40}).Draw(t, "expires"),
 			}
-			if err := f.Add(r.Database, string(r.Key), r.Expires, v); err != nil {
+			if err := f.Add(r.Database, string(r.Key), r.Expires, v.Contents()); err != nil {
 				t.Fatal(err)
 			}
 			wanted, values = append(wanted, r), append(values, v)
@@ -108,7 +108,8 @@ func TestFilesAreRead(t *testing.T) {
 func TestDamagedVersion(t *testing.T) {
 	var b bytes.Buffer
 	f := NewFile(&b, time.Unix(1700000000, 0))
-	if err := errors.Join(f.Add(0, "k", 0, &Value{Kind: List, Elements: [][]byte{{0}}}), f.End()); err != nil {
+	list := &Value{Kind: List, Elements: [][]byte{{0}}}
+	if err := errors.Join(f.Add(0, "k", 0, list.Contents()), f.End()); err != nil {
 		t.Fatal(err)
 	}
 	for version := 1; version < versionSummed; version++ {
@@ -135,7 +136,7 @@ func TestParts(t *testing.T) {
 	for _, v := range []*Value{list, hash, zset} {
 		var b bytes.Buffer
 		f := NewFile(&b, time.Now())
-		if err := errors.Join(f.Add(0, "large", 5, v), f.End()); err != nil {
+		if err := errors.Join(f.Add(0, "large", 5, v.Contents()), f.End()); err != nil {
 			t.Fatal(err)
 		}
 		r := NewReader(bytes.NewReader(b.Bytes()))

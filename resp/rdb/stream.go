@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"slices"
 )
 
@@ -150,7 +151,7 @@ func (s *Stream) oldestForm() int {
 	}
 }
 
-// append encodes a stream in these parts:
+// stream encodes a stream in these parts:
 //
 //	nodes      a count; for each, its first ID (a 16-byte string) and a listpack of entries
 //	counts     the number of entries and the last ID; since 7.0 the first ID, the greatest deleted ID, entries added
@@ -160,18 +161,32 @@ func (s *Stream) oldestForm() int {
 //	           those IDs (16 each)
 //	released   after a group's consumers, since 8.8: a count and IDs (16 each)
 //	producers  after the groups, since 8.6: see Idempotence.append
-func (s *Stream) append(b []byte, form int) []byte {
-	nodes := s.nodes()
-	b = appendLength(b, len(nodes))
-	for _, node := range nodes {
-		b = appendString(b, node[0].ID.append(nil))
-		b = appendString(b, nodeListpack(node))
+func (e *encoder) stream(c *Contents, form int) error {
+	if c.nodes == 0 {
+		for range nodesOf(c.Entries) {
+			c.nodes++
+		}
 	}
-	b = appendLength(b, len(s.Entries))
-	first := ID{}
-	if len(s.Entries) > 0 {
-		first = s.Entries[0].ID
+	e.b = appendLength(e.b, c.nodes)
+	nodes, entries, first := 0, 0, ID{}
+	for node := range nodesOf(c.Entries) {
+		if nodes == 0 {
+			first = node[0].ID
+		}
+		nodes, entries = nodes+1, entries+len(node)
+		e.b = appendString(appendString(e.b, node[0].ID.append(nil)), nodeListpack(node))
+		if err := e.spill(); err != nil {
+			return err
+		}
 	}
+	if nodes != c.nodes {
+		return ErrLength
+	}
+	e.b = c.Stream.appendAfterNodes(appendLength(e.b, entries), first, form)
+	return nil
+}
+
+func (s *Stream) appendAfterNodes(b []byte, first ID, form int) []byte {
 	for _, id := range []ID{s.Last, first, s.MaxDeleted} {
 		b = id.appendLengths(b)
 	}
@@ -263,24 +278,28 @@ const (
 	nodeBytes   = 4096
 )
 
-// nodes divides the entries.
-func (s *Stream) nodes() (nodes [][]Entry) {
-	begin, size := 0, 0
-	for i := range s.Entries {
-		n := 0
-		for _, v := range s.Entries[i].Values {
-			n += len(v) + 2
+// nodesOf divides entries into nodes, each of which is valid until the next.
+func nodesOf(entries iter.Seq[Entry]) iter.Seq[[]Entry] {
+	return func(yield func([]Entry) bool) {
+		var node []Entry
+		size := 0
+		for e := range entries {
+			n := 0
+			for _, v := range e.Values {
+				n += len(v) + 2
+			}
+			if len(node) == nodeEntries || (len(node) > 0 && size+n > nodeBytes) {
+				if !yield(node) {
+					return
+				}
+				node, size = node[:0], 0
+			}
+			node, size = append(node, e), size+n
 		}
-		if i > begin && (i-begin == nodeEntries || size+n > nodeBytes) {
-			nodes = append(nodes, s.Entries[begin:i])
-			begin, size = i, 0
+		if len(node) > 0 {
+			yield(node)
 		}
-		size += n
 	}
-	if begin < len(s.Entries) {
-		nodes = append(nodes, s.Entries[begin:])
-	}
-	return nodes
 }
 
 // A node's header has the number of live entries, the number of deleted entries, the first entry's field count and

@@ -103,36 +103,9 @@ const (
 var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
 // checksum is Redis's CRC-64, which omits the initial and final inversion of package crc64.
-func checksum(b []byte) uint64 { return ^crc64.Update(^uint64(0), jones, b) }
+func checksum(b []byte) uint64 { return extendChecksum(0, b) }
 
-// Encode is the payload of a value.
-func Encode(v *Value) []byte {
-	var b []byte
-	version := uint16(versionPlain)
-	switch v.Kind {
-	case String:
-		b = appendString([]byte{typeString}, v.Elements[0])
-	case List:
-		b = appendStrings([]byte{typeList}, len(v.Elements), v.Elements)
-	case Set:
-		b = appendStrings([]byte{typeSet}, len(v.Elements), v.Elements)
-	case Hash:
-		if v.Deadlines != nil {
-			b, version = appendExpiringHash(b, v), versionDeadlines
-			break
-		}
-		b = appendStrings([]byte{typeHash}, len(v.Elements)/2, v.Elements)
-	case ZSet:
-		b = appendLength([]byte{typeZSet2}, len(v.Members))
-		for i := range v.Members {
-			b = appendString(b, v.Members[i].Name)
-			b = appendScore(b, v.Members[i].Score)
-		}
-	case StreamKind:
-		return encodeStream(v.Stream, v.Stream.oldestForm())
-	}
-	return appendFooter(b, version)
-}
+func extendChecksum(sum uint64, b []byte) uint64 { return ^crc64.Update(^sum, jones, b) }
 
 // Decode decodes a payload. budget bounds the decompressed bytes and the field names that stream entries share. The
 // value shares memory with the payload. It fails with ErrChecksum, a *TypeError or another error that wraps ErrFormat.

@@ -80,7 +80,8 @@ func TestNoUnits(t *testing.T) {
 func rdbFile(t *testing.T, key string) string {
 	var b bytes.Buffer
 	f := rdb.NewFile(&b, time.Now())
-	err := errors.Join(f.Add(1, key, 5, &rdb.Value{Kind: rdb.String, Elements: [][]byte{[]byte("x")}}), f.End())
+	v := &rdb.Value{Kind: rdb.String, Elements: [][]byte{[]byte("x")}}
+	err := errors.Join(f.Add(1, key, 5, v.Contents()), f.End())
 	if err != nil {
 		t.Fatal(err)
 	}

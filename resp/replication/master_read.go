@@ -2,7 +2,6 @@ package replication
 
 import (
 	"cmp"
-	"errors"
 	"strconv"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -11,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/rdb"
 )
 
 // Up to readBatch keys are read at once, and about readBytes. The first batch has firstBatch keys.
@@ -31,17 +31,20 @@ func (r *reader) adapt(keys, bytes int) {
 
 // value is a key as a quorum has it.
 type value struct {
-	changelog.Change        // without an effect
-	deadline         int64  // Unix milliseconds; 0: none
-	payload          []byte // as DUMP gives it; empty if the key does not exist
-	err              error  // why it could not be read
+	changelog.Change            // without an effect
+	deadline         int64      // Unix milliseconds; 0: none
+	payload          rdb.Pieces // as DUMP gives it; empty if the key does not exist
+	err              error      // why it could not be read
+	command          *cluster.Command
 }
 
-// read reads keys, each with its version.
-func (r *reader) read(c command.Cluster, keys []object.Key) []value {
+// read reads keys, each with its version. With cluster.Paged, long values arrive in pieces, and the caller must drop
+// the commands.
+func (r *reader) read(c command.Cluster, keys []object.Key, mode cluster.Mode) []value {
+	mode |= cluster.Read | cluster.Idempotent | cluster.NoTouch
 	batch := make([]*cluster.Command, len(keys))
 	for i, key := range keys {
-		batch[i] = keyspace.KeyCommand("kindred.replicate", key, cluster.Read|cluster.Idempotent|cluster.NoTouch)
+		batch[i] = keyspace.KeyCommand("kindred.replicate", key, mode)
 	}
 	done := make(chan struct{})
 	if len(batch) > 0 && !c.Execute(batch, func() { close(done) }) {
@@ -50,40 +53,49 @@ func (r *reader) read(c command.Cluster, keys []object.Key) []value {
 	values, bytes := make([]value, len(keys)), 0
 	for i := range values {
 		v := &values[i]
-		v.Key, v.err = keys[i], batch[i].Err
+		v.Key, v.err, v.command = keys[i], batch[i].Err, batch[i]
 		if v.err == nil {
-			v.err = v.parse(batch[i].Reply)
+			v.err = v.parse(batch[i].Reply, batch[i].Remainder)
 		}
-		bytes += len(v.payload)
+		bytes += v.payload.Size
 	}
 	r.adapt(len(keys), bytes)
 	return values
 }
 
-func (v *value) parse(reply []byte) error {
+// parse reads the reply of kindred.replicate, whose payload a remainder may continue.
+func (v *value) parse(reply []byte, remainder cluster.Remainder) error {
 	var numbers [4]uint64
-	fields, _, err := cutStrings(reply)
-	if err != nil || len(fields) != len(numbers)+1 {
+	n, rest, ok := command.Header(reply)
+	ok = ok && reply[0] == '*' && n == len(numbers)+1
+	for i := 0; ok && i < len(numbers); i++ {
+		var text []byte
+		var err error
+		text, rest, ok = command.BulkOf(rest)
+		numbers[i], err = strconv.ParseUint(string(text), 10, 64)
+		ok = ok && err == nil
+	}
+	size, rest, sized := command.Header(rest)
+	if !ok || !sized || size < 0 || len(rest) == 0 || (len(rest) < size && remainder == nil) {
 		return &replyError{reply}
 	}
-	for i := range numbers {
-		var bad error
-		numbers[i], bad = strconv.ParseUint(string(fields[i]), 10, 64)
-		err = errors.Join(err, bad)
-	}
 	v.After = changelog.Version{Digest: causal.Digest(numbers[0]), Time: causal.Time(numbers[1])}
-	v.Large, v.deadline, v.payload = numbers[2] == 1, int64(numbers[3]), fields[len(numbers)]
-	return err
+	v.Large, v.deadline = numbers[2] == 1, int64(numbers[3])
+	v.payload = rdb.Pieces{Size: size, First: rest[:min(len(rest), size)]}
+	if remainder != nil {
+		v.payload.Next = remainder.Next
+	}
+	return nil
 }
 
-// change replaces whatever a replica has of the key.
+// change replaces whatever a replica has of the key. The payload must be in one piece.
 func (v *value) change() changelog.Change {
 	c, name := v.Change, []byte(v.Key.Name)
-	if len(v.payload) == 0 {
+	if v.payload.Size == 0 {
 		c.Effect = encodeCommand([]byte("DEL"), name)
 		return c
 	}
 	c.Effect = encodeCommand(
-		[]byte("RESTORE"), name, number(v.deadline), v.payload, []byte("REPLACE"), []byte("ABSTTL"))
+		[]byte("RESTORE"), name, number(v.deadline), v.payload.First, []byte("REPLACE"), []byte("ABSTTL"))
 	return c
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/object"
@@ -125,34 +126,43 @@ func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error
 	}
 }
 
-func (s *snapshot) writeKeys(f *rdb.File, db int, keys []object.Key) error {
-	for len(keys) > 0 {
+func (s *snapshot) writeKeys(f *rdb.File, db int, keys []object.Key) (err error) {
+	for len(keys) > 0 && err == nil {
 		n := min(len(keys), s.reader.limit())
-		for _, v := range s.reader.read(s.h.Cluster, keys[:n]) {
-			if err := s.writeKey(f, db, &v); err != nil {
-				return fmt.Errorf("key %.100q: %w", v.Key.Name, err)
+		for _, v := range s.reader.read(s.h.Cluster, keys[:n], cluster.Paged) {
+			if err == nil {
+				if err = s.writeKey(f, db, &v); err != nil {
+					err = fmt.Errorf("key %.100q: %w", v.Key.Name, err)
+				}
 			}
+			v.command.Drop()
 		}
 		keys = keys[n:]
 	}
-	return nil
+	return err
 }
 
-func (s *snapshot) writeKey(f *rdb.File, db int, v *value) (err error) {
-	if v.err != nil || len(v.payload) == 0 {
+func (s *snapshot) writeKey(f *rdb.File, db int, v *value) error {
+	if v.err != nil || v.payload.Size == 0 {
 		return v.err
 	}
-	if st := s.stream; st != nil { // a file that is only saved keeps all that the values have
-		if v.payload, err = s.dialect.Convert(v.payload); err != nil {
+	st := s.stream // a file that is only saved keeps all that the values have
+	if st != nil && !s.dialect.Reads(v.payload.First[0]) {
+		payload, err := v.payload.Whole()
+		if err == nil {
+			payload, err = s.dialect.Convert(payload)
+		}
+		if err != nil {
 			return err
 		}
-		if v.Large {
-			st.mirrorMu.Lock()
-			st.mirror.held.set(&v.Change)
-			st.mirrorMu.Unlock()
-		}
+		v.payload = rdb.Pieces{Size: len(payload), First: payload}
 	}
-	return f.AddPayload(db, []byte(v.Key.Name), v.deadline, v.payload)
+	if st != nil && v.Large {
+		st.mirrorMu.Lock()
+		st.mirror.held.set(&v.Change)
+		st.mirrorMu.Unlock()
+	}
+	return f.AddPayload(db, v.Key.Name, v.deadline, v.payload)
 }
 
 // scanDedup drops the duplicates of a scan, because Redis rejects a file with a key twice. A scan goes slot by slot, so

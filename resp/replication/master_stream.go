@@ -196,7 +196,7 @@ func (s *stream) readStale() (ok bool) {
 	if len(keys) == 0 {
 		return true
 	}
-	values := s.reader.read(s.h.Cluster, keys)
+	values := s.reader.read(s.h.Cluster, keys, 0)
 	s.mirrorMu.Lock()
 	defer s.mirrorMu.Unlock()
 	ok = true

@@ -33,7 +33,7 @@ func listFile(t *testing.T) string {
 func fileWith(t *testing.T, key string, v *rdb.Value) string {
 	var b bytes.Buffer
 	file := rdb.NewFile(&b, time.Now())
-	if err := file.Add(0, key, 0, v); err != nil {
+	if err := file.Add(0, key, 0, v.Contents()); err != nil {
 		t.Fatal(err)
 	}
 	if err := file.End(); err != nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -48,15 +47,7 @@ func TestFileOverTheWire(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
 	n.client().all(everyType)
-	dir := t.TempDir()
-	if _, err := exec.LookPath("redis-cli"); err != nil {
-		t.Skip(err)
-	}
-	if out, err := exec.Command("redis-cli", "-p", strconv.Itoa(n.port), "--rdb", filepath.Join(dir, "dump.rdb")).
-		CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	if got, want := redisServer(t, dir).dataset(), n.dataset(); got != want {
+	if got, want := redisServer(t, fetchFile(t, n)).dataset(), n.dataset(); got != want {
 		t.Errorf("it has\n%s\nand not\n%s", got, want)
 	}
 }
