@@ -43,7 +43,7 @@ func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	switch {
 	case len(all) < 2:
 	case kind == object.ZSet:
-		mem.SortByPrefix(all, func(el Element) uint64 { return scoreKey(el.Score()) },
+		mem.SortByPrefix(all, func(el Element) uint64 { return ScoreKey(el.Score()) },
 			func(a, b Element) int { return cmp.Or(cmp.Compare(a.Score(), b.Score()), cmp.Compare(a.Name, b.Name)) })
 	case kind == object.Set && !slices.ContainsFunc(all, func(el Element) bool { return !isInteger([]byte(el.Name)) }):
 		sortIntegers(all)
@@ -100,7 +100,7 @@ func CompareIntegers(a, b string) int {
 func sortIntegers(all []Element) {
 	prefix := func(el Element) uint64 {
 		n, _ := wire.ParseInt([]byte(el.Name))
-		return scoreKey(float64(n))
+		return ScoreKey(float64(n))
 	}
 	mem.SortByPrefix(all, prefix, func(a, b Element) int { return CompareIntegers(a.Name, b.Name) })
 }

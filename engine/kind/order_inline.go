@@ -42,7 +42,7 @@ func appendInline(keys []splitKey, o *object.Object, kind object.Kind, r SortKey
 		c := &cells[i]
 		key := splitKey{rest: string(c.Name[1:])}
 		if kind == object.ZSet && len(c.Name) >= elementAt {
-			key = splitKey{scoreKey(scoreOf(c.Versions)), string(c.Name[elementAt:])}
+			key = splitKey{ScoreKey(scoreOf(c.Versions)), string(c.Name[elementAt:])}
 		} else if kind == object.ZSet || key.rest == "" {
 			continue
 		}

@@ -113,8 +113,8 @@ func RemoveBySortKey(e *object.Edit, members []SortKey) {
 // A sort key of a sorted set is 8 bytes of the score, then the member.
 const sortKeyScoreSize = 8
 
-// scoreKey maps a score to an integer, preserving order. -0 equals 0.
-func scoreKey(score float64) uint64 {
+// ScoreKey maps a score to an integer, preserving order. -0 equals 0.
+func ScoreKey(score float64) uint64 {
 	bits := math.Float64bits(score + 0)
 	if bits>>63 != 0 {
 		return ^bits
@@ -128,7 +128,7 @@ func ScoreSortKey(score float64, member string) SortKey {
 }
 
 func appendScoreSortKey(b []byte, score float64, member string) []byte {
-	return append(binary.BigEndian.AppendUint64(b, scoreKey(score)), member...)
+	return append(binary.BigEndian.AppendUint64(b, ScoreKey(score)), member...)
 }
 
 // Score returns the score in a sorted set's sort key.

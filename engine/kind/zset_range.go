@@ -31,7 +31,7 @@ func RangeOfScores(low, high Reach[float64]) SortKeyRange {
 // scoreBound returns a sort key below all members with a score or, if above is set, between them and those of the next
 // score.
 func scoreBound(score float64, above bool) SortKey {
-	key := scoreKey(score)
+	key := ScoreKey(score)
 	if above {
 		key++
 	}

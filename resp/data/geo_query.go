@@ -3,7 +3,6 @@ package data
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/kind"
@@ -294,7 +293,8 @@ func (q *geoQuery) in(o *object.Object) []geoMatch {
 
 func (q *geoQuery) ordered(list []geoMatch) []geoMatch {
 	if q.order != 0 {
-		slices.SortStableFunc(list, func(a, b geoMatch) int { return q.order * cmp.Compare(a.distance, b.distance) })
+		sortInDirection(list, q.order < 0, func(m geoMatch) uint64 { return kind.ScoreKey(m.distance) },
+			func(a, b geoMatch) int { return cmp.Compare(a.distance, b.distance) })
 	}
 	if q.count > 0 && q.count < int64(len(list)) {
 		list = list[:q.count]

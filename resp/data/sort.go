@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -270,6 +271,7 @@ func sortElements(r *command.Request, elements []sortElement, o *sortOptions) bo
 			elements[i].weight = weights[i]
 		}
 	}
+	prefix := func(e sortElement) uint64 { return mem.PrefixOf(mem.AsString(e.weight)) }
 	order := func(a, b sortElement) int {
 		if c := cmp.Compare(count01(a.weight != nil), count01(b.weight != nil)); c != 0 {
 			return c
@@ -289,17 +291,22 @@ func sortElements(r *command.Request, elements []sortElement, o *sortOptions) bo
 				return false
 			}
 		}
+		prefix = func(e sortElement) uint64 { return kind.ScoreKey(e.score) }
 		order = func(a, b sortElement) int {
 			return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.value, b.value))
 		}
 	}
-	slices.SortStableFunc(elements, func(a, b sortElement) int {
-		if o.desc {
-			return order(b, a)
-		}
-		return order(a, b)
-	})
+	sortInDirection(elements, o.desc, prefix, order)
 	return true
+}
+
+// sortInDirection is mem.SortByPrefix in either direction. Equal elements keep their order.
+func sortInDirection[T any](s []T, descending bool, prefix func(T) uint64, compare func(a, b T) int) {
+	if descending {
+		mem.SortByPrefix(s, func(e T) uint64 { return ^prefix(e) }, func(a, b T) int { return compare(b, a) })
+	} else {
+		mem.SortByPrefix(s, prefix, compare)
+	}
 }
 
 // scoreOfText reads a number as SORT does: up to a zero byte, blanks before it are skipped, and an empty string is 0.
