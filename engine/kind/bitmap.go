@@ -146,8 +146,12 @@ func fold(how BitOperation, size int, bitmaps [][]byte) []byte {
 
 // invert flips the bits of out and returns it.
 func invert(out []byte) []byte {
-	for i := range out {
-		out[i] = ^out[i]
+	rest := out
+	for ; len(rest) >= 8; rest = rest[8:] {
+		binary.LittleEndian.PutUint64(rest, ^binary.LittleEndian.Uint64(rest))
+	}
+	for i := range rest {
+		rest[i] = ^rest[i]
 	}
 	return out
 }
@@ -159,12 +163,11 @@ func intersect(out, b []byte) []byte {
 }
 
 func exactlyOne(size int, bitmaps [][]byte) []byte {
-	some, several := make([]byte, size), make([]byte, size)
+	some, several, again := make([]byte, size), make([]byte, size), make([]byte, size)
 	for _, b := range bitmaps {
-		for i := range b {
-			several[i] |= some[i] & b[i]
-			some[i] |= b[i]
-		}
+		copy(again, some)
+		combine(BitOr, several, intersect(again, b))
+		combine(BitOr, some, b)
 	}
 	return intersect(some, invert(several))
 }
