@@ -10,7 +10,6 @@ import (
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -54,7 +53,7 @@ type Snapshot struct {
 	timer  *time.Timer
 	mu     sync.Mutex // held while a client reads; guards the fields below
 	closed bool
-	part   []byte // the encoding that is being fetched in pieces
+	part   *part // the one that is being fetched in pieces
 }
 
 // Hold takes a snapshot of the store. own returns this node's slots. It runs in the background, because the caller is
@@ -238,48 +237,3 @@ func appendObject(page []byte, key object.Key, o *object.Object) []byte {
 	return r.Append(page)
 }
 
-// Part encodes a part of an object, as made by kind.Part, and returns the first piece of the encoding and its total
-// size. Piece returns the remainder.
-func (m *Snapshot) Part(
-	key object.Key, hint bool, from, end object.CellName,
-) (piece []byte, size int, next object.CellName, err error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.closed {
-		return nil, 0, "", ErrGone
-	}
-	m.part = nil
-	err = m.View(key, hint, func(o *object.Object) error {
-		if o == nil {
-			return fmt.Errorf("%w: %q", errNotHeld, key.Name)
-		}
-		part, behind := kind.Part(o, from, end, PageBytes)
-		m.part, next = object.Append(nil, part), behind
-		return nil
-	})
-	if err != nil {
-		return nil, 0, "", err
-	}
-	size = len(m.part)
-	piece = m.part[:min(size, PageBytes)]
-	if size <= PageBytes {
-		m.part = nil
-	}
-	return piece, size, next, nil
-}
-
-var errNotHeld = errors.New("the node did not hold the key")
-
-// Piece returns up to a page of the latest Part's encoding, starting at offset.
-func (m *Snapshot) Piece(offset int) ([]byte, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.closed || offset < 0 || offset >= len(m.part) {
-		return nil, ErrGone
-	}
-	piece := m.part[offset:min(len(m.part), offset+PageBytes)]
-	if offset+len(piece) == len(m.part) {
-		m.part = nil
-	}
-	return piece, nil
-}

@@ -96,7 +96,7 @@ func TestSnapshotsAreStable(t *testing.T) {
 	}
 	defer s.Close()
 	want, hinted := map[string]string{}, map[string]string{}
-	long := strings.Repeat("long", PageBytes)
+	long := strings.Repeat("lengthy", PageBytes/2) // its period divides neither a block nor a piece
 	for i := range 300 {
 		name, value := fmt.Sprint("k", i), "v"
 		if i%100 == 7 {

@@ -39,6 +39,27 @@ func AppendInline(b []byte, o *Object) []byte {
 	return appendCells(b, o.Cells, o.Context)
 }
 
+// Around returns the encoding of o without the bytes of its Text: what precedes them, and what follows. If o has no
+// Text, before is the whole encoding.
+func Around(o *Object) (before, after []byte) {
+	text := o.Text()
+	if text == nil {
+		return Append(nil, o), nil
+	}
+	at, _ := o.find(ValueCell)
+	before = binary.AppendUvarint(causal.AppendContext(nil, o.Context), uint64(len(o.Cells)))
+	for i := range at {
+		before = appendCell(before, &o.Cells[i], o.Context)
+	}
+	empty := Cell{Name: ValueCell, Versions: []causal.Version{{Dot: o.Cells[at].Versions[0].Dot}}}
+	before = appendCell(before, &empty, o.Context)
+	before = binary.AppendUvarint(before[:len(before)-1], uint64(text.Len())) // replaces the length 0
+	for i := at + 1; i < len(o.Cells); i++ {
+		after = appendCell(after, &o.Cells[i], o.Context)
+	}
+	return before, after
+}
+
 func appendCells(b []byte, cells []Cell, context causal.Context) []byte {
 	b = binary.AppendUvarint(b, uint64(len(cells)))
 	for i := range cells {

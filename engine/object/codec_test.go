@@ -3,6 +3,7 @@ package object
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/causal"
@@ -24,6 +25,24 @@ func sample() *Object {
 	o := Join(a, b)
 	o.Birth = 0
 	return o
+}
+
+func TestAround(t *testing.T) {
+	for _, size := range []int{0, 127, 128, 70_000} {
+		value := bytes.Repeat([]byte("v"), size)
+		e := NewEdit(nil, dot(7, 100, 100))
+		e.SetDeadline(123456)
+		e.Put(ValueCell, value)
+		e.Put("\x02field", []byte("x"))
+		o, _ := e.Finish()
+		before, after := Around(o.WithText())
+		if got := slices.Concat(before, value, after); !bytes.Equal(got, Append(nil, o)) {
+			t.Errorf("a string of %d bytes is between %q and %q", size, before, after)
+		}
+		if before, after := Around(o); !bytes.Equal(before, Append(nil, o)) || after != nil {
+			t.Errorf("a string of %d bytes that is not in blocks was split", size)
+		}
+	}
 }
 
 func TestCodecRoundTrip(t *testing.T) {

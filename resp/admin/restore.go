@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -41,10 +42,7 @@ func backupWrite(r *command.Request) {
 	}
 	all := r.Args[3]
 	if len(r.Args) > 4 {
-		all = nil
-		for _, arg := range r.Args[3:] {
-			all = append(all, arg...)
-		}
+		all = slices.Concat(r.Args[3:]...)
 	}
 	var commands []*cluster.Command
 	var continues []bool // the record continues a key

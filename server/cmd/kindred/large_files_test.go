@@ -82,6 +82,7 @@ func TestFilesOfKeysBeyondMemory(t *testing.T) {
 			t.Errorf("the file is incomplete: %v, %v", file, err)
 		}
 	}
+	n.cli(0, "backup", t.TempDir())
 
 	status, err := os.ReadFile(fmt.Sprint("/proc/", n.cmd.Process.Pid, "/status"))
 	_, peak, _ := strings.Cut(string(status), "VmHWM:")
