@@ -26,22 +26,48 @@ type StreamEntry struct {
 // maxPerID limits the entries read for one ID. There is one for each side of a partition that was given the ID.
 const maxPerID = 64
 
-// Values returns the fields and values of an entry, alternating. Under an ID that clients have given on two sides of a
-// partition there are several entries, the newest last; equal ones count as one.
-func (s *StreamEntry) Values() [][][]byte {
-	var all [][][]byte
+// EntryFields is the encoding of an entry's alternating fields and values.
+type EntryFields []byte
+
+// Len returns the number of fields and values.
+func (f EntryFields) Len() int {
+	n, _ := binary.Uvarint(f)
+	return int(n)
+}
+
+// All yields the fields and values.
+func (f EntryFields) All(yield func([]byte) bool) {
+	r := wire.NewReader(f)
+	for n := r.Uvarint(); n > 0 && yield(r.Bytes()); {
+		n--
+	}
+}
+
+// Values returns the fields and values.
+func (f EntryFields) Values() [][]byte { return slices.AppendSeq(make([][]byte, 0, f.Len()), f.All) }
+
+// AppendAll appends the entries to a list, which must be empty. Under an ID that clients have given on two sides of a
+// partition there are several, the newest last; equal ones count as one.
+func (s *StreamEntry) AppendAll(all []EntryFields) []EntryFields {
 	for i := range s.cell.Versions {
-		p := wire.NewReader(s.cell.Versions[i].Payload)
-		for p.Len() > 0 && len(all) < maxPerID {
-			values := make([][]byte, 0, min(p.Uvarint(), uint64(p.Len())))
-			for range cap(values) {
-				values = append(values, p.Bytes())
+		for r := wire.NewReader(s.cell.Versions[i].Payload); r.Len() > 0 && len(all) < maxPerID; {
+			start := r
+			for range r.Count(1) {
+				r.Bytes()
 			}
-			same := func(o [][]byte) bool { return slices.EqualFunc(o, values, bytes.Equal) }
-			if !p.Failed() && !slices.ContainsFunc(all, same) {
-				all = append(all, values)
+			fields := EntryFields(start.Take(uint64(start.Len() - r.Len())))
+			if !r.Failed() && !slices.ContainsFunc(all, func(f EntryFields) bool { return bytes.Equal(f, fields) }) {
+				all = append(all, fields)
 			}
 		}
+	}
+	return all
+}
+
+// Values returns the fields and values of each entry of AppendAll.
+func (s *StreamEntry) Values() (all [][][]byte) {
+	for _, fields := range s.AppendAll(make([]EntryFields, 0, 1)) {
+		all = append(all, fields.Values())
 	}
 	return all
 }

@@ -42,9 +42,14 @@ func earlierID(a, b StreamID) StreamID {
 }
 
 // String returns the ID as clients see it.
-func (id StreamID) String() string {
-	b := strconv.AppendUint(make([]byte, 0, 42), id.MS, 10)
-	return string(strconv.AppendUint(append(b, '-'), id.Seq, 10))
+func (id StreamID) String() string { return string(id.Append(make([]byte, 0, MaxIDText))) }
+
+// MaxIDText is the length of the longest ID as text.
+const MaxIDText = 41
+
+// Append appends the result of String.
+func (id StreamID) Append(b []byte) []byte {
+	return strconv.AppendUint(append(strconv.AppendUint(b, id.MS, 10), '-'), id.Seq, 10)
 }
 
 // Next returns the ID after id, or false if there is none.

@@ -21,7 +21,8 @@ func dumpedStream(o *object.Object) *rdb.Contents {
 	s.Idempotence = dumpedIdempotence(o)
 	return &rdb.Contents{Kind: rdb.StreamKind, Stream: s, Entries: func(yield func(rdb.Entry) bool) {
 		for entry := range kind.StreamEntries(o, kind.StreamID{}, kind.MaxStreamID) {
-			if all := entry.Values(); len(all) > 0 && !yield(rdb.Entry{ID: rdb.ID(entry.ID), Values: all[len(all)-1]}) {
+			all := entry.AppendAll(make([]kind.EntryFields, 0, 1))
+			if len(all) > 0 && !yield(rdb.Entry{ID: rdb.ID(entry.ID), Values: all[len(all)-1].Values()}) {
 				return
 			}
 		}

@@ -83,12 +83,12 @@ func writeEntry(c *command.Call, entry *kind.StreamEntry, add func()) { writeEnt
 
 // writeEntryWith is writeEntry with numbers after the fields.
 func writeEntryWith(c *command.Call, entry *kind.StreamEntry, add func(), numbers ...int64) {
-	id := entry.ID.String()
-	for _, values := range entry.Values() {
+	id := entry.ID.Append(make([]byte, 0, kind.MaxIDText))
+	for _, fields := range entry.AppendAll(make([]kind.EntryFields, 0, 1)) {
 		c.Reply.Array(2 + len(numbers))
-		c.Reply.BulkString(id)
-		c.Reply.Array(len(values))
-		for _, v := range values {
+		c.Reply.Bulk(id)
+		c.Reply.Array(fields.Len())
+		for v := range fields.All {
 			c.Reply.Bulk(v)
 		}
 		for _, n := range numbers {
