@@ -236,4 +236,3 @@ func appendObject(page []byte, key object.Key, o *object.Object) []byte {
 	r.Size = len(r.Object)
 	return r.Append(page)
 }
-
