@@ -39,7 +39,7 @@ type value struct {
 }
 
 // read reads keys, each with its version. With cluster.Paged, long values arrive in pieces, and the caller must drop
-// the commands.
+// them.
 func (r *reader) read(c command.Cluster, keys []object.Key, mode cluster.Mode) []value {
 	mode |= cluster.Read | cluster.Idempotent | cluster.NoTouch
 	batch := make([]*cluster.Command, len(keys))
@@ -61,6 +61,13 @@ func (r *reader) read(c command.Cluster, keys []object.Key, mode cluster.Mode) [
 	}
 	r.adapt(len(keys), bytes)
 	return values
+}
+
+// drop discards the pieces that were not read.
+func drop(values []value) {
+	for i := range values {
+		values[i].command.Drop()
+	}
 }
 
 // parse reads the reply of kindred.replicate, whose payload a remainder may continue.

@@ -126,20 +126,25 @@ func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error
 	}
 }
 
-func (s *snapshot) writeKeys(f *rdb.File, db int, keys []object.Key) (err error) {
-	for len(keys) > 0 && err == nil {
+func (s *snapshot) writeKeys(f *rdb.File, db int, keys []object.Key) error {
+	for len(keys) > 0 {
 		n := min(len(keys), s.reader.limit())
-		for _, v := range s.reader.read(s.h.Cluster, keys[:n], cluster.Paged) {
-			if err == nil {
-				if err = s.writeKey(f, db, &v); err != nil {
-					err = fmt.Errorf("key %.100q: %w", v.Key.Name, err)
-				}
-			}
-			v.command.Drop()
+		if err := s.writeValues(f, db, s.reader.read(s.h.Cluster, keys[:n], cluster.Paged)); err != nil {
+			return err
 		}
 		keys = keys[n:]
 	}
-	return err
+	return nil
+}
+
+func (s *snapshot) writeValues(f *rdb.File, db int, values []value) error {
+	defer drop(values)
+	for i := range values {
+		if err := s.writeKey(f, db, &values[i]); err != nil {
+			return fmt.Errorf("key %.100q: %w", values[i].Key.Name, err)
+		}
+	}
+	return nil
 }
 
 func (s *snapshot) writeKey(f *rdb.File, db int, v *value) error {
