@@ -98,17 +98,8 @@ func replyPayload(c *command.Call, o *object.Object) {
 
 func replyLongPayload(c *command.Call, contents *rdb.Contents) error {
 	size, err := contents.Size()
-	if err != nil {
-		return err
+	if err == nil {
+		replyLongBulk(c, size, func(write func([]byte)) { err = contents.Write(write) })
 	}
-	c.Reply.BulkHead(size)
-	if !pageable(c) {
-		c.Reply.Buf = mem.GrowShared(c.Reply.Buf, size+len("\r\n"))
-	}
-	err = contents.Write(func(piece []byte) {
-		c.Reply.Raw(piece)
-		sendFullPage(c)
-	})
-	c.Reply.Raw([]byte("\r\n"))
 	return err
 }

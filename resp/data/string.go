@@ -250,14 +250,23 @@ func replySubstring(c *command.Call, o *object.Object, from, to int) {
 	if size > largeValue && !c.Access.MayAllocate(int64(size)) {
 		return
 	}
+	replyLongBulk(c, size, func(write func([]byte)) {
+		for _, piece := range kind.Pieces(o, from, to) {
+			write(piece)
+		}
+	})
+}
+
+// replyLongBulk replies with size bytes that body writes in pieces. They are sent in pages if the command allows that.
+func replyLongBulk(c *command.Call, size int, body func(write func(piece []byte))) {
 	c.Reply.BulkHead(size)
 	if !pageable(c) {
 		c.Reply.Buf = mem.GrowShared(c.Reply.Buf, size+len("\r\n"))
 	}
-	for _, piece := range kind.Pieces(o, from, to) {
+	body(func(piece []byte) {
 		c.Reply.Raw(piece)
 		sendFullPage(c)
-	}
+	})
 	c.Reply.Raw([]byte("\r\n"))
 }
 
