@@ -92,12 +92,6 @@ func (c *Contents) Write(emit func(piece []byte)) error {
 	return nil
 }
 
-// Encode returns the payload of a value.
-func Encode(v *Value) []byte {
-	c := v.Contents()
-	return c.mustEncode(c.oldest())
-}
-
 // mustEncode is payload for the contents of a Value, whose length is always right.
 func (c *Contents) mustEncode(as encoding) []byte {
 	b, err := c.payload(as)

@@ -11,6 +11,12 @@ import (
 	"pgregory.net/rapid"
 )
 
+// encode returns the payload of a value in its oldest encoding.
+func encode(v *Value) []byte {
+	c := v.Contents()
+	return c.mustEncode(c.oldest())
+}
+
 // drawLongValue is drawValue with some elements so long that the payload has several pieces.
 func drawLongValue(t *rapid.T) *Value {
 	v, filler := drawValue(t), make([]byte, rapid.IntRange(0, pieceBytes).Draw(t, "filler"))
@@ -44,7 +50,7 @@ func inPieces(payload []byte, size int) Pieces {
 func TestPiecesEqualThePayload(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := drawLongValue(t)
-		payload, c := Encode(v), v.Contents()
+		payload, c := encode(v), v.Contents()
 		if size, err := c.Size(); size != len(payload) || err != nil {
 			t.Fatalf("a size of %d for %d bytes: %v", size, len(payload), err)
 		}
@@ -69,8 +75,8 @@ func TestPiecesEqualThePayload(t *testing.T) {
 
 func TestIncompleteValuesFailTheFile(t *testing.T) {
 	list := &Value{Kind: List, Elements: [][]byte{make([]byte, 100), nil}}
-	cut := inPieces(Encode(list)[:50], 10)
-	cut.Size = len(Encode(list))
+	cut := inPieces(encode(list)[:50], 10)
+	cut.Size = len(encode(list))
 	if _, err := fileOf(func(f *File) error { return f.AddPayload(0, "k", 0, cut) }); !errors.Is(err, io.EOF) {
 		t.Errorf("a payload that breaks off: %v", err)
 	}

@@ -56,7 +56,7 @@ func (d Dialect) Encode(v *Value) []byte {
 	return c.mustEncode(as)
 }
 
-// Reads reports whether a server of the dialect reads a payload from Encode that begins with a byte.
+// Reads reports whether a server of the dialect reads a payload of Contents, given its first byte.
 func (d Dialect) Reads(first byte) bool {
 	if first == typeHashMetadata {
 		return d.HasFieldTTLs() && d != Valkey9
@@ -64,7 +64,7 @@ func (d Dialect) Reads(first byte) bool {
 	return streamForm(first) <= d.streamForm()
 }
 
-// Convert re-encodes a payload from Encode, unless a server of the dialect reads it.
+// Convert re-encodes a payload of Contents, unless a server of the dialect reads it.
 func (d Dialect) Convert(payload []byte) ([]byte, error) {
 	if len(payload) > 0 && d.Reads(payload[0]) {
 		return payload, nil

@@ -86,7 +86,7 @@ func TestReadRedis8Streams(t *testing.T) {
 		t.Errorf("producers: %+v", got)
 	}
 	for key, v := range values {
-		p.do("RESTORE copy 0", Encode(v), "REPLACE")
+		p.do("RESTORE copy 0", encode(v), "REPLACE")
 		if got, err := Decode(p.do("DUMP copy").([]byte), 1<<20); err != nil || !reflect.DeepEqual(got, v) {
 			t.Errorf("%s came back as %+v, %v", key, got, err)
 		}

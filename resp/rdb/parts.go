@@ -1,8 +1,6 @@
 package rdb
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // partBytes bounds the size of a part. Even one of short elements must be written well within a request's timeout, and
 // fit in the change of a serial key.

@@ -17,7 +17,7 @@ type streamSoFar struct {
 	last    ID
 }
 
-// skipAfterNodes skips the rest of a stream; see Stream.append for the layout.
+// skipAfterNodes skips the rest of a stream; see encoder.stream for the layout.
 func (s *source) skipAfterNodes(kind byte) {
 	s.numbers(3)
 	if kind > typeStream {

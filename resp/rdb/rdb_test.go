@@ -28,7 +28,7 @@ func withFooter(body string, version uint16) []byte {
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := drawValue(t)
-		payload := Encode(v)
+		payload := encode(v)
 		got, err := Decode(payload, 1<<16)
 		if err != nil || !reflect.DeepEqual(got, v) {
 			t.Fatalf("%+v became %+v, %v", v, got, err)
@@ -207,7 +207,7 @@ func TestDecodeNamesTheFlawOfAStream(t *testing.T) {
 		`"g": the number of entries`:   {Groups: []Group{{Name: []byte("g"), Read: -2}}},
 		"two consumers":                {Groups: []Group{{Consumers: make([]Consumer, 2)}}},
 	} {
-		_, err := Decode(Encode(&Value{Kind: StreamKind, Stream: &s}), 1<<20)
+		_, err := Decode(encode(&Value{Kind: StreamKind, Stream: &s}), 1<<20)
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("got %v, want %q", err, want)
 		}
@@ -304,8 +304,8 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := Decode(Encode(v), 1<<30)
-		if err != nil || !bytes.Equal(Encode(again), Encode(v)) {
+		again, err := Decode(encode(v), 1<<30)
+		if err != nil || !bytes.Equal(encode(again), encode(v)) {
 			t.Fatalf("%+v becomes %+v, %v", v, again, err)
 		}
 	})
@@ -324,7 +324,7 @@ func TestLibraries(t *testing.T) {
 		"\xf5@A"+code+"\n\x00\xa0h\xf1\x87\xba\x03_\xc5"; string(got) != want {
 		t.Errorf("a library is written as %q", got)
 	}
-	if _, err := DecodeLibraries(Encode(&Value{Kind: String, Elements: [][]byte{[]byte("x")}}),
+	if _, err := DecodeLibraries(encode(&Value{Kind: String, Elements: [][]byte{[]byte("x")}}),
 		1<<20); err != ErrFormat {
 		t.Errorf("a string as libraries: %v", err)
 	}

@@ -47,7 +47,7 @@ type Member struct {
 	Score float64
 }
 
-// The versions of the format that Encode writes, each the oldest that holds the value.
+// The versions of the format that Contents are written in, each the oldest that holds the value.
 const (
 	versionPlain     = 9
 	versionStream    = 10
