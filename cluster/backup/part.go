@@ -13,7 +13,7 @@ import (
 type part struct {
 	key           object.Key
 	hint          bool
-	before, after []byte // see object.Around
+	before, after []byte // see object.EncodeAroundText
 	text          int    // the length of the string between them
 }
 
@@ -36,7 +36,7 @@ func (m *Snapshot) Part(
 			return fmt.Errorf("%w: %q", errNotHeld, key.Name)
 		}
 		o, next = kind.Part(o, from, end, PageBytes)
-		p.before, p.after = object.Around(o)
+		p.before, p.after = object.EncodeAroundText(o)
 		if text := o.Text(); text != nil {
 			p.text = text.Len()
 		}

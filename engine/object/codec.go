@@ -39,9 +39,9 @@ func AppendInline(b []byte, o *Object) []byte {
 	return appendCells(b, o.Cells, o.Context)
 }
 
-// Around returns the encoding of o without the bytes of its Text: what precedes them, and what follows. If o has no
-// Text, before is the whole encoding.
-func Around(o *Object) (before, after []byte) {
+// EncodeAroundText returns the encoding of o without the bytes of its Text: what precedes them, and what follows. If o
+// has no Text, before is the whole encoding.
+func EncodeAroundText(o *Object) (before, after []byte) {
 	text := o.Text()
 	if text == nil {
 		return Append(nil, o), nil

@@ -27,7 +27,7 @@ func sample() *Object {
 	return o
 }
 
-func TestAround(t *testing.T) {
+func TestEncodeAroundText(t *testing.T) {
 	for _, size := range []int{0, 127, 128, 70_000} {
 		value := bytes.Repeat([]byte("v"), size)
 		e := NewEdit(nil, dot(7, 100, 100))
@@ -35,11 +35,11 @@ func TestAround(t *testing.T) {
 		e.Put(ValueCell, value)
 		e.Put("\x02field", []byte("x"))
 		o, _ := e.Finish()
-		before, after := Around(o.WithText())
+		before, after := EncodeAroundText(o.WithText())
 		if got := slices.Concat(before, value, after); !bytes.Equal(got, Append(nil, o)) {
 			t.Errorf("a string of %d bytes is between %q and %q", size, before, after)
 		}
-		if before, after := Around(o); !bytes.Equal(before, Append(nil, o)) || after != nil {
+		if before, after := EncodeAroundText(o); !bytes.Equal(before, Append(nil, o)) || after != nil {
 			t.Errorf("a string of %d bytes that is not in blocks was split", size)
 		}
 	}
