@@ -257,7 +257,7 @@ func (w *harness) down(e event, percent int, meanwhile func(*member)) {
 	w.members[e.nodes[0]].hold(func(m *member) {
 		if w.kill(m, percent) {
 			meanwhile(m)
-			time.Sleep(e.lasts)
+			time.Sleep(e.lasts) // fake time
 			w.start(m)
 		}
 	})
@@ -290,7 +290,7 @@ func (w *harness) failDisk(e event, err error) {
 			w.c.FailDisk(i, &clustertest.DiskFault{Err: err, After: int(e.seed % 200)})
 		}
 	})
-	time.Sleep(e.lasts)
+	time.Sleep(e.lasts) // fake time
 	w.members[i].hold(func(m *member) { w.c.FailDisk(i, nil) })
 }
 

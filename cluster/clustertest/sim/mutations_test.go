@@ -104,7 +104,7 @@ var isolatedThenFlaky = &fault{
 		for _, n := range w.c.Nodes {
 			w.c.Net.SetDelay(self, n.Host, e.delay)
 		}
-		for end := time.Now().Add(2 * e.lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		for end := time.Now().Add(2 * e.lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) { // fake time
 			for _, n := range w.members[e.nodes[0]].running().node.Status().Nodes {
 				if n.Alive && n.Host != self {
 					w.c.Net.CutBoth(self, n.Host, memnet.Reset)

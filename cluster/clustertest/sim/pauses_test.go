@@ -78,7 +78,7 @@ const failedSeed = "failed: seed "
 // TestPause runs the given seeds in this process.
 func TestPause(t *testing.T) {
 	if !*once || *first == 0 {
-		t.Skip("no seeds")
+		t.Skip("-once=false or -first 0 leaves no seed to run")
 	}
 	for seed := *first; seed < *first+max(1, *seeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulatePauses(t, drawPauses(seed)) })

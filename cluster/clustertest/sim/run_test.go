@@ -55,7 +55,7 @@ func (w *harness) checkFinal(h *history, f final) []violation {
 
 // reap waits until tombstones are reaped, then repeats the final checks.
 func (w *harness) reap(before final) (final, []violation) {
-	for start := time.Now(); w.tombstones() > 0; time.Sleep(500 * time.Millisecond) {
+	for start := time.Now(); w.tombstones() > 0; time.Sleep(500 * time.Millisecond) { // fake time
 		if time.Since(start) > convergeLimit {
 			w.wrong("after %s without faults %d tombstones are still there: %s",
 				convergeLimit, w.tombstones(), w.heldBack())
@@ -114,7 +114,7 @@ func classOf(of ...string) func(string) bool {
 func (w *harness) inject() {
 	for _, e := range w.plan.events {
 		w.injecting.Go(func() {
-			time.Sleep(time.Until(w.began.Add(e.at)))
+			time.Sleep(time.Until(w.began.Add(e.at))) // fake time
 			w.log("begins: %s", e.fault.text(e))
 			e.fault.run(w, e)
 		})
@@ -156,7 +156,7 @@ func (w *harness) calm() {
 	}
 	// Peers detect a store that was restored at the very end when they connect. The node then restarts once more to
 	// quarantine it.
-	time.Sleep(noticed)
+	time.Sleep(noticed) // fake time
 	w.log("the faults are over")
 }
 
@@ -169,7 +169,7 @@ const convergeLimit = 2 * time.Minute
 // converge waits until the replicas of every key are equal and returns their state. After convergeLimit it returns a
 // description of what still differs.
 func (w *harness) converge() (f final, differing string) {
-	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) { // fake time
 		differing = w.unsettled()
 		if differing == "" {
 			f, differing = w.compare()

@@ -59,7 +59,7 @@ var clockFarOff = &fault{
 	text: nodeFor("node %d's clock is a minute off for %s"),
 	run: func(w *harness, e event) {
 		w.c.SetClock(e.nodes[0], []time.Duration{time.Minute, -time.Minute}[e.seed%2])
-		time.Sleep(e.lasts)
+		time.Sleep(e.lasts) // fake time
 		w.c.SetClock(e.nodes[0], 0)
 	},
 }
@@ -233,7 +233,7 @@ func printSuspects(history []porcupine.Operation) {
 
 // eventually waits until problem returns "", and records a violation if it never does.
 func (w *harness) eventually(problem func() string) {
-	for start := time.Now(); problem() != ""; time.Sleep(500 * time.Millisecond) {
+	for start := time.Now(); problem() != ""; time.Sleep(500 * time.Millisecond) { // fake time
 		if time.Since(start) > convergeLimit {
 			w.wrong("after %s without faults: %s", convergeLimit, problem())
 			return
