@@ -114,6 +114,9 @@ func (n *Node) Evicting() bool { return n.sweeper.Evicting() }
 // PublishEvents publishes the keyspace events of a command whose keys had several coordinators.
 func (n *Node) PublishEvents(list []pubsub.Event) { n.events.PublishEvents(list) }
 
+// EventOrder publishes the keyspace events of the commands that this node runs.
+func (n *Node) EventOrder() *pubsub.EventOrder { return n.coordinator.Events }
+
 // Databases returns the mapping from clients' database numbers to stored ones.
 func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }
 

@@ -26,12 +26,11 @@ func (a *Announcer) PublishEvents(list []Event) {
 		if e.Class&wanted == 0 {
 			continue
 		}
-		db := strconv.AppendInt(nil, int64(a.Shown(e.Key.DB)), 10)
 		if wanted&KeyspaceChannel != 0 {
-			a.publish(e.Key.Slot(), "__keyspace@", db, e.Key.Name, e.Name)
+			a.publish(e.Key, "__keyspace@", e.Key.Name, e.Name)
 		}
 		if wanted&KeyeventChannel != 0 {
-			a.publish(e.Key.Slot(), "__keyevent@", db, e.Name, e.Key.Name)
+			a.publish(e.Key, "__keyevent@", e.Name, e.Key.Name)
 		}
 	}
 }
@@ -46,8 +45,8 @@ func (a *Announcer) Ended(class EventClass, name string, keys []object.Key) {
 	}
 }
 
-func (a *Announcer) publish(slot object.Slot, prefix string, db []byte, about, message string) {
-	channel := make([]byte, 0, len(prefix)+len(db)+len("__:")+len(about))
-	channel = append(append(append(append(channel, prefix...), db...), "__:"...), about...)
-	a.Publish(slot, channel, []byte(message))
+func (a *Announcer) publish(key object.Key, prefix, about, message string) {
+	b := append(make([]byte, 0, len(prefix)+len("255__:")+len(about)+len(message)), prefix...)
+	b = append(append(strconv.AppendInt(b, int64(a.Shown(key.DB)), 10), "__:"...), about...)
+	a.Publish(key.Slot(), b[:len(b):len(b)], append(b[len(b):], message...))
 }

@@ -24,26 +24,22 @@ type Event struct {
 type EventOrder struct {
 	publish func([]Event)
 
-	mu    sync.Mutex // guards slots; not held while publishing
-	slots map[object.Slot]*eventQueue
-}
-
-// eventQueue holds a slot's unpublished events, in order.
-type eventQueue struct {
-	entries    []*EventEntry
-	publishing bool // a goroutine is publishing from the head
+	mu    sync.Mutex                  // guards slots and the entries; not held while publishing
+	slots map[object.Slot]*EventEntry // the last of each slot's unpublished entries
 }
 
 // EventEntry is the events of one command.
 type EventEntry struct {
 	slot    object.Slot
-	events  []Event
 	settled bool
+	blocked bool // the entry before it has yet to be published
+	events  []Event
+	next    *EventEntry
 }
 
 // NewEventOrder returns an EventOrder that passes events to publish. Calls for one slot do not overlap.
 func NewEventOrder(publish func([]Event)) *EventOrder {
-	return &EventOrder{publish: publish, slots: map[object.Slot]*eventQueue{}}
+	return &EventOrder{publish: publish, slots: map[object.Slot]*EventEntry{}}
 }
 
 // Add queues the events of a command that is running. They are not copied. Settle must follow.
@@ -51,12 +47,10 @@ func (o *EventOrder) Add(slot object.Slot, events []Event) *EventEntry {
 	e := &EventEntry{slot: slot, events: events}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	q := o.slots[slot]
-	if q == nil {
-		q = &eventQueue{}
-		o.slots[slot] = q
+	if last := o.slots[slot]; last != nil {
+		last.next, e.blocked = e, true
 	}
-	q.entries = append(q.entries, e)
+	o.slots[slot] = e
 	return e
 }
 
@@ -68,22 +62,16 @@ func (o *EventOrder) Settle(e *EventEntry, effective bool) {
 	if !effective {
 		e.events = nil
 	}
-	q := o.slots[e.slot]
-	if q.publishing {
-		return
-	}
-	q.publishing = true
-	for len(q.entries) > 0 && q.entries[0].settled {
-		events := q.entries[0].events
-		q.entries = q.entries[1:]
-		if len(events) > 0 {
+	for ; e.settled && !e.blocked; e = e.next {
+		if len(e.events) > 0 {
 			o.mu.Unlock()
-			o.publish(events)
+			o.publish(e.events)
 			o.mu.Lock()
 		}
-	}
-	q.publishing = false
-	if len(q.entries) == 0 {
-		delete(o.slots, e.slot)
+		if e.next == nil {
+			delete(o.slots, e.slot)
+			return
+		}
+		e.next.blocked = false
 	}
 }

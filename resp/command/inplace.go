@@ -1,7 +1,10 @@
 package command
 
 import (
+	"strings"
+
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
@@ -37,6 +40,8 @@ type Run struct {
 	args    int  // of all pending commands
 	writes  bool // one of them may
 	call    inPlaceCall
+	order   *pubsub.EventOrder
+	events  []*pubsub.EventEntry // wait for PublishEvents
 }
 
 // Add appends a command for which MayRunInPlace is true, and reports whether another may follow. None follows one with
@@ -52,7 +57,7 @@ func (r *Run) Add(spec *Spec, args [][]byte) bool {
 func (r *Run) Len() int { return len(r.pending) }
 
 // Execute runs commands for the recorder's session until the store declines one. It passes that and the following ones
-// to rest, and returns how many have run. Their replies must wait for Flush.
+// to rest, and returns how many have run. Their replies must wait for Flush, and PublishEvents must follow.
 func (r *Run) Execute(rec *Recorder, rest func(Pending)) int {
 	h, out := rec.h, &rec.s.Out
 	start, ran := len(out.Buf), r.execute(h, rec.s)
@@ -82,10 +87,31 @@ func (r *Run) Flush(done func()) bool { return r.store.Flush(&r.flush, done) }
 // Failed reports whether the latest Flush has left the results in doubt.
 func (r *Run) Failed() bool { return r.flush.Err != nil }
 
+// HasEvents reports whether keyspace events wait for PublishEvents. Later events of their slots wait too.
+func (r *Run) HasEvents() bool { return len(r.events) > 0 }
+
+// PublishEvents publishes the keyspace events of all runs so far, after Flush.
+func (r *Run) PublishEvents() {
+	for _, e := range r.events {
+		r.order.Settle(e, true)
+	}
+	clear(r.events)
+	r.events = r.events[:0]
+}
+
+// queueEvents gives events their place in the order of their slots, while the run still holds these.
+func (r *Run) queueEvents(events []pubsub.Event) {
+	for i := range events {
+		key := &events[i].Key
+		key.Name = strings.Clone(key.Name) // it is part of the client's input
+		r.events = append(r.events, r.order.Add(key.Slot(), events[i:i+1]))
+	}
+}
+
 func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	settings, full := h.Settings(), h.MemoryFull() || h.DiskFull()
 	store := h.Cluster.StandaloneStore()
-	if store == nil || settings.Events != 0 {
+	if store == nil {
 		return 0
 	}
 	in := store.InPlace()
@@ -93,7 +119,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 		return 0
 	}
 	defer in.Close()
-	r.store = store
+	r.store, r.order = store, h.Cluster.EventOrder()
 
 	c, db := &r.call, h.Cluster.Databases().Stored(s.DB)
 	c.Call = Call{DB: db, Reply: s.Out, Settings: settings, Handler: h, Command: &c.command}
@@ -112,6 +138,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 		for i := 1; i <= p.lastKey; i += p.step {
 			h.noteUse(c.Access, c.Key(i), p.Spec, c.command.Mode&cluster.NoTouch == 0)
 		}
+		r.queueEvents(c.command.Events)
 		s.Out.Buf, p.replyEnd, counted = c.Reply.Buf, len(c.Reply.Buf), c.lookups
 	}
 	counted.addTo(&h.Stats)
@@ -144,5 +171,5 @@ type inPlaceCall struct {
 // Run implements engine.Func.
 func (c *inPlaceCall) Run(access *engine.Access) {
 	c.Access = access
-	c.spec.Run(&c.Call)
+	c.run()
 }

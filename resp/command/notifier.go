@@ -1,6 +1,9 @@
 package command
 
 import (
+	"bytes"
+	"sync"
+
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -11,25 +14,20 @@ import (
 // run runs the command, and collects its keyspace events if they are enabled.
 func (c *Call) run() {
 	c.Command.Events = nil // left by an earlier run
-	if c.Settings.Events == 0 || c.Command.Silent {
+	if c.Settings.Events == 0 || c.Command.Silent || c.spec.Notify == nil {
 		c.spec.Run(c)
 		return
 	}
-	if c.spec.Notify == nil {
-		c.spec.Run(c)
-		return
-	}
-	n := Notifier{Call: c}
+	n := newNotifier(c)
+	defer n.release()
 	first, last, step := c.spec.Keys(c.Args)
 	for i := first; i <= last && first > 0; i += step {
-		n.Keys = append(n.Keys, n.capture(c.Key(i)))
+		n.capture(c.Key(i))
 	}
-	n.before = len(c.Reply.Buf)
 	c.spec.Run(c)
-	if reply := c.Reply.Buf[n.before:]; len(reply) > 0 && reply[0] == '-' {
-		return
+	if !bytes.HasPrefix(n.Text(), []byte("-")) {
+		c.spec.Notify(n)
 	}
-	c.spec.Notify(&n)
 }
 
 // emitMiss emits keymiss if a read-only command did not find a key.
@@ -42,9 +40,25 @@ func (c *Call) emitMiss(key object.Key) {
 // Notifier holds the state of a command's keys before it ran, in argument order, and emits their events.
 type Notifier struct {
 	*Call
-	Keys      []*keyState // a key that is named twice appears twice
-	positions map[object.Key]*keyState
-	before    int // offset of the reply
+	Keys   []*keyState // a key that is named twice appears twice
+	before int         // offset of the reply
+
+	first   keyState
+	others  map[object.Key]*keyState
+	keysBuf [1]*keyState
+}
+
+var notifiers = sync.Pool{New: func() any { return new(Notifier) }}
+
+func newNotifier(c *Call) *Notifier {
+	n := notifiers.Get().(*Notifier)
+	n.Call, n.Keys, n.before = c, n.keysBuf[:0], len(c.Reply.Buf)
+	return n
+}
+
+func (n *Notifier) release() {
+	*n = Notifier{}
+	notifiers.Put(n)
 }
 
 // keyState is a key as it was before the command.
@@ -60,16 +74,19 @@ type keyState struct {
 	kind object.Kind // of the value that Replaced reports as overwritten
 }
 
-func (n *Notifier) capture(key object.Key) *keyState {
-	k := n.positions[key]
-	if k != nil {
-		return k
+// capture appends a key's state to Keys.
+func (n *Notifier) capture(key object.Key) {
+	k := &n.first
+	if len(n.Keys) > 0 && key != k.Key {
+		if n.others == nil {
+			n.others = map[object.Key]*keyState{}
+		}
+		if k = n.others[key]; k == nil {
+			k = new(keyState)
+			n.others[key] = k
+		}
 	}
-	k = &keyState{Key: key}
-	if n.positions == nil {
-		n.positions = map[object.Key]*keyState{}
-	}
-	n.positions[key] = k
+	n.Keys, k.Key = append(n.Keys, k), key
 	raw := n.Access.Raw(k.Key)
 	k.Before = n.Access.Visible(raw)
 	k.Was = k.Before != nil
@@ -79,7 +96,6 @@ func (n *Notifier) capture(key object.Key) *keyState {
 		k.kind = k.Before.Kind()
 	}
 	k.touches = n.touches(k.Key)
-	return k
 }
 
 func (n *Notifier) touches(key object.Key) int {
@@ -177,10 +193,11 @@ func (c *Call) WithEvents(keys []object.Key, run func(), rule func(*Notifier)) {
 		run()
 		return
 	}
-	n := Notifier{Call: c}
+	n := newNotifier(c)
+	defer n.release()
 	for _, key := range keys {
-		n.Keys = append(n.Keys, n.capture(key))
+		n.capture(key)
 	}
 	run()
-	rule(&n)
+	rule(n)
 }

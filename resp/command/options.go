@@ -61,6 +61,8 @@ type Cluster interface {
 	WaitedKeys() int
 	// PublishEvents publishes the keyspace events of a command whose keys had several coordinators.
 	PublishEvents(list []pubsub.Event)
+	// EventOrder publishes those of commands that run in place.
+	EventOrder() *pubsub.EventOrder
 	// Channels manages subscriptions and publishes messages.
 	Channels() *pubsub.Service
 	// Changes notifies the handler of changed keys while it is subscribed. TracksWrites reports whether that covers

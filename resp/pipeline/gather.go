@@ -23,7 +23,7 @@ func (p *pipeline) gather() {
 			open = p.gatherRemote()
 		}
 	}
-	p.runInPlace()
+	p.endInPlace()
 }
 
 // gatherOne checks one command, and then queues it for EXEC, collects it, runs it, or ends the segment with it.

@@ -41,6 +41,16 @@ func (p *pipeline) runInPlace() {
 	in.unflushed = in.unflushed || ran > 0
 }
 
+// endInPlace executes a segment's last run. Its events precede those of the remaining commands, and must not wait for
+// them.
+func (p *pipeline) endInPlace() {
+	p.runInPlace()
+	if in := &p.inPlace; p.used > 0 && in.HasEvents() {
+		in.Flush(nil) // checkFlush gets the same error
+		in.PublishEvents()
+	}
+}
+
 // awaitFlush waits for the group commit of a segment that has run wholly in place.
 func (p *pipeline) awaitFlush() flow {
 	return flow(!p.inPlace.unflushed || p.inPlace.Flush(p.onExecuted))
@@ -57,6 +67,7 @@ func (p *pipeline) checkFlush() {
 	if p.used > 0 {
 		in.Flush(nil) // the other commands have nearly always flushed the log
 	}
+	in.PublishEvents()
 	if in.Failed() {
 		p.s.Out.Buf = p.s.Out.Buf[:in.replyStart]
 		p.abort()

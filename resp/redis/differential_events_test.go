@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -19,17 +20,22 @@ const eventsPerType = 3_000
 // events.
 func TestEventsAgreeWithRedis(t *testing.T) {
 	testkit.NeedRedis(t)
-	for _, f := range commandFamilies() {
-		t.Run(f.name, func(t *testing.T) { compareEvents(t, &f, eventsPerType) })
+	for way, start := range map[string]func(*testing.T) *node{
+		"tasks":             func(t *testing.T) *node { return newKeyspaceOver(t, engine.DefaultOptions()) },
+		"in place":          func(t *testing.T) *node { return standaloneOn(t, disktest.New(), inRecords) },
+		"in place on trees": func(t *testing.T) *node { return standaloneOn(t, disktest.New(), inTrees) },
+	} {
+		for _, f := range commandFamilies() {
+			t.Run(f.name+","+way, func(t *testing.T) { compareEvents(t, start(t), &f, eventsPerType) })
+		}
+		t.Run("mixed,"+way, func(t *testing.T) { compareEvents(t, start(t), nil, eventsPerType) })
 	}
-	t.Run("mixed", func(t *testing.T) { compareEvents(t, nil, eventsPerType) })
 }
 
-func compareEvents(t *testing.T, f *family, commands int) {
+func compareEvents(t *testing.T, n *node, f *family, commands int) {
 	if !testkit.Soak {
 		commands /= 10
 	}
-	n := newKeyspaceOver(t, engine.DefaultOptions())
 	n.settings.Events, _ = pubsub.ParseEventClass("KEAnm")
 	seed := testkit.Seed
 	d := &differential{

@@ -62,6 +62,7 @@ type fakeCluster struct {
 	waiting   func() *blocking.Service
 	databases atomic.Pointer[metadata.Databases]
 	channels  *pubsub.Service
+	order     *pubsub.EventOrder
 	feed      *feed.KeyFeed
 	monitor   *feed.Monitor
 	deaf      bool // changes at other nodes are not reported
@@ -270,6 +271,8 @@ func (c *fakeCluster) PublishEvents(list []pubsub.Event) {
 	defer c.mu.Unlock()
 	c.told = append(c.told, list...)
 }
+
+func (c *fakeCluster) EventOrder() *pubsub.EventOrder { return c.order }
 
 // events returns the keyspace events since the last call.
 func (c *fakeCluster) events() (list []string) {

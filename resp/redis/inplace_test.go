@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -304,6 +305,28 @@ func TestRepliesInPlaceWaitForTheLog(t *testing.T) {
 		}
 		_ = store.Close() // it may have failed
 	}
+}
+
+// Events wait for the log as replies do, and then precede those of the commands that could not run in place.
+func TestEventsOfCommandsInPlace(t *testing.T) {
+	n := standaloneOn(t, disktest.New(), inRecords)
+	n.settings.Events, _ = pubsub.ParseEventClass("KEA")
+	expect := func(want string, tasks int) {
+		t.Helper()
+		if got, ran := strings.Join(n.cluster.events(), ", "), n.cluster.takeTasks(); got != want || len(ran) != tasks {
+			t.Errorf("events %q and tasks %.20q, want %q and %d tasks", got, ran, want, tasks)
+		}
+	}
+	n.cluster.store.Hold()
+	for _, batch := range [][][][]byte{batchOf("set a 1 ex 9", "mset b 1 c 1"), batchOf("del a")} {
+		n.Serve(n.session(), batch, func() {})
+	}
+	expect("", 0)
+	n.cluster.store.Release()
+	expect("set a, expire a, set b, set c, del a", 0)
+
+	n.run(n.session(), "incr a", "set long "+strings.Repeat("v", 5000), "del a")
+	expect("incrby a, set long, del a", 2)
 }
 
 // A command whose scan is stopped must end, and leave nothing behind.

@@ -120,6 +120,7 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 		t.Fatal(err)
 	}
 	fake := &fakeCluster{store: store}
+	fake.order = pubsub.NewEventOrder(fake.PublishEvents)
 	t.Cleanup(func() {
 		fake.running.Wait() // a test may end before the reply to its last command
 		if err := store.Close(); err != nil {
