@@ -69,16 +69,7 @@ func NextFieldDeadline(o *object.Object) int64 {
 }
 
 // mayHaveDeadlines is a fast check that rules out most objects.
-func mayHaveDeadlines(o *object.Object) bool {
-	switch {
-	case o == nil:
-		return false
-	case o.Outline == nil || len(o.Outline.Changed) == 0:
-		return o.HasAttributes(object.Hash)
-	default:
-		return true // counting would look at every change
-	}
-}
+func mayHaveDeadlines(o *object.Object) bool { return o != nil && o.MayHaveAttributes(object.Hash) }
 
 // FieldDeadline returns a field's deadline in Unix milliseconds, or object.NoDeadline if it has none or does not exist.
 func FieldDeadline(o *object.Object, field []byte) int64 {

@@ -197,16 +197,15 @@ func (k *Outline) Count(kind Kind) KindCount {
 	return out
 }
 
-// sizes returns the numbers of Count.
-func (k *Outline) sizes(kind Kind) (elements, attributes int64) {
+// elements returns Count's Elements.
+func (k *Outline) elements(kind Kind) int64 {
 	if len(k.Changed) > 0 {
-		c := k.Count(kind)
-		return c.Elements, c.Attributes
+		return k.Count(kind).Elements
 	}
 	if c := k.Known(kind); c != nil {
-		return c.Elements, c.Attributes
+		return c.Elements
 	}
-	return 0, 0
+	return 0
 }
 
 // Replace updates the counts for a cell whose versions have changed. Either list may be empty.
@@ -380,7 +379,7 @@ func (o *Object) Back(before CellName) iter.Seq[*Cell] {
 // Count returns the number of elements of a type, excluding attributes.
 func (o *Object) Count(kind Kind) int64 {
 	if o.Outline != nil && kind > String {
-		elements, _ := o.Outline.sizes(kind)
+		elements := o.Outline.elements(kind)
 		if h := o.Outline.Hidden; h != nil && h.Kind == kind {
 			elements -= h.Count()
 		}
@@ -418,15 +417,22 @@ const attributeNames CellName = "\x00\x00\x00\x01\x00\x02\x00\x03\x00\x04\x00\x0
 
 // HasAttributes reports whether there are cells that belong to a type and do not make the key exist.
 func (o *Object) HasAttributes(kind Kind) bool {
-	if o.Outline != nil {
-		_, attributes := o.Outline.sizes(kind)
-		return attributes > 0
+	return o.MayHaveAttributes(kind) && (o.Outline == nil || o.Outline.Count(kind).Attributes > 0)
+}
+
+// MayHaveAttributes is HasAttributes, except that those which pending changes remove count too. It takes no time for
+// each change.
+func (o *Object) MayHaveAttributes(kind Kind) bool {
+	if k := o.Outline; k != nil {
+		stored := k.Known(kind)
+		return (stored != nil && stored.Attributes > 0) || (len(k.Changed) > 0 && hasAttribute(k.Changed, kind))
 	}
-	if !o.mayHaveUntyped(byte(kind)) {
-		return false
-	}
-	at, _ := o.find(attributeNames[2*kind:][:2])
-	return at < len(o.Cells) && o.Cells[at].Name.Kind() == None && o.Cells[at].Name.Owner() == kind
+	return o.mayHaveUntyped(byte(kind)) && hasAttribute(o.Cells, kind)
+}
+
+func hasAttribute(cells []Cell, kind Kind) bool {
+	at, _ := findCell(cells, attributeNames[2*kind:][:2])
+	return at < len(cells) && cells[at].Name.Kind() == None && cells[at].Name.Owner() == kind
 }
 
 // Whole returns the object with all its cells inline. Those of an external tree are copied.
