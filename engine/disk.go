@@ -76,6 +76,9 @@ func (s *Store) MarkBroken(reason error) { s.db.Fail(fmt.Errorf("%w: %w", ErrBro
 // LoadMeta returns a metadata entry that another package has saved, or nil if there is none.
 func (s *Store) LoadMeta(name string) ([]byte, error) { return s.db.LoadMeta(name), nil }
 
+// SyncsEach reports whether the policy is SyncAlways.
+func (s *Store) SyncsEach() bool { return s.db.SyncsEach() }
+
 // SaveMeta durably stores a small metadata entry.
 func (s *Store) SaveMeta(name string, value []byte) error {
 	return s.db.ChangeMeta(map[string][]byte{name: value}, nil)

@@ -17,6 +17,7 @@ type faultyDisk struct {
 	mem     *disktest.Mem
 	fault   atomic.Pointer[DiskFault]
 	writes  atomic.Int64 // since the fault began
+	syncs   atomic.Int64 // of the log
 }
 
 // DiskFault describes an injected disk failure.
@@ -36,6 +37,9 @@ func diskOn(mem *disktest.Mem) *faultyDisk {
 
 // fail is called before every operation. Creating a file always succeeds; only writes fail.
 func (d *faultyDisk) fail(op disktest.Op) error {
+	if disktest.SyncsLog(op) {
+		d.syncs.Add(1)
+	}
 	f := d.fault.Load()
 	if f == nil {
 		return nil

@@ -63,11 +63,11 @@ func (s *Service) decideAndApply(p *pendingVote) {
 	}
 	a := s.newApplication(leader)
 	if p.phase == phaseAccept && !p.hasPrevious && !mutant.Breaks("skips-predecessor") {
-		a.add(p.entry.previous)
+		a.add(p.entry.previous, true)
 	}
 	chosen := p.leaderVoted && !p.atLeader && g.isQuorum([]voter{{node: leader}, p.vote.voter})
 	if p.phase == phaseAccept && (chosen || mutant.Breaks("acceptor-applies-at-once")) {
-		a.add(p.entry.changes)
+		a.add(p.entry.changes, false) // this vote is not synced yet
 	}
 	s.Coordinator.Merging(leader, 1)
 	a.start(p.slot, func(missing []object.Slot, err error) {
@@ -77,7 +77,7 @@ func (s *Service) decideAndApply(p *pendingVote) {
 		}
 		// A bootstrap may have copied the store under a later view, before it had the changes.
 		p.vote.missing, p.vote.granted = missing, err == nil && s.hasView(p.viewID)
-		if s.ordinary || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
+		if (s.ordinary && !s.Store.SyncsEach()) || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
 			(p.phase == phaseAccept && mutant.Breaks("accept-not-synced")) {
 			s.sendVote(p)
 		} else if first := s.unsynced.add(p); first {

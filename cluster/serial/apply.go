@@ -40,12 +40,14 @@ func (s *Service) newApplication(leader ring.NodeID) *application {
 	return a
 }
 
-// add adds changes, which follow those that were added before.
-func (a *application) add(changes []engine.Proposal) {
+// add adds changes, which follow those that were added before. durable means that the registers of a majority have
+// them, as durably as a write.
+func (a *application) add(changes []engine.Proposal, durable bool) {
 	for run := range bySlot(changes) {
 		a.slots = append(a.slots, slotChanges{a: a, changes: run, rooms: a.rooms.Take(len(run))})
 		c := &a.slots[len(a.slots)-1]
 		c.Slot, c.Large, c.Unreported = run[0].Slot, sizeOf(run) > largeEntry, true
+		c.Unforced = durable
 	}
 }
 

@@ -97,6 +97,7 @@ func (t *term) propose(b *batch) {
 		return
 	case s.clock.jumped(offset) && len(t.Replicas) > 1 && !mutant.Breaks("votes-first-after-jump"):
 		r.order = votesLast
+		_ = s.Store.Sync() // the own vote would have, and it notices a failure
 	case s.ordinary && b.needsEntry && t.anyPairIsQuorum():
 		r.order = votesFirst
 	}
@@ -132,7 +133,7 @@ func (b *batch) apply(done func(missing []object.Slot, err error)) {
 	defer b.s.leave()
 	a := b.s.newApplication(b.s.Self)
 	a.first = true
-	a.add(b.changes)
+	a.add(b.changes, true)
 	if authors := b.authors(); authors != nil {
 		for i := range a.slots {
 			a.slots[i].Origin = authors[a.slots[i].Slot]

@@ -102,5 +102,6 @@ type Store interface {
 
 	EachMeta(prefix string, visit func(name string, value []byte) error) error
 	WriteMeta(name string, value []byte) error
+	SyncsEach() bool
 	Sync() error
 }

@@ -208,8 +208,10 @@ func (sh *shard) runTask(t *Task, now int64) {
 		sh.deferSlow(t)
 		return
 	}
-	err := sh.runner.Run(t.Func,
-		txn.Options{Now: now, Scope: (*taskScope)(t), AnyFallback: t.FallbackFor != nil, MayRestart: mayRestart})
+	err := sh.runner.Run(t.Func, txn.Options{
+		Now: now, Scope: (*taskScope)(t), AnyFallback: t.FallbackFor != nil, MayRestart: mayRestart,
+		Unforced: t.Unforced,
+	})
 	if err == txn.ErrRestart {
 		sh.deferSlow(t)
 	} else {

@@ -23,6 +23,8 @@ type Task struct {
 	Origin uint64
 	// Unreported leaves merges out of Changes, which saves a copy of each record.
 	Unreported bool
+	// Unforced means that the changes are already durable in another form, so they need no sync.
+	Unforced bool
 	// ChangeBuf is an optional buffer for Changes, for a task on several keys.
 	ChangeBuf []txn.Change
 

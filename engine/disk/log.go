@@ -50,7 +50,10 @@ type Log struct {
 }
 
 // Append copies an entry to the end of the log, and returns the position after it. It neither does nor waits for I/O.
-func (l *Log) Append(entry []byte) Position { return l.buffer.append(entry) }
+func (l *Log) Append(entry []byte) Position { return l.buffer.append(entry, true) }
+
+// AppendUnforced is Append for an entry that Flush need not sync, because it is durable otherwise or Sync will follow.
+func (l *Log) AppendUnforced(entry []byte) Position { return l.buffer.append(entry, false) }
 
 // ReplaceTail replaces the last n bytes of the entry that ends at end with a longer tail, and returns the new end. It
 // reports false and does nothing unless that entry is the last, is still in the buffer, and has room to grow.
@@ -65,10 +68,11 @@ func (l *Log) End() Position { return Position(l.buffer.end.Load()) }
 // Unflushed reports whether entries have yet to be written.
 func (l *Log) Unflushed() bool { return Position(l.written.Load()) < l.End() }
 
-// Flush returns once all entries appended before the call survive the death of the process and, under SyncAlways, a
-// power loss. Concurrent calls share writes and syncs. It returns ErrFailed if the store has failed.
+// Flush returns once all entries appended before the call survive the death of the process. Under SyncAlways the forced
+// ones also survive a power loss. Concurrent calls share writes and syncs. It returns ErrFailed if the store has
+// failed.
 func (l *Log) Flush() error {
-	if l.SyncsEach() {
+	if l.SyncsEach() && l.synced.Load() < l.buffer.forced.Load() {
 		return l.Sync()
 	}
 	end := l.buffer.end.Load()

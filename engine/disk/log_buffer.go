@@ -22,20 +22,30 @@ type logBuffer struct {
 	full    [][]byte      // oldest first
 	current []byte        // follows full; nil or not empty
 	end     atomic.Uint64 // the Position after the last entry
+	forced  atomic.Uint64 // that after the last forced one
 }
 
-func (b *logBuffer) append(entry []byte) Position {
+// advance moves the end past an entry. mu must be held.
+func (b *logBuffer) advance(bytes int, forced bool) Position {
+	end := b.end.Add(uint64(bytes))
+	if forced {
+		b.forced.Store(end)
+	}
+	return Position(end)
+}
+
+func (b *logBuffer) append(entry []byte, forced bool) Position {
 	if len(entry) > largeEntryBytes {
-		return b.appendLarge(entry)
+		return b.appendLarge(entry, forced)
 	}
 	b.mu.Lock()
 	if len(entry) > cap(b.current)-len(b.current) {
 		b.replaceCurrent(newFrame(len(entry)))
 	}
 	b.current = append(b.current, entry...)
-	end := b.end.Add(uint64(len(entry)))
+	end := b.advance(len(entry), forced)
 	b.mu.Unlock()
-	return Position(end)
+	return end
 }
 
 func (b *logBuffer) replaceTail(end Position, n int, tail []byte) (Position, bool) {
@@ -46,15 +56,15 @@ func (b *logBuffer) replaceTail(end Position, n int, tail []byte) (Position, boo
 		return 0, false
 	}
 	b.current = append(b.current[:len(b.current)-n], tail...)
-	return Position(b.end.Add(uint64(growth))), true
+	return b.advance(growth, true), true
 }
 
-func (b *logBuffer) appendLarge(entry []byte) Position {
+func (b *logBuffer) appendLarge(entry []byte, forced bool) Position {
 	frame := mem.Append(newFrame(len(entry)), entry)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.replaceCurrent(frame)
-	return Position(b.end.Add(uint64(len(entry))))
+	return b.advance(len(entry), forced)
 }
 
 func (b *logBuffer) replaceCurrent(frame []byte) {

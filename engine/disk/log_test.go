@@ -60,6 +60,23 @@ func TestSyncPolicies(t *testing.T) {
 	}
 }
 
+func TestOnlyForcedEntriesCauseASync(t *testing.T) {
+	o := testOptions(t, vfs.NewMem())
+	o.Sync = SyncAlways
+	d, l, _ := openLog(t, o, 0)
+	defer closeDisk(t, d)
+	for _, step := range []struct {
+		append func([]byte) Position
+		synced Position
+	}{{l.AppendUnforced, 0}, {l.Append, 2}, {l.AppendUnforced, 2}, {l.AppendUnforced, 2}, {l.Append, 5}} {
+		end := step.append([]byte{1})
+		check(t, l.Flush())
+		if l.Unflushed() || l.Synced() != step.synced {
+			t.Errorf("entry %d: unflushed %v, synced %d, want %d", end, l.Unflushed(), l.Synced(), step.synced)
+		}
+	}
+}
+
 func TestConcurrentWriters(t *testing.T) {
 	const writers, entries = 4, 250
 	o := testOptions(t, vfs.NewMem())
@@ -177,7 +194,7 @@ func BenchmarkLog(b *testing.B) {
 	b.Run("append", func(b *testing.B) {
 		var buffer logBuffer
 		for i := 0; b.Loop(); i++ {
-			if buffer.append(entry); i%256 == 0 {
+			if buffer.append(entry, true); i%256 == 0 {
 				releaseFrame(buffer.take(nil)[0])
 			}
 		}

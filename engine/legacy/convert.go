@@ -187,7 +187,7 @@ func (c *converter) write(space storage.Space, key object.Key, s *source, debts 
 	if err := cmp.Or(s.err, c.writer.Err()); err != nil {
 		return err
 	}
-	return c.writer.Commit()
+	return c.writer.Commit(false)
 }
 
 func (c *converter) drop(ranges ...keyRange) error {

@@ -238,8 +238,9 @@ func (w *Writer) Err() error {
 // Large reports whether the changes take long to commit.
 func (w *Writer) Large() bool { return w.batch.Large() }
 
-// Commit commits the changes: see storage.Batch.Commit.
-func (w *Writer) Commit() error {
+// Commit commits the changes: see storage.Batch.
+func (w *Writer) Commit(unforced bool) error {
+	w.batch.Unforced = unforced
 	for _, b := range w.adopted {
 		b.adopted = true
 	}

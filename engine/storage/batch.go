@@ -28,6 +28,9 @@ const (
 // Batch is a list of changes that are committed atomically, in the encoding of the log. It is not safe for concurrent
 // use.
 type Batch struct {
+	// Unforced applies disk.Log.AppendUnforced to the next commit.
+	Unforced bool
+
 	db      *DB
 	ops     []byte
 	latches latchSet
@@ -64,7 +67,7 @@ const maxKept = 1 << 20
 // Reset empties the batch.
 func (b *Batch) Reset() {
 	b.resetIndex()
-	b.ops = b.ops[:0]
+	b.ops, b.Unforced = b.ops[:0], false
 	if cap(b.ops) > maxKept {
 		b.ops, b.spans, b.hashes = nil, nil, nil
 	}

@@ -37,14 +37,21 @@ const maxCoalesced = 4 << 10
 func (b *Batch) appendToLog(d *dataset) {
 	log, at := b.db.log, &b.lastPut
 	if len(b.hashes) != 1 || at.start == 0 || at.end != len(b.ops) || at.end > maxCoalesced {
-		log.Append(b.ops)
+		b.appendAll()
 		return
 	}
 	last, head := &d.partition(SlotOf(at.group)).logged, b.ops[at.start:at.nameEnd]
 	if replaced := last.hasKeyOf(head) && last.replace(log, b.ops, head); !replaced {
-		last.head, last.end = append(last.head[:0], head...), log.Append(b.ops)
+		last.head, last.end = append(last.head[:0], head...), b.appendAll()
 	}
 	last.size = at.end - at.start
+}
+
+func (b *Batch) appendAll() disk.Position {
+	if b.Unforced {
+		return b.db.log.AppendUnforced(b.ops)
+	}
+	return b.db.log.Append(b.ops)
 }
 
 func (l *loggedPut) hasKeyOf(head []byte) bool {

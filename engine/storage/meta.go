@@ -89,7 +89,7 @@ func (db *DB) logMetaLocked(entries []byte) error {
 		db.meta.ops = ops[:0]
 	}
 	if db.log != nil {
-		db.log.Append(ops)
+		db.log.AppendUnforced(ops)
 	}
 	return db.apply(ops, nil, 0)
 }

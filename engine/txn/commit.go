@@ -33,7 +33,7 @@ func (r *Runner) Commit(g *GroupCommit) error {
 	if len(access.deltas) > 0 && base.KeepsBacklog.Load() {
 		base.Backlog.Add(access.deltas)
 	}
-	if err := access.writer.Commit(); err != nil {
+	if err := access.writer.Commit(access.opts.Unforced); err != nil {
 		return err
 	}
 

@@ -66,6 +66,8 @@ type Options struct {
 	Optimistic bool
 	// Propose means that its changes are returned by Proposed instead of being committed.
 	Propose bool
+	// Unforced means that its commit needs no sync: see disk.Log.AppendUnforced.
+	Unforced bool
 
 	dry bool // see DryRuns
 }

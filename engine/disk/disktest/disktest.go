@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -93,6 +94,11 @@ func Writes(op Op) bool {
 		return true
 	}
 	return false
+}
+
+// SyncsLog reports whether an operation syncs a segment of the write-ahead log.
+func SyncsLog(op Op) bool {
+	return op.Kind == errorfs.OpFileSyncData && strings.HasSuffix(op.Path, ".wal")
 }
 
 // Opens reports whether an operation takes a file descriptor.
