@@ -55,13 +55,6 @@ func (l *Log) Append(entry []byte) Position { return l.buffer.append(entry, true
 // AppendUnforced is Append for an entry that Flush need not sync, because it is durable otherwise or Sync will follow.
 func (l *Log) AppendUnforced(entry []byte) Position { return l.buffer.append(entry, false) }
 
-// ReplaceTail replaces the last n bytes of the entry that ends at end with a longer tail, and returns the new end. It
-// reports false and does nothing unless that entry is the last, is still in the buffer, and has room to grow.
-// Afterwards, replay cannot start at the old end.
-func (l *Log) ReplaceTail(end Position, n int, tail []byte) (Position, bool) {
-	return l.buffer.replaceTail(end, n, tail)
-}
-
 // End returns the position after the last appended entry.
 func (l *Log) End() Position { return Position(l.buffer.end.Load()) }
 

@@ -48,17 +48,6 @@ func (b *logBuffer) append(entry []byte, forced bool) Position {
 	return end
 }
 
-func (b *logBuffer) replaceTail(end Position, n int, tail []byte) (Position, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	growth := len(tail) - n // Flush notices only a log that grows
-	if Position(b.end.Load()) != end || growth <= 0 || growth > cap(b.current)-len(b.current) {
-		return 0, false
-	}
-	b.current = append(b.current[:len(b.current)-n], tail...)
-	return b.advance(growth, true), true
-}
-
 func (b *logBuffer) appendLarge(entry []byte, forced bool) Position {
 	frame := mem.Append(newFrame(len(entry)), entry)
 	b.mu.Lock()

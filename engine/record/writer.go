@@ -123,8 +123,21 @@ func (w *Writer) putOver(old *Stored, before causal.Digest, o *object.Object, h 
 	if mutant.TreesMissMerges && o.Birth == 0 {
 		leaf = 0
 	}
-	w.batch.Put(&old.Key, w.buf, storage.FlagsOf(old.Value), leaf)
+	if keepsCells(old.Object, o) {
+		w.batch.Update(&old.Key, w.buf, storage.FlagsOf(old.Value), leaf)
+	} else {
+		w.batch.Put(&old.Key, w.buf, storage.FlagsOf(old.Value), leaf)
+	}
 	return w.buf
+}
+
+// keepsCells guesses whether the record of an object has cells of the one before, which may be nil.
+func keepsCells(before, o *object.Object) bool {
+	if before == nil || o.Outline != nil {
+		return before != nil
+	}
+	return len(o.Cells) > 1 &&
+		slices.ContainsFunc(o.Cells, func(c object.Cell) bool { return before.Context.Covers(c.Versions[0].Dot) })
 }
 
 // Digest returns the digest of an object's context, or 0 for nil.

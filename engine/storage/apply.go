@@ -27,7 +27,7 @@ func (b *Batch) Commit() error {
 	}
 	db := b.db
 	d := db.lock(b.latches)
-	err := b.log(d)
+	err := b.log(d, b.patched(d, 0))
 	if err == nil {
 		if len(b.hashes) > 1 {
 			db.multiKey.Add(1)
@@ -38,15 +38,22 @@ func (b *Batch) Commit() error {
 	return err
 }
 
-// log appends the batch to the log, unless it cannot be committed to d.
-func (b *Batch) log(d *dataset) error {
+// log appends the batch to the log, unless it cannot be committed to d. patched is logged instead if it is not nil.
+func (b *Batch) log(d *dataset, patched []byte) error {
+	entry := b.ops
+	if patched != nil {
+		entry = patched
+	}
 	switch {
 	case b.bound != nil && b.bound != d:
 		return ErrCleared
 	case b.db.Failed():
 		return disk.ErrFailed
-	case b.db.log != nil:
-		b.appendToLog(d)
+	case b.db.log == nil:
+	case b.Unforced:
+		b.db.log.AppendUnforced(entry)
+	default:
+		b.db.log.Append(entry)
 	}
 	return nil
 }
@@ -67,8 +74,8 @@ func (db *DB) apply(ops []byte, spans []span, sequence uint64) error {
 	for r := wire.NewReader(ops); r.Len() > 0; {
 		d, ok := db.data.Load(), true
 		switch op := r.Byte(); op {
-		case opPut:
-			ok = d.applyPut(&r, sequence)
+		case opPut, opPatch:
+			ok = d.applyPut(&r, op == opPatch, sequence)
 		case opEntries:
 			var prepared *span
 			if len(spans) > 0 {
@@ -103,9 +110,15 @@ func (db *DB) apply(ops []byte, spans []span, sequence uint64) error {
 	return nil
 }
 
-func (d *dataset) applyPut(r *wire.Reader, sequence uint64) bool {
-	fixed, name, value := r.Take(2+1+8+1), r.Bytes(), r.Bytes()
-	if r.Failed() {
+func (d *dataset) applyPut(r *wire.Reader, isPatch bool, sequence uint64) bool {
+	fixed, name := r.Take(2+1+8+1), r.Bytes()
+	var value []byte
+	if isPatch {
+		value = r.Take(uint64(r.Uint32()))
+	} else {
+		value = r.Bytes()
+	}
+	if r.Failed() || (isPatch && d.db.replay == nil) {
 		return false
 	}
 	var key Key
@@ -116,7 +129,7 @@ func (d *dataset) applyPut(r *wire.Reader, sequence uint64) bool {
 	}
 	key.Hash = object.HashOf(key.Key)
 	if q := d.db.replay; q != nil {
-		q.keys, q.puts = append(q.keys, key), append(q.puts, queuedPut{d, value, before, leaf})
+		q.keys, q.puts = append(q.keys, key), append(q.puts, queuedPut{d, value, isPatch, before, leaf})
 	} else {
 		d.put(&key, value, before, leaf, sequence)
 	}

@@ -43,7 +43,7 @@ func (b *Batch) commitLarge() error {
 	db.multiKey.Add(1)
 	d.unlock(db.allLatches())
 
-	if err := b.log(d); err != nil {
+	if err := b.log(d, nil); err != nil {
 		return err
 	}
 	var start offset

@@ -10,7 +10,7 @@ import (
 )
 
 // The operations of the log. Numbers are big-endian, with their bytes in parentheses; other fields are preceded by
-// their length as a uvarint. Except for their effect on summaries, all are idempotent.
+// their length as a uvarint. Except for opPatch and the effect on summaries, all are idempotent.
 const (
 	opPut     = 1 + iota // group (2), old flags (1), leaf change (8), db (1), name, record; an empty one deletes
 	opEntries            // slot (2), tree (8), length (8), and that many bytes of opSet and opDelete
@@ -22,7 +22,8 @@ const (
 	opRepair             // slot (2), summary to add
 	opMeta               // opSet and opDelete of metadata, as one field
 	opClear
-	opMove // slot (2), tree (8), new slot (2)
+	opMove  // slot (2), tree (8), new slot (2)
+	opPatch // an opPut with the length (4) and bytes of a patch instead of the record; only in the log
 )
 
 // Batch is a list of changes that are committed atomically, in the encoding of the log. It is not safe for concurrent
@@ -34,11 +35,12 @@ type Batch struct {
 	db      *DB
 	ops     []byte
 	latches latchSet
-	hashes  []uint64   // of the key of each opPut
-	chunks  []offset   // their ends: see apply_large.go
-	spans   []span     // one for each opEntries
-	lastPut putOffsets // valid if hashes is not empty
-	bound   *dataset   // see Bind
+	hashes  []uint64 // of the key of each opPut
+	chunks  []offset // their ends: see apply_large.go
+	spans   []span   // one for each opEntries
+	updates []update // see patch.go
+	patches []byte   // the result of patched
+	bound   *dataset // see Bind
 }
 
 // span is the position of an opEntries's content.
@@ -69,7 +71,7 @@ func (b *Batch) Reset() {
 	b.resetIndex()
 	b.ops, b.Unforced = b.ops[:0], false
 	if cap(b.ops) > maxKept {
-		b.ops, b.spans, b.hashes = nil, nil, nil
+		b.ops, b.spans, b.hashes, b.updates, b.patches = nil, nil, nil, nil, nil
 	}
 }
 
@@ -82,22 +84,26 @@ func (b *Batch) resetIndex() {
 		}
 		s.base, s.fork = nil, nil
 	}
-	b.spans, b.hashes, b.chunks, b.latches = b.spans[:0], b.hashes[:0], b.chunks[:0], 0
+	clear(b.updates)
+	b.spans, b.hashes, b.chunks, b.updates, b.latches = b.spans[:0], b.hashes[:0], b.chunks[:0], b.updates[:0], 0
 }
 
 // Put replaces a record, or deletes it if value is empty. before are its old flags, and leaf is the XOR of its old and
 // its new Merkle leaf.
 func (b *Batch) Put(key *Key, value []byte, before Flags, leaf uint64) {
+	b.put(key, value, before, leaf)
+}
+
+// put returns the offset at which the name ends.
+func (b *Batch) put(key *Key, value []byte, before Flags, leaf uint64) (nameEnd int) {
 	b.latches |= b.db.latchOf(SlotOf(key.Group))
 	b.hashes = append(b.hashes, key.Hash)
 	ops := append(b.ops, opPut, byte(key.Group>>8), byte(key.Group), byte(before))
 	ops = append(binary.BigEndian.AppendUint64(ops, leaf), key.DB)
 	ops = mem.AppendString(binary.AppendUvarint(ops, uint64(len(key.Name))), key.Name)
-	at := &b.lastPut
-	at.start, at.nameEnd, at.group = len(b.ops), len(ops), key.Group
 	b.ops = mem.Append(binary.AppendUvarint(ops, uint64(len(value))), value)
-	at.end = len(b.ops)
 	b.endChunkIfFull()
+	return len(ops)
 }
 
 func appendSet(b []byte, key string, value []byte) []byte {

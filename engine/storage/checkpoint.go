@@ -99,14 +99,13 @@ func (db *DB) beginCheckpoint() *checkpoint {
 	c.dirtied.Set(&d.pool.Dirtied)
 	c.manifest = manifest{generation: d.generation, position: db.log.End()}
 	for _, p := range d.partitions {
-		p.logged = loggedPut{} // replay starts after it
 		c.groups = slices.Grow(c.groups, len(p.dirtyGroups))
 		summaries := mem.Uninitialized(len(p.dirtyGroups) * usualSummary)
 		for _, id := range p.dirtyGroups {
 			g, start := d.group(id), len(summaries)
 			summaries = g.append(summaries)
 			c.groups = append(c.groups, dirtyGroup{id: id, summary: summaries[start:]})
-			g.dirty = false
+			g.dirty, g.saving = false, true
 		}
 		for id, slot := range p.orphans {
 			c.manifest.orphans = append(c.manifest.orphans, treeRef{slot, id})
@@ -205,6 +204,7 @@ func (c *checkpoint) writeGroup(g *dirtyGroup) {
 			key.Name = mem.AsString(append(buf.values.Take(len(key.Name))[:0], key.Name...))
 			buf.rows = append(buf.rows, row{key, detach(value, &buf.values)})
 		})
+		c.group(g.id).saving = at != tableEnd
 		p.Unlock()
 		for i := range buf.rows {
 			r := &buf.rows[i]

@@ -47,8 +47,6 @@ type partition struct {
 	clock   list.List              // the trees in the order of eviction
 	orphans map[TreeID]object.Slot // trees that are being built, and that no record refers to yet
 
-	logged loggedPut // see coalesce.go
-
 	// The work of the next checkpoint.
 	dirtyGroups []Group
 	dirtyTrees  []*tree // some may have moved to another partition

@@ -5,9 +5,10 @@ import "github.com/kindredkv/kindred/engine/object"
 // group is what a store knows about the records of one slot in one space. It fills three cache lines, and a write
 // touches the first and that of its bucket.
 type group struct {
-	used  bool // something was written to it
-	dirty bool // it is in dirtyGroups
-	_     [8]byte
+	used   bool // something was written to it
+	dirty  bool // it is in dirtyGroups
+	saving bool // a checkpoint has begun, and has yet to take its records
+	_      [7]byte
 	Summary
 }
 

@@ -74,7 +74,11 @@ func (l *Latched) Commit() {
 	if len(b.hashes) > 1 {
 		b.db.multiKey.Add(1)
 	}
+	patched := b.patched(l.d, l.applied)
 	err := b.db.apply(b.ops[l.applied:], b.spans, l.sequence)
+	if patched != nil {
+		b.ops = append(b.ops[:l.applied], patched...)
+	}
 	l.markApplied()
 	if err != nil {
 		b.db.Fail(err)
@@ -118,7 +122,7 @@ func (l *Latched) Release() {
 		if b.db.log != nil {
 			b.db.log.Append(b.ops[:l.applied])
 		}
-		b.ops = append(b.ops[:0], b.ops[l.applied:]...)
+		b.ops, b.updates = append(b.ops[:0], b.ops[l.applied:]...), b.updates[:0] // their offsets have moved
 	}
 	l.d.unlock(l.held)
 	l.d, l.held, l.applied, l.sequence = nil, 0, 0, 0

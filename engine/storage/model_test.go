@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -131,6 +132,9 @@ func (m *model) commit() {
 	if m.rng.IntN(20) == 0 {
 		m.run = m.rng.IntN(10)
 	}
+	for i := range m.rng.IntN(3) {
+		m.update(&b, fmt.Sprintf("{%d}hot%d", i, m.rng.IntN(4)))
+	}
 	for i := range 1 + m.rng.IntN(3) {
 		m.change(&b, fmt.Sprintf("{%d}%d", i*(1+m.rng.IntN(2)*10), m.rng.IntN(700)), false)
 	}
@@ -140,6 +144,16 @@ func (m *model) commit() {
 		m.swap(&b, fmt.Sprint("tree", m.rng.IntN(2)), fmt.Sprint("tree", 2+m.rng.IntN(3)))
 	}
 	must(m.t, b.Commit())
+}
+
+// update replaces a few bytes of a record.
+func (m *model) update(b *Batch, name string) {
+	key, old := Objects.Key(object.Key{Name: name}), m.want[name][""]
+	value := cmp.Or(old, string(rune(Live))+strings.Repeat("0123456789", 60))
+	at := 1 + m.rng.IntN(len(value))
+	value = fmt.Sprint(value[:at], m.rng.Uint32(), value[min(at+m.rng.IntN(21), len(value)):])
+	b.Update(&key, []byte(value), FlagsOf([]byte(old)), hashOf(name, "", old)^hashOf(name, "", value))
+	m.set(name, "", value)
 }
 
 // swap exchanges the records and trees of two keys.

@@ -67,8 +67,7 @@ func (db *DB) recover() error {
 	}
 	db.replay = &replayQueue{db: db}
 	db.log, err = db.disk.OpenLog(m.position, func(ops []byte) error {
-		defer db.replay.flushPuts()
-		return db.apply(ops, nil, 1)
+		return cmp.Or(db.apply(ops, nil, 1), db.replay.flushPuts())
 	})
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // replayQueue delays the changes of records and of trees during recovery, so that their misses of the CPU cache and
@@ -13,6 +14,7 @@ type replayQueue struct {
 	db   *DB
 	keys []Key // of puts; both refer to the log's buffer
 	puts []queuedPut
+	last []byte // the result of a patch
 
 	selected *tree // for Set and Delete
 	changes  []queuedChange
@@ -21,20 +23,30 @@ type replayQueue struct {
 }
 
 type queuedPut struct {
-	data   *dataset
-	value  []byte
-	before Flags
-	leaf   uint64
+	data    *dataset
+	value   []byte
+	isPatch bool
+	before  Flags
+	leaf    uint64
 }
 
-func (q *replayQueue) flushPuts() {
+func (q *replayQueue) flushPuts() error {
 	for i, put := range q.puts {
 		if i%MaxPrefetch == 0 {
 			q.db.Prefetch(q.keys[i:min(i+MaxPrefetch, len(q.keys))], true)
 		}
-		put.data.put(&q.keys[i], put.value, put.before, put.leaf, 1)
+		key, value := &q.keys[i], put.value
+		if put.isPatch {
+			var ok bool
+			if q.last, ok = wire.ApplyPatch(q.last[:0], put.data.logged(key), value); !ok {
+				return errMalformed
+			}
+			value = q.last
+		}
+		put.data.put(key, value, put.before, put.leaf, 1)
 	}
 	q.keys, q.puts = q.keys[:0], q.puts[:0]
+	return nil
 }
 
 type queuedChange struct {

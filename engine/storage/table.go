@@ -105,6 +105,16 @@ func (t *hashTable) Get(key *tableKey) []byte {
 	return value
 }
 
+// GetDirty is Get for a record that has changed since a checkpoint last took it. Otherwise it returns nil.
+func (t *hashTable) GetDirty(key *tableKey) []byte {
+	if x := t.indexes.of(key.Group); x != nil {
+		if s, i, value := t.search(x, key); value != nil && s.entries[i]&dirtyBit != 0 {
+			return value
+		}
+	}
+	return nil
+}
+
 // Put sets a key's value. save says whether the next checkpoint must include it.
 func (t *hashTable) Put(key *tableKey, value []byte, save bool) {
 	x := t.indexes.create(key.Group)

@@ -1,5 +1,6 @@
 // Package wire reads and appends the fields of Kindred's binary messages: big-endian integers, varints and
-// length-prefixed byte strings. ParseInt reads the decimal integers of the Redis protocol.
+// length-prefixed byte strings. ParseInt reads the decimal integers of the Redis protocol, and AppendPatch encodes the
+// difference between two byte strings.
 package wire
 
 import (

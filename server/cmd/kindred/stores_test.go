@@ -81,6 +81,10 @@ func checkStore(c *client, store string) {
 	if variant == "small" || format >= 10 {
 		checkSmallCollections(c)
 	}
+	if format >= 11 { // the log has patches of this hash
+		c.want("OK", "SELECT", "7")
+		c.want("[20 (nil) value-30]", "HMGET", "patched", "count", "f1", "f30")
+	}
 	c.want("OK", "SELECT", "3")
 	c.want("x", "GET", "elsewhere")
 }
