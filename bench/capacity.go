@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -141,7 +143,11 @@ func (f *fleet) onDisk(title, items string, populate func(*system) error, loads 
 			name = l.command[0]
 		}
 		l.random = f.tenTimesMemory()
-		r = append(r, f.rateInBursts(table, fmt.Sprintf("%s P%d /s", name, l.pipeline), 1, l))
+		s := f.rateInBursts(table, fmt.Sprintf("%s P%d /s", name, l.pipeline), 1, l)
+		if strings.HasSuffix(name, "GET") {
+			s = s.after(cacheTables)
+		}
+		r = append(r, s)
 	}
 	c := contest{
 		title: title, once: true, interleaved: true, rounds: []round{append(r, f.bounded(table))},
@@ -161,6 +167,20 @@ func (f *fleet) onDisk(title, items string, populate func(*system) error, loads 
 		}
 	}
 	return c
+}
+
+// cacheTables reads a server's tables into the page cache. A machine may drop idle pages while the other server is
+// filled, which would put only the first at a disadvantage.
+func cacheTables(s *system) error {
+	return filepath.WalkDir(filepath.Dir(s.processes[0].log), func(path string, _ fs.DirEntry, err error) error {
+		if err == nil && filepath.Ext(path) == ".sst" {
+			_, err = os.ReadFile(path)
+		}
+		if errors.Is(err, fs.ErrNotExist) { // a compaction has replaced it
+			return nil
+		}
+		return err
+	})
 }
 
 // startKvrocks gives half of the memory to the block cache, and half to two memtables.

@@ -13,8 +13,8 @@ type Source func(buf []byte, file uint64, id PageID) ([]byte, error)
 type Pool struct {
 	// Read has the current rows. It is nil if nothing is ever saved.
 	Read Source
-	// Concurrently calls read with ranges that cover n lookups, and waits. If it is nil, no page is read ahead.
-	Concurrently func(n int, read func(from, to int))
+	// Overlap calls read n times, concurrently, and waits. If it is nil, no page is read ahead.
+	Overlap func(n int, read func(i int))
 	// Slow, which may be nil, reports whether reads wait for a device, so that scans should read ahead.
 	Slow func() bool
 	// Fail is told of a page that cannot be read. The page then appears empty, so all results must be discarded.

@@ -66,14 +66,12 @@ func Prefetch(all []Lookup) {
 // readAll reads the next pages of lookups concurrently. Without room in the cache that still fills the kernel's.
 func readAll(all []*Lookup) {
 	pool := all[0].Tree.file.pool
-	if pool.Concurrently == nil {
+	if pool.Overlap == nil {
 		return
 	}
-	pool.Concurrently(len(all), func(from, to int) {
-		for _, l := range all[from:to] {
-			if pool.Admit() || pool.slow() {
-				l.page = l.Tree.loadFor(l.child.node, &l.Key)
-			}
+	pool.Overlap(len(all), func(i int) {
+		if l := all[i]; pool.Admit() || pool.slow() {
+			l.page = l.Tree.loadFor(l.child.node, &l.Key)
 		}
 	})
 }
@@ -123,11 +121,9 @@ func (a *readAhead) step(t *Tree, children []child, i, direction int) {
 		return
 	}
 	a.leaves, a.left = a.leaves+n, n-1
-	pool.Concurrently(n, func(from, to int) {
-		for j := from; j < to; j++ {
-			if c := children[i+j*direction]; c.count > 1 { // a single entry can have any size
-				t.load(c.node)
-			}
+	pool.Overlap(n, func(j int) {
+		if c := children[i+j*direction]; c.count > 1 { // a single entry can have any size
+			t.load(c.node)
 		}
 	})
 }

@@ -11,11 +11,11 @@ func TestLongScansReadAhead(t *testing.T) {
 		// measure returns the pages that a scan reads, and how often it waits for some.
 		measure := func(entries int, slow bool) (reads, waits int) {
 			f := newColdFile(t, coldEntries)
-			concurrently := f.pool.Concurrently
+			overlap := f.pool.Overlap
 			f.admits, f.pool.Slow = true, func() bool { return slow }
-			f.pool.Concurrently = func(n int, read func(from, to int)) {
+			f.pool.Overlap = func(n int, read func(int)) {
 				waits -= n - 1
-				concurrently(n, read)
+				overlap(n, read)
 			}
 			f.reads.Store(0)
 			scan(f.Current(), func(string, []byte) bool { entries--; return entries > 0 })

@@ -54,10 +54,10 @@ func newColdFile(t *testing.T, entries int) *coldFile {
 		},
 		Fail: func(err error) { t.Error(err) }, Admit: func() bool { return f.admits },
 		Short: func() bool { return true },
-		Concurrently: func(n int, read func(from, to int)) {
+		Overlap: func(n int, read func(int)) {
 			var readers sync.WaitGroup
 			for i := range n {
-				readers.Go(func() { read(i, i+1) })
+				readers.Go(func() { read(i) })
 			}
 			readers.Wait()
 		},

@@ -28,25 +28,6 @@ func (d *Disk) Iterate(end []byte) (Iterator, error) {
 	return d.db.NewIter(&pebble.IterOptions{UpperBound: end})
 }
 
-// GetEach looks up n keys until visit returns false. It is faster than Get if they ascend. A value is nil if its key is
-// absent, and is valid only during its visit.
-func (d *Disk) GetEach(n int, key func(i int) []byte, visit func(i int, value []byte) bool) error {
-	iter, err := d.db.NewIter(nil)
-	if err != nil {
-		return err
-	}
-	for i := range n {
-		var value []byte
-		if iter.SeekPrefixGE(key(i)) {
-			value, _ = iter.ValueAndErr() // Close returns the error
-		}
-		if iter.Error() != nil || !visit(i, value) {
-			break
-		}
-	}
-	return iter.Close()
-}
-
 // Snapshot is a Reader of the rows at one point in time.
 type Snapshot struct{ rows *pebble.Snapshot }
 

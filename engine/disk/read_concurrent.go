@@ -50,20 +50,12 @@ func (d *Disk) UsesDevice() bool {
 	return at != 0 || d.options.AssumeDevice
 }
 
-// Concurrently calls read with ranges that cover n lookups, and waits.
-//
-// Neighbors share the cost of opening a table, but Pebble takes them for a scan and reads ahead. So they stay together
-// only while the page cache has the tables.
-func (d *Disk) Concurrently(n int, read func(from, to int)) {
-	parts := min(n, max(1, n/cachedRows), cachedReaders)
-	if d.UsesDevice() {
-		parts = n
-	}
-	d.Overlap(parts, func(i int) { read(n*i/parts, n*(i+1)/parts) })
-}
-
-// Overlap calls read n times, on the caller's goroutine and on as many others as are free, and waits.
+// Overlap calls read n times, on the caller's goroutine and on as many others as are useful and free, and waits.
 func (d *Disk) Overlap(n int, read func(i int)) {
+	helpers := min(n/cachedRows, cachedReaders) - 1
+	if d.UsesDevice() {
+		helpers = n
+	}
 	var taken atomic.Int32
 	next := func() int { return int(taken.Add(1)) - 1 }
 	d.reads.batches.Add(1)
@@ -71,7 +63,7 @@ func (d *Disk) Overlap(n int, read func(i int)) {
 	var others sync.WaitGroup
 	defer others.Wait()
 	for i := next(); i < n; i = next() {
-		for d.reads.readers.Load() < maxReaders-1 && int(taken.Load()) < n {
+		for ; helpers > 0 && d.reads.readers.Load() < maxReaders-1 && int(taken.Load()) < n; helpers-- {
 			d.reads.readers.Add(1)
 			first := next()
 			others.Go(func() {

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-func TestConcurrentlyCoversEachLookupOnce(t *testing.T) {
+func TestOverlapCoversEachLookupOnce(t *testing.T) {
 	for _, c := range []struct {
 		n, depth int
 		missed   bool
@@ -21,12 +21,10 @@ func TestConcurrentlyCoversEachLookupOnce(t *testing.T) {
 			}
 			var waiting atomic.Int32
 			counts, device := make([]atomic.Int32, c.n), make(chan struct{})
-			go d.Concurrently(c.n, func(from, to int) {
+			go d.Overlap(c.n, func(i int) {
 				waiting.Add(1)
 				<-device
-				for i := from; i < to; i++ {
-					counts[i].Add(1)
-				}
+				counts[i].Add(1)
 			})
 			synctest.Wait()
 			if got := int(waiting.Load()); got != c.depth {

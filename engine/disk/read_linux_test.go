@@ -33,12 +33,10 @@ func TestATableReadsTheSameWhateverIsCached(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		d.Concurrently(size/step, func(from, to int) {
-			for at := from * step; at < to*step; at += step {
-				got := make([]byte, step)
-				if n, err := f.ReadAt(got, int64(at)); err != nil || !bytes.Equal(got[:n], want[at:at+step]) {
-					t.Errorf("wrong bytes at %d: %v", at, err)
-				}
+		d.Overlap(size/step, func(i int) {
+			at, got := i*step, make([]byte, step)
+			if n, err := f.ReadAt(got, int64(at)); err != nil || !bytes.Equal(got[:n], want[at:at+step]) {
+				t.Errorf("wrong bytes at %d: %v", at, err)
 			}
 		})
 	}

@@ -84,7 +84,7 @@ func (db *DB) newDataset(g generation) *dataset {
 
 func (d *dataset) readPagesFrom(pool *btree.Pool, rows disk.Reader) {
 	db := d.db
-	pool.Read, pool.Concurrently, pool.Slow = d.pagesIn(rows), db.disk.Concurrently, db.UsesDevice
+	pool.Read, pool.Overlap, pool.Slow = d.pagesIn(rows), db.disk.Overlap, db.UsesDevice
 	pool.Fail = func(err error) {
 		if errors.Is(err, btree.ErrCorrupt) {
 			err = fmt.Errorf("%w: %w", disk.ErrCorrupt, err)

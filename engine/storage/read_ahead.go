@@ -1,26 +1,21 @@
 package storage
 
 import (
-	"bytes"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// ReadAhead holds records that were read from disk together, for later calls of DB.GetAhead. Reading them in key order
-// opens each table once, and reading them concurrently uses idle processors and the disk's queue. A record that has
-// changed since is ignored: see dataset.saves. The zero value is empty. It is not safe for concurrent use.
+// ReadAhead holds records that were read from disk together, for later calls of DB.GetAhead. Reading them concurrently
+// uses idle processors and the disk's queue. A record that has changed since is ignored: see dataset.saves. The zero
+// value is empty. It is not safe for concurrent use.
 type ReadAhead struct {
 	data  *dataset
 	saves uint64
 	rows  []aheadRow // in the order of the disk
 	bytes atomic.Int64
-
-	mu     sync.Mutex // guards values while rows are read
-	values mem.Arena[byte]
 }
 
 type aheadRow struct {
@@ -54,32 +49,18 @@ func (a *ReadAhead) Fill(db *DB, keys []Key) {
 	slices.SortFunc(a.rows, func(x, y aheadRow) int { return compareRow(x, &y.key) })
 	a.rows = slices.CompactFunc(a.rows, func(x, y aheadRow) bool { return x.key == y.key })
 	a.bytes.Store(0)
-	db.disk.Concurrently(len(a.rows), a.read)
+	db.disk.Overlap(len(a.rows), a.read)
 }
 
 func compareRow(r aheadRow, key *Key) int { return compareStored(&r.key, key) }
 
-// read reads a range of the rows.
-func (a *ReadAhead) read(from, to int) {
-	if a.bytes.Load() >= aheadBytes {
-		return
+// read reads row i.
+func (a *ReadAhead) read(i int) {
+	if r := &a.rows[i]; a.bytes.Load() < aheadBytes {
+		value, err := a.data.readRecord(&r.key) // the functions notice a failed store
+		r.value, r.read = value, err == nil
+		a.bytes.Add(int64(len(value)))
 	}
-	rows := a.rows[from:to]
-	var name []byte
-	nameOf := func(i int) []byte {
-		name = a.data.recordRow(name[:0], &rows[i].key)
-		return name
-	}
-	err := a.data.db.disk.GetEach(len(rows), nameOf, func(i int, value []byte) bool {
-		if len(value) > MaxPacked {
-			value = bytes.Clone(value)
-		}
-		a.mu.Lock()
-		rows[i].value, rows[i].read = detach(value, &a.values), true
-		a.mu.Unlock()
-		return a.bytes.Add(int64(len(value))) < aheadBytes
-	})
-	_ = a.data.failRead(err) // the functions notice a failed store
 }
 
 // get returns the row of a key that is not in the table of d, if it was read and is current. a may be nil.
@@ -101,7 +82,6 @@ func (a *ReadAhead) Clear() {
 	}
 	clear(a.rows)
 	a.data, a.rows = nil, a.rows[:0]
-	a.values.Clear()
 }
 
 // AnyCold reports whether one of the keys may be on disk only.
@@ -117,12 +97,13 @@ func (db *DB) AnyCold(keys []Key) (cold bool) {
 func (db *DB) Preload(names []object.Key) {
 	var ahead ReadAhead
 	var keys []Key
+	var values mem.Arena[byte]
 	for i := 0; i < len(names) && db.HasCold(); i++ {
 		keys = append(keys, Objects.Key(names[i]))
 	}
 	ahead.Fill(db, keys)
 	for i := range ahead.rows {
-		r, _ := db.GetAhead(&ahead.rows[i].key, &ahead.values, &ahead) // an error fails the store
+		r, _ := db.GetAhead(&ahead.rows[i].key, &values, &ahead) // an error fails the store
 		r.Release()
 	}
 }
