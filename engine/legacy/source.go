@@ -80,3 +80,12 @@ func (s *source) eachCell(visit func(*object.Cell) error) error {
 		return visit(&cell)
 	})
 }
+
+// Block implements mem.BlockSource.
+func (s *source) Block(number int) (found []byte) {
+	s.Blocks(number, number+1, func(_ int, block []byte) bool {
+		found = append(found, block...)
+		return false
+	})
+	return found
+}

@@ -27,6 +27,12 @@ func (b blocks) Blocks(from, to int, visit func(number int, block []byte) bool) 
 	})
 }
 
+// Block implements mem.BlockSource.
+func (b blocks) Block(number int) []byte {
+	block, _ := b.tree.Get(blockKey(new([4]byte), number))
+	return block
+}
+
 // writeBlocks writes the changed blocks of a string, or all that are not zeros.
 func writeBlocks(to storage.Entries, t *mem.Text, all bool) {
 	var buf [4]byte

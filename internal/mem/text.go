@@ -19,6 +19,8 @@ const BlockBytes = 2 << 10
 type BlockSource interface {
 	// Blocks visits the blocks in [from, to) in order, until visit returns false. A block is valid during its visit.
 	Blocks(from, to int, visit func(number int, block []byte) bool)
+	// Block returns a block, which stays valid, or nil.
+	Block(number int) []byte
 }
 
 // Text is an immutable string in blocks. With returns a new one that shares the unchanged blocks.
@@ -75,27 +77,23 @@ func (t *Text) blockWith(number, from int, part []byte) []byte {
 	if from == 0 && number*BlockBytes+to >= t.size || len(part) == BlockBytes {
 		return bytes.Clone(part)
 	}
-	var out []byte
-	t.each(number, number+1, func(_ int, block []byte) bool {
-		out = make([]byte, max(to, len(block)))
-		copy(out, block)
-		return false
-	})
-	if out == nil {
-		out = make([]byte, to)
-	}
+	block := t.block(number)
+	out := make([]byte, max(to, len(block)))
+	copy(out, block)
 	copy(out[from:], part)
 	return out
 }
 
+// block is BlockSource.Block, including changes.
+func (t *Text) block(number int) []byte {
+	if block, ok := t.changed.Get(number); ok {
+		return block
+	}
+	return t.source.Block(number)
+}
+
 // each is BlockSource.Blocks, including changes.
 func (t *Text) each(from, to int, visit func(number int, block []byte) bool) {
-	if to-from == 1 {
-		if block, ok := t.changed.Get(from); ok {
-			visit(from, block)
-			return
-		}
-	}
 	changed := t.changed.Iter()
 	pending, more := changed.Seek(from), true
 	changedBelow := func(number int) {
@@ -143,6 +141,11 @@ func (t *Text) Part(from, to int) []byte {
 	}
 	if whole, ok := t.source.(ByteSource); ok && t.changed.Len() == 0 {
 		return whole[from:to:to]
+	}
+	if start := from - from%BlockBytes; from < to && to <= start+BlockBytes {
+		if block := t.block(start / BlockBytes); to-start <= len(block) {
+			return block[from-start : to-start : to-start]
+		}
 	}
 	return t.appendPart(Uninitialized(to-from), from, to)
 }
@@ -220,8 +223,13 @@ type ByteSource []byte
 // Blocks implements BlockSource.
 func (s ByteSource) Blocks(from, to int, visit func(number int, block []byte) bool) {
 	for number := from; number < min(to, blocks(len(s))); number++ {
-		if more := visit(number, s[number*BlockBytes:min((number+1)*BlockBytes, len(s))]); !more {
+		if more := visit(number, s.Block(number)); !more {
 			return
 		}
 	}
+}
+
+// Block implements BlockSource.
+func (s ByteSource) Block(number int) []byte {
+	return s[min(number*BlockBytes, len(s)):min((number+1)*BlockBytes, len(s))]
 }

@@ -20,6 +20,8 @@ func (s stored) Blocks(from, to int, visit func(number int, block []byte) bool) 
 	}
 }
 
+func (s stored) Block(number int) []byte { return s[number] }
+
 // TestTextsAreLikeStrings changes texts in parts, writes their blocks now and then, and goes on with what was written
 // or with an older text.
 func TestTextsAreLikeStrings(t *testing.T) {
