@@ -69,9 +69,18 @@ func readAll(all []*Lookup) {
 	if pool.Overlap == nil {
 		return
 	}
-	pool.Overlap(len(all), func(i int) {
-		if l := all[i]; pool.Admit() || pool.slow() {
-			l.page = l.Tree.loadFor(l.child.node, &l.Key)
+	var pages [][]*Lookup // sorted keys need the same page in a row, and only the first should read it
+	for start, end := 0, 1; start < len(all); start, end = end, end+1 {
+		for end < len(all) && all[end].child.node == all[start].child.node {
+			end++
+		}
+		pages = append(pages, all[start:end])
+	}
+	pool.Overlap(len(pages), func(i int) {
+		for _, l := range pages[i] {
+			if pool.Admit() || pool.slow() {
+				l.page = l.Tree.loadFor(l.child.node, &l.Key)
+			}
 		}
 	})
 }

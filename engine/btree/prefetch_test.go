@@ -1,6 +1,10 @@
 package btree
 
-import "testing"
+import (
+	"slices"
+	"strings"
+	"testing"
+)
 
 func TestLongScansReadAhead(t *testing.T) {
 	scans := map[string]func(*Tree, func(string, []byte) bool){
@@ -30,5 +34,25 @@ func TestLongScansReadAhead(t *testing.T) {
 				t.Errorf("%s, %d entries on %d pages: %d reads, %d waits", name, entries, needed, reads, waits)
 			}
 		}
+	}
+}
+
+func TestSortedLookupsReadEachPageOnce(t *testing.T) {
+	f := newColdFile(t, coldEntries)
+	f.admits, f.pool.Short = true, nil
+	var all []Lookup
+	for i := range coldEntries {
+		all = append(all, Lookup{Tree: f.Current(), Key: coldKey(i)})
+	}
+	slices.SortFunc(all, func(a, b Lookup) int { return strings.Compare(a.Key, b.Key) })
+	overlap, readers := f.pool.Overlap, 0
+	f.pool.Overlap = func(n int, read func(int)) {
+		readers += n
+		overlap(n, read)
+	}
+	f.reads.Store(0)
+	Prefetch(all)
+	if reads := int(f.reads.Load()); reads != len(f.rows) || readers != reads {
+		t.Errorf("%d readers made %d reads of %d pages", readers, reads, len(f.rows))
 	}
 }
