@@ -10,7 +10,7 @@ import (
 // any number of steps: new bytes with their length, and the offset and length of a part of the base. The numbers are
 // uvarints.
 
-// A part of the base is used if it has at least minMatch bytes, and has moved by at most maxShift, or as far as the end.
+// A part of the base is used if it has minMatch bytes or more, and has moved by up to maxShift, or as far as the end.
 const minMatch, maxShift = 16, 64
 
 // AppendPatch appends a patch that turns base into target. It gives up and reports false once half of target is new.
