@@ -142,3 +142,26 @@ func TestLeftNodesCallNobody(t *testing.T) {
 		}
 	})
 }
+
+// A node may be stopped for good as soon as it knows that it has left. Each takes a turn, so the claimant does too.
+func TestALeaveCompletesWithoutTheNodeThatHasLeft(t *testing.T) {
+	for leaver := range 4 {
+		synctest.Test(t, func(t *testing.T) {
+			config := DefaultConfig()
+			config.Nodes = 4
+			c := newClients(t, config)
+			defer c.Close()
+			s, gone := &script{c: c}, c.Nodes[leaver]
+			s.change(leaver, rebalance.Change{Kind: rebalance.Leave, Node: string(gone.ID)})
+			for start := time.Now(); ; time.Sleep(time.Millisecond) { // shorter than a round of gossip
+				if _, known := gone.Ring().Index(gone.ID); !known {
+					break
+				} else if time.Since(start) > awaitLimit {
+					t.Fatalf("node %d does not leave", leaver)
+				}
+			}
+			c.Crash(leaver)
+			s.rest()
+		})
+	}
+}

@@ -36,7 +36,7 @@ func (b *Rebalancer) unready(table *ring.Table, gains map[ring.NodeID]*engine.Sl
 	var down []ring.NodeID
 	leaving := false
 	for _, node := range table.Nodes() {
-		leaves := node.State == ring.Leaving && table.Participates(&node)
+		leaves := isLeaving(table, &node)
 		up := node.ID == b.peers.Self || b.peers.Up(string(node.ID))
 		r, _ := b.peers.Record(node.ID)
 		switch {
@@ -69,7 +69,7 @@ func (b *Rebalancer) disagreeing(table *ring.Table) (waits []Wait) {
 		if node.Gone() {
 			continue
 		}
-		leaves := node.State == ring.Leaving && table.Participates(&node)
+		leaves := isLeaving(table, &node)
 		version, err := b.ringVersionOf(node.ID)
 		switch {
 		case err != nil && !leaves:

@@ -21,6 +21,8 @@ import (
 // seconds to report a finished bootstrap, so a joining node is also a claimant of its own change. Nodes that disagree
 // on liveness could wait for each other, so all nodes act as claimants of a stalled change. That is safe, because all
 // make the same transition.
+//
+// A leaving node never completes its own change: it could be stopped for good before any other node knew.
 
 const (
 	// debounceDelay is how long the claimant lets updates accumulate, because they arrive in bursts.
@@ -39,7 +41,7 @@ func (b *Rebalancer) claimantLoop() {
 		if table := b.peers.Ring(); table.Changing() || slices.ContainsFunc(table.Nodes(), table.IsStale) {
 			age := b.peers.TableAge(table)
 			pause = min(max(age, debounceDelay), claimantInterval)
-			if !b.peers.IsClaimant(table) && !b.takesPart(table, ring.Joining) {
+			if !b.drives(table) && !b.takesPart(table, ring.Joining) {
 				pause = claimantTimeout
 			}
 			if pause < claimantTimeout || age >= claimantTimeout {
@@ -57,6 +59,21 @@ func (b *Rebalancer) claimantLoop() {
 	}
 }
 
+// drives reports whether this node is the claimant, or is next in line while that one leaves.
+func (b *Rebalancer) drives(table *ring.Table) bool {
+	for _, node := range table.Nodes() {
+		if !node.Gone() && !isLeaving(table, &node) && b.peers.IsReachable(node.ID) {
+			return node.ID == b.peers.Self
+		}
+	}
+	return false
+}
+
+// isLeaving reports whether a node leaves in the change in progress.
+func isLeaving(table *ring.Table, node *ring.Node) bool {
+	return node.State == ring.Leaving && table.Participates(node)
+}
+
 // tryAdvance moves the current change to its next phase, unless it has to wait for a node.
 func (b *Rebalancer) tryAdvance(table *ring.Table) {
 	b.fixStaleRecords(table)
@@ -71,7 +88,7 @@ func (b *Rebalancer) tryAdvance(table *ring.Table) {
 	}
 	waits := b.disagreeing(table)
 	b.waits.Store(&waitingFor{table, waits})
-	if len(waits) == 0 {
+	if len(waits) == 0 && !b.takesPart(table, ring.Leaving) {
 		b.advance(table, ring.Done)
 	}
 }
