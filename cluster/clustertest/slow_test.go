@@ -41,12 +41,12 @@ func TestCommandsBypassASlowNode(t *testing.T) {
 				onOrderedCluster(t, nodes, func(t *testing.T, c *clients) {
 					c.wantQuickCommands(t)
 					c.delayFrom(slowNode, delay)
-					time.Sleep(untilSlow)
+					time.Sleep(untilSlow) // fake time
 					c.wantSlow(t, slowNode)
 					c.wantQuickCommands(t)
 
 					c.delayFrom(slowNode, time.Millisecond)
-					time.Sleep(untilRecovered)
+					time.Sleep(untilRecovered) // fake time
 					c.wantSlow(t)
 					c.wantQuickCommands(t)
 				})
@@ -84,7 +84,7 @@ func TestOnlyAnOutlierIsSlow(t *testing.T) {
 			onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
 				fault(c)
 				for range 3 {
-					time.Sleep(untilSlow)
+					time.Sleep(untilSlow) // fake time
 					c.wantSlow(t)
 				}
 			})
@@ -95,7 +95,7 @@ func TestOnlyAnOutlierIsSlow(t *testing.T) {
 func TestSlowNodeStillCountsTowardsQuorums(t *testing.T) {
 	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
 		c.delayFrom(slowNode, 50*time.Millisecond)
-		time.Sleep(untilSlow)
+		time.Sleep(untilSlow) // fake time
 		c.wantSlow(t, slowNode)
 		c.Crash(1)
 		for i := range 12 {
@@ -117,7 +117,7 @@ func TestSlotKeepsOneOrderWhileItsNodeIsSlow(t *testing.T) {
 			var running sync.WaitGroup
 			for node := range 3 {
 				running.Go(func() {
-					for ; time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+					for ; time.Now().Before(end); time.Sleep(5 * time.Millisecond) { // fake time
 						reply := c.do(node, []string{"INCR", "n"})[0]
 						if _, twice := given.Swap(reply, true); twice || !strings.HasPrefix(reply, "(integer)") {
 							t.Errorf("node %d replies %s; another has too: %t", node, reply, twice)
@@ -132,7 +132,7 @@ func TestSlotKeepsOneOrderWhileItsNodeIsSlow(t *testing.T) {
 				}
 			})
 			c.delayFrom(slow, 25*time.Millisecond)
-			time.Sleep(2 * untilSlow)
+			time.Sleep(2 * untilSlow) // fake time
 			c.wantSlow(t, slow)
 			c.delayFrom(slow, time.Millisecond)
 			running.Wait()

@@ -204,7 +204,7 @@ func (c *checkpoint) writeGroup(g *dirtyGroup) {
 			key.Name = mem.AsString(append(buf.values.Take(len(key.Name))[:0], key.Name...))
 			buf.rows = append(buf.rows, row{key, detach(value, &buf.values)})
 		})
-		c.group(g.id).saving = at != tableEnd
+		c.group(g.id).saving = at != tableEnd // see patch.go
 		p.Unlock()
 		for i := range buf.rows {
 			r := &buf.rows[i]

@@ -166,7 +166,7 @@ func (h *serialHistory) do(node int, g keyGroup, commands []serialCommand) outco
 }
 
 func (h *serialHistory) work(rng *rand.Rand) {
-	for w := h.w; w.now() < w.plan.safety; time.Sleep(upTo(rng, 2*w.plan.think)) {
+	for w := h.w; w.now() < w.plan.safety; time.Sleep(upTo(rng, 2*w.plan.think)) { // fake time
 		g := h.group()
 		commands := make([]serialCommand, pick(rng, 1, 1, 1, 2, 3))
 		for i := range commands {

@@ -121,7 +121,7 @@ func runInSubprocess(test string, args []string, env ...string) ([]byte, error) 
 // TestSeed runs the seed given by -seed. It exits the process, because crashed nodes are not cleaned up.
 func TestSeed(t *testing.T) {
 	if *one == "" {
-		t.Skip("no seed")
+		t.Skip("it runs only with -seed, as a subprocess of other tests or to repeat a failure")
 	}
 	seed, err := strconv.ParseUint(*one, 10, 64)
 	if err != nil {
