@@ -29,12 +29,15 @@ func (c *Coordinator) StandaloneRing() *ring.Table {
 	return table
 }
 
-// ExecuteStandalone is Execute for the clients of a standalone node, or ExecuteTxn if fn is not nil.
+// ExecuteStandalone is Execute for the clients of a standalone node.
+//
+// If fn is not nil, it runs as a transaction that may use any key. There is then one command, which has no arguments,
+// lists the keys that are known in advance in Known, and gets the outcome.
 func (c *Coordinator) ExecuteStandalone(table *ring.Table, commands []*Command, fn engine.Func, done func()) bool {
 	b, reused := standaloneBatches.Get().(*standaloneBatch)
 	if !reused {
 		b = &standaloneBatch{}
-		b.resume, b.txn.Part = b.ranLater, b.txn.part
+		b.resume = b.ranLater
 	}
 	b.c, b.table, b.commands, b.txn.Func, b.done = c, table, commands, fn, done
 	if ran := b.run(b.makeTasks()); !ran {
@@ -57,7 +60,7 @@ type standaloneBatch struct {
 	tasks   []*engine.Task // those of ops
 	names   mem.Strings
 	changes mem.Arena[engine.Change] // memory for commands on several keys
-	txn     txn                      // its Func is nil unless the commands are the parts of a transaction
+	txn     engine.Txn               // its Func is nil unless the batch is a transaction
 }
 
 var standaloneBatches sync.Pool
@@ -97,9 +100,8 @@ func (b *standaloneBatch) run(modes Mode) bool {
 	tasks := b.tasks[:len(b.commands)]
 	switch {
 	case b.txn.Func != nil:
-		b.txn.Tasks = tasks
-		b.txn.index(b.commands)
-		return b.c.Store.Transact(&b.txn.Txn, b.resume)
+		b.txn.Tasks, b.txn.Keys = tasks, len(b.commands[0].Known)
+		return b.c.Store.Transact(&b.txn, b.resume)
 	case modes&(Write|Atomic) != 0:
 		return b.c.Store.Do(tasks, b.resume)
 	default:
@@ -118,8 +120,12 @@ func (b *standaloneBatch) ranLater() {
 // ran continues after the commit. It returns true if the commands are done; otherwise done is called later.
 func (b *standaloneBatch) ran() bool {
 	c := b.c
-	if b.writes && (c.Ring() != b.table || c.Journal.On()) {
+	switch {
+	case !b.writes || (c.Ring() == b.table && !c.Journal.On()):
+	case b.txn.Func == nil:
 		return b.replicate()
+	case len(b.ops[0].Changes) > 0:
+		return b.replicateTxn()
 	}
 	mutant.Reach(mutant.BeforeAcknowledgement, uint64(c.Store.Node()))
 	for i := range b.commands {
@@ -132,7 +138,7 @@ func (b *standaloneBatch) ran() bool {
 	if len(b.ops) <= keptOps {
 		b.changes.Clear()
 		clear(b.ops[:len(b.commands)])
-		b.c, b.table, b.commands, b.done, b.txn.Func, b.txn.of = nil, nil, nil, nil, nil, nil
+		b.c, b.table, b.commands, b.done, b.txn.Func = nil, nil, nil, nil, nil
 		standaloneBatches.Put(b)
 	}
 	return true
@@ -154,4 +160,26 @@ func (b *standaloneBatch) replicate() bool {
 	b.c.writing[standaloneSlot].Add(-1)
 	next.ran()
 	return next.detach()
+}
+
+// replicateTxn is replicate for a transaction. Each change becomes one of its parts.
+func (b *standaloneBatch) replicateTxn() bool {
+	whole, changes, done := b.commands[0], b.ops[0].Changes, b.done
+	b.commands, b.ops = make([]*Command, len(changes)), make([]standaloneOp, len(changes))
+	for i := range changes {
+		key := changes[i].Key
+		b.commands[i], b.ops[i].Changes = &Command{
+			Args: [][]byte{[]byte(key.Name)}, Slot: key.Slot(), DB: key.DB,
+			Mode: whole.Mode, Quorum: whole.Quorum, By: whole.By,
+		}, changes[i:i+1:i+1]
+	}
+	b.done = func() {
+		whole.Err = OutcomeOf(b.commands)
+		done()
+	}
+	finished := b.replicate()
+	if finished {
+		whole.Err = OutcomeOf(b.commands)
+	}
+	return finished
 }

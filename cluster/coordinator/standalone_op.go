@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
@@ -35,8 +36,14 @@ func (o *standaloneOp) Run(access *engine.Access) {
 	}
 }
 
-// Keys yields the command's keys.
-func (o *standaloneOp) Keys(yield func(object.Key) bool) { o.command.Keys(yield) }
+// Keys yields the command's keys, or those that a transaction knows in advance.
+func (o *standaloneOp) Keys(yield func(object.Key) bool) {
+	if o.command.Args == nil {
+		slices.Values(o.command.Known)(yield)
+	} else {
+		o.command.Keys(yield)
+	}
+}
 
 // Element is the member or field that the command names.
 func (o *standaloneOp) Element() (key object.Key, name, score []byte, ok bool) {

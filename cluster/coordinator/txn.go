@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -31,6 +32,21 @@ func (c *Coordinator) ExecuteTxn(parts []*Command, fn engine.Func, done func()) 
 	return c.begin(parts, fn, false, done)
 }
 
+// OutcomeOf returns the error of a transaction, given its finished parts.
+func OutcomeOf(parts []*Command) (err error) {
+	for _, part := range parts {
+		if part.Err != nil && (err == nil || !neverRan(part.Err)) {
+			err = part.Err
+		}
+	}
+	return err
+}
+
+// neverRan reports whether an error guarantees that nothing was done.
+func neverRan(err error) bool {
+	return errors.Is(err, ErrClusterDown) || errors.Is(err, ErrNotReplica) || errors.Is(err, ErrClosed)
+}
+
 // txn is the transaction that a batch runs in place of its commands. It is reused with its batch.
 type txn struct {
 	engine.Txn
@@ -54,11 +70,6 @@ func (b *batch) beginTxn(parts []*Command, fn engine.Func) {
 	for i := range parts {
 		s.Tasks = append(s.Tasks, &b.ops[i].Task)
 	}
-	s.index(parts)
-}
-
-// index records the parts for part.
-func (s *txn) index(parts []*Command) {
 	s.parts, s.Keys = s.parts[:0], 0
 	for _, part := range parts {
 		s.parts = append(s.parts, partKey{part.Slot, part.DB})

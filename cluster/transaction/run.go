@@ -10,7 +10,8 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// run is one execution of a transaction by the coordinator, with one part per slot and database.
+// run is one execution of a transaction by the coordinator, with one part per slot and database. On a standalone
+// node it has a single part.
 type run struct {
 	txn     *Txn
 	fn      engine.Func
@@ -35,7 +36,6 @@ func (r *Runner) run(s *Txn, fn engine.Func, done func()) bool {
 	}
 	u := s.run
 	u.txn, u.fn, u.done = s, fn, done
-	u.divide()
 	if finished := u.execute(r.Coordinator); !finished {
 		return false
 	}
@@ -44,9 +44,12 @@ func (r *Runner) run(s *Txn, fn engine.Func, done func()) bool {
 }
 
 func (u *run) execute(c *coordinator.Coordinator) bool {
-	if table := c.StandaloneRing(); table != nil {
+	if table := c.StandaloneRing(); table != nil && len(u.txn.Keys) > 0 {
+		whole := u.newCommand()
+		whole.Known, u.parts = u.txn.Keys, append(u.lists.Take(1)[:0], whole)
 		return c.ExecuteStandalone(table, u.parts, u, u.later)
 	}
+	u.divide()
 	return c.ExecuteTxn(u.parts, u, u.later)
 }
 
@@ -65,14 +68,9 @@ func (u *run) endLater() {
 // end sets the transaction's outcome.
 func (u *run) end() {
 	s := u.txn
-	s.Err = nil
+	s.Err = coordinator.OutcomeOf(u.parts)
 	if len(u.parts) == 0 {
 		s.Err = u.refused
-	}
-	for _, part := range u.parts {
-		if part.Err != nil && (s.Err == nil || !neverRan(part.Err)) {
-			s.Err = part.Err
-		}
 	}
 	u.fn, u.refused, u.parts, u.done = nil, nil, nil, nil
 	u.lists.Clear()
@@ -84,12 +82,6 @@ func (u *run) end() {
 		(s.Err == nil || errors.Is(s.Err, coordinator.ErrNoQuorum) || errors.Is(s.Err, coordinator.ErrIndeterminate)) {
 		s.OnCommit()
 	}
-}
-
-// neverRan reports whether an error guarantees that nothing was done.
-func neverRan(err error) bool {
-	return errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrNotReplica) ||
-		errors.Is(err, coordinator.ErrClosed)
 }
 
 // fewKeys is the number of keys up to which parts are found by linear search.
@@ -133,16 +125,22 @@ func (u *run) commandOf(p part, at map[part]*coordinator.Command) *coordinator.C
 	} else if c := at[p]; c != nil {
 		return c
 	}
-	c := u.commands.New()
-	c.Slot, c.DB, c.Mode = p.slot, p.db, coordinator.Read
-	c.Quorum, c.By = u.txn.Quorum, u.txn.By
-	c.KeyStep, c.LastKey = 1, -1
-	if !u.txn.ReadOnly {
-		c.Mode |= coordinator.Write
-	}
+	c := u.newCommand()
+	c.Slot, c.DB = p.slot, p.db
 	u.parts = append(u.parts, c)
 	if at != nil {
 		at[p] = c
+	}
+	return c
+}
+
+// newCommand returns a part without keys.
+func (u *run) newCommand() *coordinator.Command {
+	c := u.commands.New()
+	c.Mode, c.Quorum, c.By = coordinator.Read, u.txn.Quorum, u.txn.By
+	c.KeyStep, c.LastKey = 1, -1
+	if !u.txn.ReadOnly {
+		c.Mode |= coordinator.Write
 	}
 	return c
 }

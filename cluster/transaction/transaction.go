@@ -30,7 +30,8 @@ import (
 
 // Txn is a transaction: a function and the keys that it works on.
 type Txn struct {
-	// Keys are the keys that Func may read and change. They must be distinct.
+	// Keys are the keys that Func may read and change. They must be distinct. While engine.Access.Dynamic is
+	// true, it may also use others that are neither serial nor routed between regions.
 	Keys []object.Key
 	// ReadOnly is set if Func changes nothing.
 	ReadOnly bool

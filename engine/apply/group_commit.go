@@ -11,7 +11,7 @@ import (
 type commitGroup struct {
 	all    *Shards
 	txns   []*Txn
-	shards []*shard // to acquire, in ascending order
+	shards []*shard // to acquire, in ascending order; then those that a dynamic transaction adds
 
 	runner *txn.Runner
 	commit txn.GroupCommit
@@ -23,10 +23,8 @@ func (all *Shards) newGroup(txns ...*Txn) *commitGroup {
 	g.txns = append(g.txns, txns...)
 	for _, tx := range txns {
 		tx.err = nil
-		for _, t := range tx.Tasks {
-			if sh := all.shard(t.Slot); !slices.Contains(g.shards, sh) {
-				g.shards = append(g.shards, sh)
-			}
+		for _, sh := range tx.shards.list {
+			g.shards = withShard(g.shards, sh)
 		}
 	}
 	slices.SortFunc(g.shards, func(a, b *shard) int { return a.index - b.index })
@@ -92,7 +90,7 @@ func (g *commitGroup) runTxn(tx *Txn) error {
 		}
 	}
 	defer g.runner.End()
-	if err := g.runner.Run(tx.Func, tx.options(g.all.base)); err != nil {
+	if err := g.runner.Run(tx.Func, tx.options(g)); err != nil {
 		return err
 	}
 	return g.runner.Commit(&g.commit)

@@ -6,7 +6,7 @@
 //   - Reads run concurrently, on their caller's goroutine: view.go.
 //   - Small commands of a standalone store need no task: inplace.go.
 //   - A task that would delay others runs on the slow path, outside its shard: slowpath.go.
-//   - A transaction over several slots acquires their shards: txn.go, group_commit.go and group_wait.go.
+//   - A transaction over several slots acquires their shards: txn.go, txn_shards.go, group_commit.go and group_wait.go.
 //   - A large transaction locks its keys instead: txn_large.go.
 //   - An object too large for one message is streamed cell by cell: copy.go.
 package apply

@@ -11,8 +11,6 @@ import (
 // A transaction over several slots acquires their shards, runs one txn function, and writes its changes as one log
 // entry. It is therefore atomic across crashes, and no task on its keys runs in between. Transactions submitted while
 // the store is held run one after another and commit together: see group_commit.go.
-//
-// Shards are acquired in ascending order, so transactions cannot deadlock.
 
 // Txn is a transaction: one txn function on the keys of several tasks.
 type Txn struct {
@@ -22,10 +20,14 @@ type Txn struct {
 	Func  txn.Func
 	// Part returns the index of the task that a key belongs to, or a negative number if there is none. A read of such a
 	// key may be inconsistent or incomplete, so the function must then abort: see txn.Access.Abort.
+	//
+	// If Part is nil, the transaction is dynamic: it may use any key, and its only task gets all changes. That task's
+	// function must be txn.Keyed, and declare the keys that are known in advance.
 	Part func(object.Key) int
 	// Keys is the number of its keys, or 0 if that is unknown.
 	Keys int
 
+	shards     shardSet
 	done       func()
 	err        error       // why it changed nothing
 	restarted  bool        // see runOptimistically
@@ -40,6 +42,7 @@ func (all *Shards) Transact(tx *Txn, done func()) bool {
 		tx.setErr(disk.ErrClosed)
 		return true
 	}
+	tx.shards.declare(all, tx)
 	if tx.declaresManyKeys() {
 		all.restart(tx)
 		return false
@@ -49,12 +52,17 @@ func (all *Shards) Transact(tx *Txn, done func()) bool {
 			return false
 		}
 	}
-	if !all.newGroup(tx).start() {
-		return false
-	}
-	if tx.err == txn.ErrRestart {
+	return all.newGroup(tx).start() && all.settle(tx)
+}
+
+// settle continues a transaction that its group has stopped. Its result is that of Transact.
+func (all *Shards) settle(tx *Txn) bool {
+	switch tx.err {
+	case txn.ErrRestart:
 		all.restart(tx)
 		return false
+	case txn.ErrNeedsShard:
+		return all.newGroup(tx).start() && all.settle(tx)
 	}
 	return true
 }
@@ -72,12 +80,10 @@ func (all *Shards) releaseTxns() {
 	all.txns.Recycle(txns)
 }
 
-// finishTxns notifies the submitters of finished transactions, and restarts the long ones.
+// finishTxns notifies the submitters of finished transactions, and restarts the others.
 func (all *Shards) finishTxns(txns []*Txn) {
 	for _, tx := range txns {
-		if tx.err == txn.ErrRestart {
-			all.restart(tx)
-		} else {
+		if finished := all.settle(tx); finished {
 			tx.done()
 		}
 	}
@@ -97,9 +103,8 @@ func (all *Shards) restart(tx *Txn) {
 // acquires them, and commits if the keys that it read are unchanged. Otherwise it runs once more, holding the shards.
 func (all *Shards) runOptimistically(tx *Txn) {
 	tx.restarted = true
-	if opts := tx.options(all.base); len(tx.Tasks) > 0 {
+	if opts := tx.options(nil); len(tx.Tasks) > 0 {
 		r := txn.NewRunner(all.base)
-		opts.Optimistic = true
 		err := r.Run(tx.Func, opts)
 		switch {
 		case err != nil:
@@ -122,11 +127,17 @@ func (all *Shards) runOptimistically(tx *Txn) {
 	g.acquireAndRun(g.shards)
 }
 
-func (tx *Txn) options(base *txn.Base) txn.Options {
-	return txn.Options{
-		Now: base.Now().UnixMilli(), Scope: (*txnScope)(tx), Transaction: true, MayRestart: !tx.restarted,
+// options returns the options of a run in a commit group, or of an optimistic run if g is nil.
+func (tx *Txn) options(g *commitGroup) txn.Options {
+	opts := txn.Options{
+		Now: tx.shards.all.base.Now().UnixMilli(), Scope: (*txnScope)(tx), Transaction: true,
+		MayRestart: !tx.restarted, Optimistic: g == nil,
 		AnyFallback: slices.ContainsFunc(tx.Tasks, func(t *Task) bool { return t.FallbackFor != nil }),
 	}
+	if tx.Part == nil {
+		opts.Scope, opts.Shards, tx.shards.holder = (*taskScope)(tx.Tasks[0]), &tx.shards, g
+	}
+	return opts
 }
 
 // txnScope is the txn.Scope of a transaction.
@@ -148,42 +159,5 @@ func (tx *Txn) setErr(err error) {
 		if err != nil {
 			t.Changes = nil
 		}
-	}
-}
-
-// acquire takes the shard for a commit group. It returns nil on immediate success, and otherwise a channel that is
-// closed when the shard is handed over.
-func (sh *shard) acquire() <-chan struct{} {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if sh.draining && !sh.dead {
-		free := make(chan struct{})
-		sh.acquiring = append(sh.acquiring, free)
-		return free
-	}
-	sh.draining = true
-	return nil
-}
-
-// yield hands the shard to the next waiting commit group, and reports whether there is one. mu must be held.
-func (sh *shard) yield() bool {
-	if len(sh.acquiring) == 0 {
-		return false
-	}
-	close(sh.acquiring[0])
-	sh.acquiring = sh.acquiring[1:]
-	return true
-}
-
-// relinquish undoes acquire.
-func (sh *shard) relinquish() {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	switch {
-	case sh.yield():
-	case sh.dead || sh.idle():
-		sh.draining = false
-	default:
-		go sh.drain(-1)
 	}
 }

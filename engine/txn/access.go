@@ -29,7 +29,7 @@ type Access struct {
 
 	entries []*entry
 	recent  int                  // the index of the entry that was used last; it may be out of range
-	byName  map[entryName]*entry // nil while there are few
+	byName  map[entryName]*entry // empty while there are few
 	writes  []*entry
 	deltas  []BacklogEntry
 	writer  *record.Writer
@@ -49,6 +49,7 @@ type state struct {
 	latest  causal.Time // start of the current command, set by NextCommand; 0 before that
 	scoped  int         // entries before this index stay until the function ends
 	steps   int         // see pace
+	named   int         // see Acquired
 	scanned int         // cells of large collections
 
 	standalone bool // the store was standalone at the start

@@ -51,8 +51,8 @@ type entryName struct {
 	space storage.Space
 }
 
-// fewEntries is the number of entries up to which they are searched linearly.
-const fewEntries = 16
+// Up to fewEntries are searched linearly. The index of up to keptEntries is reused.
+const fewEntries, keptEntries = 16, 256
 
 // spaceOf returns where the function finds a key's object.
 func (access *Access) spaceOf(key object.Key) storage.Space {
@@ -74,7 +74,7 @@ func (access *Access) known(key object.Key, space storage.Space) *entry {
 			access.recent = at
 			return e
 		}
-		if access.byName != nil {
+		if len(access.byName) > 0 {
 			return access.byName[entryName{key, space}]
 		}
 		at++
@@ -107,10 +107,12 @@ func (access *Access) entryIn(space storage.Space, key object.Key) *entry {
 	e.current = e.Object.OrNone()
 	access.recent, access.entries = len(access.entries), mem.Push(access.entries, e)
 	switch {
-	case access.byName != nil:
+	case len(access.byName) > 0:
 		access.byName[entryName{key, space}] = e
 	case len(access.entries) > fewEntries:
-		access.byName = make(map[entryName]*entry, max(2*fewEntries, min(len(access.ahead.keys), 1<<10)))
+		if access.byName == nil {
+			access.byName = make(map[entryName]*entry, max(2*fewEntries, min(len(access.ahead.keys), LargeKeys)))
+		}
 		for _, e := range access.entries {
 			access.byName[entryName{e.Key.Key, storage.SpaceOf(e.Key.Group)}] = e
 		}
@@ -121,6 +123,9 @@ func (access *Access) entryIn(space storage.Space, key object.Key) *entry {
 func (access *Access) load(s *record.Stored, space storage.Space, key object.Key) (err error) {
 	db := access.base.DB
 	s.Value = access.ahead.take(db, &s.Key, space, key)
+	if access.Dynamic() && !access.acquire(&s.Key) {
+		return access.failed
+	}
 	if s.Value == nil {
 		s.Record, err = access.get(&s.Key)
 		if err == nil && access.opts.ReadOnly {
@@ -152,7 +157,7 @@ func (access *Access) replace(e *entry, o *object.Object, why replacement) {
 // forgetUnscoped forgets the keys outside a transaction's scope that were only read. They are not isolated anyway, so a
 // script that runs without locks sees them change, and does not accumulate them.
 func (access *Access) forgetUnscoped() {
-	if !access.opts.Transaction {
+	if !access.opts.Transaction || access.Dynamic() {
 		return
 	}
 	kept := access.entries[:access.scoped]
@@ -173,7 +178,12 @@ func (access *Access) release() {
 	for _, e := range access.entries {
 		e.Release()
 	}
-	access.entries, access.writes, access.byName = reuse(access.entries), reuse(access.writes), nil
+	if n := len(access.byName); n > keptEntries {
+		access.byName = nil
+	} else if n > 0 {
+		clear(access.byName)
+	}
+	access.entries, access.writes = reuse(access.entries), reuse(access.writes)
 	access.entryArena.Clear()
 	access.objects.Clear()
 	access.values.Clear()

@@ -11,7 +11,7 @@ import (
 var (
 	// ErrRestart stops a function that must run again where nobody waits for it.
 	ErrRestart = errors.New("the function restarts in the background")
-	// ErrNeedsShard stops an optimistic function that must run again in its shards.
+	// ErrNeedsShard stops a function that must run again in shards that it does not hold.
 	ErrNeedsShard = errors.New("the function needs its shards")
 )
 

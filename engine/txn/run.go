@@ -60,6 +60,8 @@ type Options struct {
 	AnyFallback bool
 	// Transaction means that it may use several slots.
 	Transaction bool
+	// Shards is nil unless it is a dynamic transaction.
+	Shards Shards
 	// MayRestart means that others wait for it, and that it can run elsewhere: see ErrRestart.
 	MayRestart bool
 	// Optimistic means that it runs outside its shards, and must be validated.

@@ -113,12 +113,13 @@ func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 	return c.Standalone() && c.store.ViewAtOnce(funcs)
 }
 
-// RunTxn runs a transaction in the store, with one part per key.
+// RunTxn runs a transaction in the store, with one part per key. If the store is standalone, runs of three such
+// transactions alternate with dynamic ones.
 func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) bool {
 	s.AtFirstPrimary, s.Err = true, nil
 	c.mu.Lock()
 	c.txns++
-	down := c.txns == c.downAt
+	down, dynamic := c.txns == c.downAt, c.Standalone() && len(s.Keys) > 0 && c.txns/3%2 == 0
 	c.mu.Unlock()
 	if down {
 		s.Err = cluster.ErrClusterDown
@@ -139,6 +140,9 @@ func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) boo
 	for _, key := range s.Keys {
 		txn.Tasks = append(txn.Tasks, &engine.Task{Slot: key.Slot(), Origin: s.By})
 	}
+	if dynamic {
+		txn.Part, txn.Keys, txn.Tasks = nil, len(s.Keys), []*engine.Task{{Func: declared{keys: s.Keys}, Origin: s.By}}
+	}
 	over := func() {
 		if s.Err == nil {
 			s.OnCommit()
@@ -150,6 +154,14 @@ func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) boo
 	over()
 	return true
 }
+
+// declared is the keys that a dynamic transaction knows in advance.
+type declared struct {
+	engine.Func
+	keys []object.Key
+}
+
+func (d declared) Keys(yield func(object.Key) bool) { slices.Values(d.keys)(yield) }
 
 // newWaiting returns the blocking service of a one-node cluster.
 func (c *fakeCluster) newWaiting() *blocking.Service {

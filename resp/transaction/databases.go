@@ -240,7 +240,8 @@ func (s *Txn) removeAll(of flushes, listed []object.Key) {
 	for _, key := range listed {
 		s.UseKey(key)
 	}
-	keys := slices.DeleteFunc(slices.Concat(s.known, s.missed), func(key object.Key) bool { return !of.cover(key.DB) })
+	keys := slices.AppendSeq(slices.Clone(listed), s.usedKeys)
+	keys = slices.DeleteFunc(keys, func(key object.Key) bool { return !of.cover(key.DB) })
 	s.Access.NextCommand()
 	s.Access.Remove(keys)
 	if s.record != nil {

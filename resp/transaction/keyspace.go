@@ -83,11 +83,9 @@ func (c keyChanges) changed(yield func(object.Key, *object.Object) bool) {
 	if c.s.deferredOps.flushes.cover(c.db) {
 		return
 	}
-	for _, keys := range [...][]object.Key{c.s.known, c.s.missed} {
-		for _, key := range keys {
-			if key.DB == c.db && c.covers(key) && c.s.Access.Changed(key) && !yield(key, c.s.Access.Object(key)) {
-				return
-			}
+	for key := range c.s.usedKeys {
+		if key.DB == c.db && c.covers(key) && c.s.Access.Changed(key) && !yield(key, c.s.Access.Object(key)) {
+			return
 		}
 	}
 }

@@ -62,7 +62,8 @@ func (s *Txn) RunPart(c *cluster.Command, bytes *int) {
 
 // Held estimates the bytes that the transaction holds for commands called by scripts.
 func (s *Txn) Held() int {
-	keys := s.footprint.names + (len(s.known)+len(s.missed))*keyOverhead
+	acquired, names := s.Access.Acquired()
+	keys := max(names, s.footprint.names) + max(acquired, len(s.known)+len(s.missed))*keyOverhead
 	changes := max(s.footprint.written, s.Access.Written())
 	return keys + changes + s.footprint.other + len(s.events)*eventOverhead + s.scripting.queries.bytes
 }

@@ -23,7 +23,8 @@ import (
 // ones, and other clients see none before the commit.
 //
 // A run that uses a key outside the transaction's key set continues on the local copy, to discover as many keys as
-// possible. It is then discarded, and the function runs again with all of them.
+// possible. It is then discarded, and the function runs again with all of them. A standalone node needs no second
+// run, because its store isolates whichever keys the first one uses.
 type Txn struct {
 	h              *command.Handler
 	Access         *engine.Access
@@ -156,11 +157,32 @@ func Of(r *command.Request) *Txn {
 	return s
 }
 
-// UseKey declares a key that is about to be used. If it is not in the key set, the run will be repeated.
+// UseKey declares a key that is about to be used. If it is not in the key set, the run may be repeated.
 func (s *Txn) UseKey(key object.Key) {
-	if s.has(key) {
+	s.latest[0] = key
+	isolated := s.Access.Dynamic() && !s.h.Cluster.HasSerialKey(s.quorum, s.latest[:]) &&
+		!s.h.Cluster.Regions().Routes()
+	if !isolated && !s.has(key) {
+		s.miss(key)
+	}
+}
+
+// usedKeys yields distinct keys that include all that the run has used.
+func (s *Txn) usedKeys(yield func(object.Key) bool) {
+	if s.Access.Dynamic() {
+		s.Access.Keys(yield)
 		return
 	}
+	for _, keys := range [...][]object.Key{s.known, s.missed} {
+		for _, key := range keys {
+			if !yield(key) {
+				return
+			}
+		}
+	}
+}
+
+func (s *Txn) miss(key object.Key) {
 	if s.missedSet == nil {
 		if slices.Contains(s.missed, key) {
 			return
@@ -197,7 +219,6 @@ func (s *Txn) run(c *cluster.Command) {
 	default:
 		for key := range c.Keys {
 			s.UseKey(key)
-			*latest = key
 		}
 	}
 	c.AtFirstPrimary = s.atFirstPrimary()

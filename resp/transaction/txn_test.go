@@ -26,7 +26,7 @@ func TestKeySearchTimeout(t *testing.T) {
 
 func TestMissedKeysAreDeduplicated(t *testing.T) {
 	key := func(i int) object.Key { return object.Key{Name: string(rune('a' + i))} }
-	s := Txn{has: func(k object.Key) bool { return k == key(0) }}
+	s := Txn{Access: &engine.Access{}, has: func(k object.Key) bool { return k == key(0) }}
 	for i := range 6 * manyKeys {
 		s.UseKey(key(i % (2 * manyKeys)))
 	}
