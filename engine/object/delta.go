@@ -62,7 +62,7 @@ func (a *Arena) Apply(o *Object, d *Delta) (*Object, bool) {
 			changed = append(changed, Cell{Name: their.Name, Versions: v})
 		}
 	}
-	out := a.with(o, changed)
+	out := a.With(o, changed)
 	out.Context, out.Birth = o.Context.Merge(context), o.Birth
 	return out, true
 }

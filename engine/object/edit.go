@@ -32,6 +32,7 @@ type Edit struct {
 	counted              bool // Count was called
 	count                int  // the sum of its arguments
 
+	view   *Object // the result of Object until the next change, or nil
 	folded *Object // the object as of the last Fold, or nil
 	since  []int   // indexes into changed of the cells touched after the last Fold
 
@@ -153,13 +154,15 @@ func (e *Edit) Object() *Object {
 		return e.base
 	case e.folded != nil && len(e.since) == 0:
 		return e.folded
+	case e.view != nil:
 	case e.folded != nil:
-		return e.folded.With(e.touchedSince())
+		e.view = e.arena.With(e.folded, e.touchedSince())
+	default:
+		e.view = e.arena.newObject()
+		e.view.Context = e.base.Context
+		e.view.Cells, e.view.Outline = e.cells()
 	}
-	o := e.arena.newObject()
-	o.Context = e.base.Context
-	o.Cells, o.Outline = e.cells()
-	return o
+	return e.view
 }
 
 // Put gives the cell one version that supersedes all that the base holds. The payload is kept, so the caller must not
@@ -182,12 +185,14 @@ func (e *Edit) PutSeen(name CellName, payload []byte, seen causal.Context) {
 // PutBeside adds a version that supersedes those for which stay returns false. It always replaces a version that this
 // edit wrote earlier.
 func (e *Edit) PutBeside(name CellName, payload []byte, stay func(*causal.Version) bool) {
-	versions := e.arena.Versions(1)
+	var old []causal.Version
 	if c := e.Cell(name); c != nil {
-		for i := range c.Versions {
-			if v := &c.Versions[i]; v.Dot != e.dot && stay(v) {
-				versions = append(versions, *v)
-			}
+		old = c.Versions
+	}
+	versions := e.arena.Versions(len(old) + 1)
+	for i := range old {
+		if v := &old[i]; v.Dot != e.dot && stay(v) {
+			versions = append(versions, *v)
 		}
 	}
 	versions = append(versions, causal.Version{Dot: e.dot, Payload: payload})
@@ -202,7 +207,7 @@ func (e *Edit) PutBeside(name CellName, payload []byte, stay func(*causal.Versio
 // Another replica may hold cells that seen covers and the base lacks. Those must be removed too, so that equal contexts
 // still imply equal objects. The delta therefore lists every cell.
 func (e *Edit) RemoveSeen(seen causal.Context) {
-	e.touches++
+	e.touch()
 	e.context = e.context.Merge(seen)
 	if seen.CoversAll(e.base.Context) && len(e.changed) == 0 {
 		e.cleared = true
@@ -218,7 +223,7 @@ func (e *Edit) RemoveSeen(seen causal.Context) {
 			e.set(left.Name, left.Versions)
 		}
 	}
-	e.cleared = e.cleared || tellsAll
+	e.cleared, e.view = e.cleared || tellsAll, nil
 }
 
 // RemoveVersions removes the versions of a cell for which goes returns true.
@@ -268,7 +273,7 @@ func (e *Edit) grow() {
 
 // Clear removes every cell.
 func (e *Edit) Clear() {
-	e.touches++
+	e.touch()
 	e.cleared, e.changed, e.positions, e.attributes, e.patch = true, e.changed[:0], nil, 0, nil
 	e.folded, e.since = nil, nil
 }
@@ -278,7 +283,7 @@ func (e *Edit) Retain(cells []Cell) {
 	for i := range e.changed {
 		e.changed[i].Versions = nil
 	}
-	e.touches++
+	e.touch()
 	e.cleared, e.patch, e.folded, e.since = true, nil, nil, nil
 	e.Expect(len(cells))
 	for _, c := range cells {
@@ -305,7 +310,7 @@ func (e *Edit) KeepNewest(n int, bounded func(CellName, *causal.Version) bool) (
 			continue
 		}
 		dropped += surplus
-		e.folded = nil
+		e.folded, e.view = nil, nil
 		c.Versions = slices.DeleteFunc(slices.Clone(c.Versions), func(v causal.Version) bool {
 			goes := surplus > 0 && bounded(c.Name, &v)
 			if goes {
@@ -317,8 +322,10 @@ func (e *Edit) KeepNewest(n int, bounded func(CellName, *causal.Version) bool) (
 	return dropped
 }
 
+func (e *Edit) touch() { e.touches, e.view = e.touches+1, nil }
+
 func (e *Edit) set(name CellName, versions []causal.Version) {
-	e.touches++
+	e.touch()
 	if e.patch != nil && name == ValueCell {
 		e.patch = nil
 	}

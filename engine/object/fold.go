@@ -7,7 +7,7 @@ import "slices"
 // of Object become invalid.
 //
 // It does nothing if only a few cells were touched, because revisiting them is cheaper.
-func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {
+func (e *Edit) Fold(take func(o *Object, changed []Cell, in *Arena) *Object) {
 	switch {
 	case e.folded == nil && len(e.changed) < fewCells:
 		return
@@ -16,11 +16,11 @@ func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {
 		if e.cleared {
 			start = &Object{Context: e.base.Context}
 		}
-		e.folded = take(start, e.sorted())
+		e.folded = take(start, e.sorted(), e.arena)
 	case len(e.since) > 0:
-		e.folded = take(e.folded, e.touchedSince())
+		e.folded = take(e.folded, e.touchedSince(), e.arena)
 	}
-	e.since = e.since[:0]
+	e.since, e.view = e.since[:0], nil
 }
 
 // touchedSince returns the cells that were touched after the last Fold, in name order.
@@ -35,9 +35,10 @@ func (e *Edit) touchedSince() []Cell {
 }
 
 // With returns o with the changed cells, which must be in name order. Those without versions are removed.
-func (o *Object) With(changed []Cell) *Object { return (*Arena)(nil).with(o, changed) }
+func (o *Object) With(changed []Cell) *Object { return (*Arena)(nil).With(o, changed) }
 
-func (a *Arena) with(o *Object, changed []Cell) *Object {
+// With is Object.With in the arena.
+func (a *Arena) With(o *Object, changed []Cell) *Object {
 	out := a.newObject()
 	out.Context = o.Context
 	out.Cells, out.Outline = a.cellsWith(o, changed)

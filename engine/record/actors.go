@@ -55,6 +55,9 @@ func (all actors) decode(versions []causal.Version, value []byte) []causal.Versi
 	return versions
 }
 
+// versionsIn returns the number of encoded versions, up to 2: a field that was set and then incremented has two.
+func versionsIn(value []byte) int { return 1 + int(value[0]%2) }
+
 // newestPayload returns the payload of the last encoded version.
 func (all actors) newestPayload(value []byte) []byte {
 	if value[0]&0x81 == 0 { // one version, of one of the first actors

@@ -26,7 +26,6 @@ type Cells struct {
 	actors actors
 	arena  *object.Arena
 	limit  Limit // may be nil
-	draft  bool  // tree is a private fork
 
 	// The latest lookup. A command that changes a cell has nearly always just read it.
 	lastName  object.CellName
@@ -49,7 +48,7 @@ func (c *Cells) Versions(name object.CellName) []causal.Version {
 	if len(c.lastValue) == 0 {
 		return nil
 	}
-	return c.decode(c.arena.Versions(1), c.lastValue)
+	return c.decode(c.arena.Versions(versionsIn(c.lastValue)), c.lastValue)
 }
 
 // Each implements object.Tree.

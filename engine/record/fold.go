@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/storage"
@@ -48,9 +47,13 @@ func (f *folder) fold(to storage.Entries, o *object.Object) *object.Object {
 // replace writes one cell, and to indexes what is derived from it. It counts the cell in the outline.
 func (f *folder) replace(to, indexes storage.Entries, k *object.Outline, before, after *object.Cell) {
 	k.Replace(before, after)
+	f.write(to, indexes, &k.Tree.(*Cells).actors, before, after)
+}
+
+func (f *folder) write(to, indexes storage.Entries, dictionary *actors, before, after *object.Cell) {
 	switch {
 	case len(after.Versions) > 0:
-		f.value = k.Tree.(*Cells).actors.encode(f.value[:0], after.Versions)
+		f.value = dictionary.encode(f.value[:0], after.Versions)
 		to.Set(string(after.Name), f.value)
 	case len(before.Versions) > 0:
 		to.Delete(string(after.Name))
@@ -104,29 +107,4 @@ func withTree(o *object.Object, cells *Cells) *object.Object {
 	return &object.Object{
 		Context: o.Context, Cells: inline, Birth: o.Birth, Outline: &object.Outline{Tree: cells, Changed: rest},
 	}
-}
-
-// draftCells is the number of cells up to which a draft keeps them inline.
-const draftCells = 128
-
-// Draft returns an object with changed cells applied, for the later commands of a transaction to read: see
-// object.Edit.Fold. The changes go to a private fork of the tree, so each command costs only what it touches. If o is a
-// draft, it becomes invalid.
-func Draft(o *object.Object, changed []object.Cell) *object.Object {
-	o = o.With(changed)
-	switch {
-	case !o.Outline.External() && len(o.Cells) <= draftCells:
-		return o
-	case !o.Outline.External():
-		o = withTree(o, &Cells{tree: btree.Cursor{Tree: btree.New()}, draft: true})
-	case !CellsOf(o).draft:
-		base, outline := CellsOf(o), *o.Outline
-		fork := btree.Cursor{Tree: base.tree.Fork()}
-		outline.Tree = &Cells{tree: fork, actors: slices.Clip(base.actors), limit: base.limit, draft: true}
-		o.Outline = &outline
-	}
-	cells := CellsOf(o)
-	o = new(folder).fold(&cells.tree, o)
-	cells.lastName = ""
-	return o
 }

@@ -119,7 +119,7 @@ func (p *page) Versions(name object.CellName) []causal.Version {
 		return nil
 	}
 	_, value := p.entry(i)
-	return p.actors.decode(p.outline.Arena.Versions(1), value)
+	return p.actors.decode(p.outline.Arena.Versions(versionsIn(value)), value)
 }
 
 // Each implements object.Tree.

@@ -66,12 +66,7 @@ func stored(t *rapid.T, o *object.Object) *object.Object {
 // observations returns what the methods of an object.Tree say about each cell, and about the names between them.
 func observations(tree object.Tree, names []object.CellName) map[string]any {
 	seen := map[string]any{}
-	cell := func(c *object.Cell) (encoded []byte) {
-		if c == nil {
-			return nil
-		}
-		return object.AppendCell(nil, c)
-	}
+	cell := encodeCell
 	for _, name := range names {
 		var up, down []byte
 		tree.Each(name, func(c *object.Cell) bool { up = append(up, cell(c)...); return len(up) < 1000 })
