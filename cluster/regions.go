@@ -105,8 +105,9 @@ func (n *Node) confirm(regions uint8) error {
 	return nil
 }
 
-// runRoutedTxn is RunTxn in a region. The protocol layer forwards transactions that name keys of another home.
-func (n *Node) runRoutedTxn(ctx context.Context, s *Txn, done func()) bool {
+// routeTxn returns why a transaction cannot run in this region, or nil. The protocol layer forwards those that name
+// keys of another home.
+func (n *Node) routeTxn(s *Txn) error {
 	home, err := n.regions.Route(region.Use{
 		Keys: slices.Values(s.Keys), Writes: !s.ReadOnly, Serial: n.HasSerialKey(s.Quorum, s.Keys),
 		Regions: int(s.Quorum.Regions),
@@ -115,7 +116,12 @@ func (n *Node) runRoutedTxn(ctx context.Context, s *Txn, done func()) bool {
 		err = fmt.Errorf("a key has its home in region %s: a script must declare one such key, and a transaction "+
 			"may hold only commands on keys", home)
 	}
-	if err != nil {
+	return err
+}
+
+// runRoutedTxn is RunTxn in a region.
+func (n *Node) runRoutedTxn(ctx context.Context, s *Txn, done func()) bool {
+	if err := n.routeTxn(s); err != nil {
 		s.Err = err
 		return true
 	}

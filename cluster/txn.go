@@ -15,9 +15,13 @@ import (
 // Txn is a transaction on several keys: see package transaction.
 type Txn = transaction.Txn
 
+// ErrMissedKeys is transaction.ErrMissedKeys.
+var ErrMissedKeys = transaction.ErrMissedKeys
+
 // RunTxn runs a transaction on keys of any slots. It returns true if it has finished; otherwise done is called once,
 // later, from another goroutine.
 func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
+	s.Router = (*txnRouter)(n)
 	if n.regions.Routes() {
 		return n.runRoutedTxn(ctx, s, done)
 	}
@@ -38,6 +42,17 @@ func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
 		return false
 	}
 	return n.txns.Start(ctx, s, done)
+}
+
+// txnRouter is a node's transaction.Router.
+type txnRouter Node
+
+// SameWay implements transaction.Router.
+func (r *txnRouter) SameWay(s *Txn, few int) bool {
+	n := (*Node)(r)
+	return few > 0 && (few > maxOrderedKeys) == (len(s.Keys) > maxOrderedKeys) &&
+		n.HasSerialKey(s.Quorum, s.Keys[:few]) == n.HasSerialKey(s.Quorum, s.Keys) &&
+		(!n.regions.Routes() || n.routeTxn(s) == nil)
 }
 
 // SupportsTxns reports whether the coordinator of a slot understands transactions.

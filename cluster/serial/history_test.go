@@ -128,25 +128,33 @@ func (p *process) pipeline(steps []step) (batch []*coordinator.Command) {
 	return batch
 }
 
-// do runs one step as a command, or several as a transaction.
+// do runs one step as a command, or several as a transaction. Some transactions declare only their first key.
 func (p *process) do(steps ...step) (replies []string, err error) {
 	done := make(chan struct{})
 	if len(steps) == 1 {
 		c := p.pipeline(steps)[0]
 		return []string{string(c.Reply)}, c.Err
 	}
-	txn := &transaction.Txn{Func: funcOf(func(access *engine.Access) {
+	txn := &transaction.Txn{}
+	declare := func(steps []step) {
+		for _, s := range steps {
+			if !slices.Contains(txn.Keys, s.key) {
+				txn.Keys = append(txn.Keys, s.key)
+			}
+		}
+	}
+	declare(pick(p.w, steps, steps, steps[:1]))
+	txn.Extend = func() { declare(steps) }
+	txn.Func = funcOf(func(access *engine.Access) {
 		replies = nil
 		for _, s := range steps {
 			access.NextCommand()
 			replies = append(replies, s.run(access))
 		}
-	})}
-	for _, s := range steps {
-		if !slices.Contains(txn.Keys, s.key) {
-			txn.Keys = append(txn.Keys, s.key)
+		if slices.ContainsFunc(steps, func(s step) bool { return !slices.Contains(txn.Keys, s.key) }) {
+			access.Refuse(transaction.ErrMissedKeys)
 		}
-	}
+	})
 	p.serviceFor(steps).RunTxn(txn, func() { close(done) })
 	<-done
 	return replies, txn.Err

@@ -23,7 +23,7 @@ func TestMutants(t *testing.T) {
 			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers",
 			"commit-without-lock", "intent-does-not-block", "takeover-drops-intent", "aborts-without-asking",
 			"split-drops-entry", "sends-before-own-vote", "serial-passes-gate", "ignores-other-intents",
-			"term-outlives-partner", "leads-one-register",
+			"term-outlives-partner", "leads-one-register", "found-keys-not-validated",
 		}},
 		{"Scenarios$", "--- FAIL", []string{
 			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded", "votes-first-after-jump",

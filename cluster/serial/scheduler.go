@@ -14,7 +14,7 @@ import (
 
 // job is a transaction at its origin.
 type job struct {
-	slots   []object.Slot // sorted
+	slots   []object.Slot // sorted; without those that the transaction finds later
 	txn     *transaction.Txn
 	arrived time.Time
 	done    func()
@@ -158,7 +158,7 @@ func (s *Service) startJobs(first *job) {
 		err := s.runTxns(jobs)
 		refused := errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrUnordered)
 		for i := 0; refused && i < len(jobs); i++ { // the cause may be a slot of another job
-			if j := jobs[i]; j.txn.Err == nil && len(j.slots) < len(slotsOfJobs(jobs)) && !s.tooLate(j) {
+			if j := jobs[i]; j.txn.Err == nil && hasFewerSlots(j, jobs) && !s.tooLate(j) {
 				own := s.runTxns(jobs[i : i+1])
 				j.txn.Err, j.ranAlone = cmp.Or(j.txn.Err, own), true
 			}
@@ -168,6 +168,14 @@ func (s *Service) startJobs(first *job) {
 	if !started {
 		go s.endJobs([]*job{first}, coordinator.ErrClosed)
 	}
+}
+
+// hasFewerSlots reports whether some jobs use a slot that one of them does not, including those that they have found.
+func hasFewerSlots(j *job, jobs []*job) bool {
+	own := setOf(slotsOfTxns(j.txn))
+	return slices.ContainsFunc(jobs, func(other *job) bool {
+		return slices.ContainsFunc(other.txn.Keys, func(key object.Key) bool { return !own.Has(key.Slot()) })
+	})
 }
 
 func (s *Service) tooLate(j *job) bool { return time.Since(j.arrived) > 2*s.timeout() }

@@ -41,7 +41,7 @@ func (s *Service) runTxns(jobs []*job) error {
 		a, err := s.newAttempt(jobs)
 		if err == nil {
 			err = a.run()
-			jobs[0].reran = a.runs > 0
+			jobs[0].reran = a.aborts > 0
 		}
 		if s.leavesUnordered(err) {
 			return coordinator.ErrUnordered
@@ -62,14 +62,16 @@ type attempt struct {
 	quorum ring.Quorum
 	by     uint64 // the client, if there is only one
 
-	parts  []part // in the order of their groups
+	parts  []*part // in the order of their groups, except for those that were added
 	partOf map[object.Slot]*part
 	keys   map[object.Key]*part
 
-	runs    int              // that have failed
+	aborts  int              // transactions that have left
 	refused *transaction.Txn // the one that failed the latest run
 	engine.Proposed
 	events []pubsub.Event // of expired keys
+
+	growth
 }
 
 // part is an attempt's state in one replica group.
@@ -95,14 +97,6 @@ func (s *Service) newAttempt(jobs []*job) (a *attempt, err error) {
 	}
 	if len(jobs) == 1 {
 		a.by = jobs[0].txn.By
-	}
-	for slots := range s.view.Load().split(slotsOfTxns(a.txns...)) {
-		a.parts = append(a.parts, part{slots: slots})
-	}
-	for i := range a.parts {
-		for _, slot := range a.parts[i].slots {
-			a.partOf[slot] = &a.parts[i]
-		}
 	}
 	a.quorum = s.quorumOf(jobs[0].txn.Quorum, writes)
 	a.id, err = s.newID()
@@ -158,18 +152,15 @@ func (a *attempt) announce() {
 	}
 }
 
-// maxExtensions bounds how often an attempt runs again for more keys.
-const maxExtensions = 8 * fewJoinedTxns
-
 // execute locks the slots and computes the changes. A transaction that aborts gets its error and leaves the attempt,
-// unless it only needs more keys of the locked slots.
+// unless it only needs more keys.
 func (a *attempt) execute() (err error) {
-	for ; len(a.txns) > 0; a.runs++ {
+	for len(a.txns) > 0 {
 		a.assignKeys()
 		if err := a.lock(); err != nil {
 			return err
 		}
-		a.Proposed, err = a.s.Store.Propose(a)
+		err = a.propose()
 		if a.missedPage() {
 			return errConflict
 		}
@@ -181,31 +172,33 @@ func (a *attempt) execute() (err error) {
 			err = coordinator.ErrUnordered
 		}
 		switch txn := a.refused; {
-		case err == nil:
+		case err == nil && a.inputs == nil:
+			a.Changes = slices.DeleteFunc(a.Changes, func(c engine.Proposal) bool { return a.keys[c.Key] == nil })
 			return nil
+		case err == nil || errors.Is(err, errGrown):
 		case errors.Is(err, engine.ErrDiskFull):
 			return coordinator.ErrNoRoom
 		case txn == nil || isLocal(err):
 			return fmt.Errorf("%w: %w", coordinator.ErrClusterDown, err)
-		case a.runs < maxExtensions && a.extend(txn):
 		default:
-			txn.Err = err
+			txn.Err, a.aborts, a.inputs = err, a.aborts+1, nil
 			a.txns = slices.DeleteFunc(a.txns, func(o *transaction.Txn) bool { return o == txn })
 		}
 	}
 	return nil
 }
 
-// extend lets an aborted transaction add the keys that it missed, and reports whether the attempt can go on with them.
-func (a *attempt) extend(txn *transaction.Txn) bool {
-	extended := txn.Extend != nil && txn.Extend()
-	return extended && !slices.ContainsFunc(txn.Keys, func(key object.Key) bool {
-		return a.partOf[key.Slot()] == nil || (a.s.ordinary && a.s.Matches(key))
-	})
-}
-
-// assignKeys adds the transactions' keys to their parts.
+// assignKeys adds the transactions' keys to their parts. Slots that are not yet locked get new parts.
 func (a *attempt) assignKeys() {
+	others := slices.DeleteFunc(slotsOfTxns(a.txns...), func(slot object.Slot) bool { return a.partOf[slot] != nil })
+	a.added = a.added || (len(a.parts) > 0 && len(others) > 0)
+	for slots := range a.s.view.Load().split(others) {
+		p := &part{slots: slots}
+		for _, slot := range slots {
+			a.partOf[slot] = p
+		}
+		a.parts = append(a.parts, p)
+	}
 	for _, txn := range a.txns {
 		for _, key := range txn.Keys {
 			if a.keys[key] == nil {
@@ -218,10 +211,7 @@ func (a *attempt) assignKeys() {
 
 // NodeOf implements engine.Proposer.
 func (a *attempt) NodeOf(key object.Key) causal.Node {
-	if p := a.keys[key]; p != nil {
-		return a.s.nodeOf(key, p.node, a.txns[0].Quorum.Strict == ring.Serial) // they have the same quorum
-	}
-	return 0
+	return a.s.nodeOf(key, a.leaderNode(key), a.txns[0].Quorum.Strict == ring.Serial) // they have the same quorum
 }
 
 // Exclusive implements engine.Proposer.
@@ -236,7 +226,7 @@ func (a *attempt) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (a *attempt) Run(access *engine.Access) {
-	a.refused, a.events = nil, nil
+	a.refused, a.guessed = nil, nil
 	first := true
 	for _, p := range a.parts {
 		first = first && (p.atFirstPrimary || !a.s.ordinary)
@@ -247,19 +237,30 @@ func (a *attempt) Run(access *engine.Access) {
 			access.Import(k.key, k.record, k.read)
 		}
 	}
-	for _, txn := range a.txns {
-		if access.Refused() == nil {
-			a.refused, txn.AtFirstPrimary = txn, first
-			txn.Func.Run(access)
-		}
+	if a.hasSameInputs(access, first) {
+		access.Refuse(errUnchanged)
+		return
 	}
+	a.inputs, a.events = nil, nil
+	grown := a.runFuncs(access, first)
 	if access.Refused() != nil {
 		return
 	}
-	a.refused = nil
-	for _, p := range a.parts {
-		for _, key := range p.keys {
-			a.events = a.s.removeExpired(a.events, access, key)
+	for key := range a.allKeys {
+		a.events = a.s.removeExpired(a.events, access, key)
+	}
+	if grown {
+		a.inputs = a.readInputs(access, first)
+	}
+}
+
+// allKeys yields the keys of each transaction.
+func (a *attempt) allKeys(yield func(object.Key) bool) {
+	for _, txn := range a.txns {
+		for _, key := range txn.Keys {
+			if !yield(key) {
+				return
+			}
 		}
 	}
 }

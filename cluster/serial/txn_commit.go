@@ -21,14 +21,16 @@ func (a *attempt) request(o op, p *part) request {
 // lock locks all parts and reads their keys. It tries all at once. To avoid deadlock, it waits for a part only while it
 // holds no later one.
 func (a *attempt) lock() error {
-	unread := func(p part) bool { return !p.read }
+	if a.added {
+		return a.lockAdded()
+	}
 	for {
 		if len(a.parts) > 1 {
 			if err := a.lockParts(opTryLock, a.parts); err != nil {
 				return err
 			}
 		}
-		first := slices.IndexFunc(a.parts, unread)
+		first := slices.IndexFunc(a.parts, (*part).unread)
 		if first < 0 {
 			return nil
 		}
@@ -39,11 +41,13 @@ func (a *attempt) lock() error {
 	}
 }
 
-func (a *attempt) lockParts(how op, parts []part) (err error) {
+func (p *part) unread() bool { return !p.read }
+
+func (a *attempt) lockParts(how op, parts []*part) (err error) {
 	var requests []request
 	var asked []*part
-	for i := range parts {
-		if p := &parts[i]; !p.read {
+	for _, p := range parts {
+		if !p.read {
 			q := a.request(how, p)
 			q.keys = p.keys
 			requests, asked = append(requests, q), append(asked, p)
@@ -69,6 +73,7 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 		return coordinator.ErrMalformed
 	}
 	p.token, p.node, p.overlay, p.paged = g.token, g.node, nil, nil
+	d.group.grantedNode.Store(uint64(g.node))
 	leader := d.group.view.nodes[g.token.ballot.store]
 	p.atFirstPrimary = leader == d.group.Primaries[0]
 	for k, v := range g.versions {
@@ -97,9 +102,8 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 }
 
 // unlock releases the locks of some parts. Leaders revoke those that it does not reach.
-func (a *attempt) unlock(parts []part) {
-	for i := range parts {
-		p := &parts[i]
+func (a *attempt) unlock(parts []*part) {
+	for _, p := range parts {
 		if p.token != (lockToken{}) {
 			a.s.notify(a.request(opUnlock, p))
 		}
@@ -111,7 +115,7 @@ func (a *attempt) unlock(parts []part) {
 func (a *attempt) validate() error {
 	requests := make([]request, len(a.parts))
 	for i := range a.parts {
-		requests[i] = a.request(opCommit, &a.parts[i])
+		requests[i] = a.request(opCommit, a.parts[i])
 	}
 	return a.s.step(requests...)
 }
@@ -123,8 +127,7 @@ func (a *attempt) decide() (d decision, committed bool, err error) {
 	d = decision{a.id, slots[0], slots[1:]}
 	var prepares []request
 	needsReadIntents := a.needsReadIntents()
-	for i := range a.parts {
-		p := &a.parts[i]
+	for _, p := range a.parts {
 		q := a.request(opPrepare, p)
 		q.home = d.home
 		q.changes = changesIn(a.Changes, func(slot object.Slot) bool { return slot != d.home && a.partOf[slot] == p })
@@ -148,7 +151,7 @@ func (a *attempt) decide() (d decision, committed bool, err error) {
 	}
 	if err != nil && !errors.Is(err, coordinator.ErrNoQuorum) { // in doubt, the leaders ask the home slot
 		for i := range a.parts {
-			a.s.notify(a.request(opAbort, &a.parts[i]))
+			a.s.notify(a.request(opAbort, a.parts[i]))
 		}
 	}
 	return d, committed, err

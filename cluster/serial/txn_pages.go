@@ -128,7 +128,7 @@ func (r *readAhead) next() int {
 
 // missedPage reports whether the latest run has not had all the pages that it asked for.
 func (a *attempt) missedPage() bool {
-	return slices.ContainsFunc(a.parts, func(p part) bool {
+	return slices.ContainsFunc(a.parts, func(p *part) bool {
 		return slices.ContainsFunc(p.paged, func(k *pagedKey) bool { return k.failed })
 	})
 }

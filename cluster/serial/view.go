@@ -98,6 +98,8 @@ type group struct {
 	forgetting atomic.Bool               // see Service.forget
 	contended  atomic.Pointer[time.Time] // until when this node combines no requests
 	settling   atomic.Bool               // this node has an opSettle under way
+
+	grantedNode atomic.Uint64 // the dotNode of the latest lock that this node got
 }
 
 func (v *view) groupOf(slot object.Slot) *group { return v.group(v.table.Groups().Of[slot]) }

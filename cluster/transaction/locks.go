@@ -48,6 +48,16 @@ func (l *locks) acquire(ctx context.Context) (granted bool, err error) {
 	return true, nil
 }
 
+// add requests further locks. It does so as a new, younger transaction, which wait-die lets wait for nobody who waits
+// for the earlier locks.
+func (l *locks) add(ctx context.Context, keys []object.Key) (granted bool) {
+	first := l.id
+	l.id.Began, l.id.InOrder = l.r.stamp(), false
+	granted, _ = l.request(ctx, keys) // an error recurs when the transaction starts over
+	l.id = first
+	return granted
+}
+
 // request asks the coordinators of some keys in parallel.
 func (l *locks) request(ctx context.Context, keys []object.Key) (granted bool, err error) {
 	of, before := map[ring.NodeID][]object.Key{}, len(l.held)

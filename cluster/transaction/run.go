@@ -35,7 +35,7 @@ func (r *Runner) run(s *Txn, fn engine.Func, done func()) bool {
 		s.run.later = s.run.endLater
 	}
 	u := s.run
-	u.txn, u.fn, u.done = s, fn, done
+	u.txn, u.fn, u.done, u.refused = s, fn, done, nil
 	if finished := u.execute(r.Coordinator); !finished {
 		return false
 	}
@@ -72,7 +72,7 @@ func (u *run) end() {
 	if len(u.parts) == 0 {
 		s.Err = u.refused
 	}
-	u.fn, u.refused, u.parts, u.done = nil, nil, nil, nil
+	u.fn, u.parts, u.done = nil, nil, nil
 	u.lists.Clear()
 	u.commands.Clear()
 	u.keys.Clear()

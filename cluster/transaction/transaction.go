@@ -8,7 +8,8 @@
 //  2. It locks its keys at their coordinators, in parallel. If an older transaction is in the way, it releases all
 //     those locks and retries (wait-die, see coordinator.LockTable).
 //  3. Its function runs and commits as one batch of the local store, and each slot's changes are replicated to W
-//     stores like those of a command (Coordinator.ExecuteTxn).
+//     stores like those of a command (Coordinator.ExecuteTxn). If the function has missed keys, they are locked too,
+//     and it runs again.
 //  4. It releases the locks.
 //
 // A standalone node takes no locks: its store runs transactions in isolation.
@@ -46,14 +47,41 @@ type Txn struct {
 	AtFirstPrimary bool
 	// OnCommit, if set, is called after Func has taken effect and before the locks are released.
 	OnCommit func()
-	// Extend, if set, may be called after Func has aborted. If Func only missed keys, it adds them to Keys and reports
-	// true. Func can then run again without giving up its locks.
-	Extend func() bool
+	// Extend, if set, appends the keys that the latest run of Func has missed to Keys: see Grow.
+	Extend func()
+	// Router has chosen how the transaction runs. It may be nil.
+	Router Router
 	// Err is the outcome. An error means that nothing was done, except for ErrNoQuorum and ErrIndeterminate, which
 	// leave the transaction in doubt.
 	Err error
 
 	run *run // for reuse
+}
+
+// ErrMissedKeys is how Func aborts a run that is complete and has no side effects, but has used keys beyond Keys. The
+// run may still commit if these are unchanged once they are locked.
+var ErrMissedKeys = errors.New("the transaction used keys that it has not locked")
+
+// Router decides by its keys whether a transaction is serial, ordered or leaderless, and in which region it runs.
+type Router interface {
+	// SameWay reports whether it decides the same for all keys as for the first few.
+	SameWay(s *Txn, few int) bool
+}
+
+// Grow is called after Func has aborted. It returns the keys that the caller should lock as well, to run Func again.
+// If there are none, the transaction must end with its error.
+//
+// It keeps its other locks meanwhile. A new key's name often comes from a counter or a queue, and would be another by
+// the time the transaction had its turn again.
+func (s *Txn) Grow() []object.Key {
+	few := len(s.Keys)
+	if s.Extend != nil {
+		s.Extend()
+	}
+	if s.Router != nil && !s.Router.SameWay(s, few) {
+		return nil
+	}
+	return s.Keys[few:]
 }
 
 // Reset clears a finished transaction for reuse, keeping its memory.
@@ -128,7 +156,7 @@ func (r *Runner) runLocked(ctx context.Context, s *Txn) error {
 	if ran, err := r.groups.wait(ctx, w, granted, deadline); ran || err != nil {
 		return err
 	}
-	return r.whileLocked(ctx, id, s, deadline, func() error {
+	return r.whileLocked(ctx, id, s, deadline, func(l *locks) error {
 		until := time.Now().Add(r.Timeout() / 2)
 		members := r.groups.take(s)
 		r.runWith(s, members, until)
@@ -136,8 +164,25 @@ func (r *Runner) runLocked(ctx context.Context, s *Txn) error {
 		if len(members) > 0 && !ran {
 			r.runWith(s, nil, until)
 		}
-		return s.Err
+		return r.grow(ctx, l, until)
 	})
+}
+
+// grow locks the keys that a transaction has missed and runs it again, for as long as it finds more. If a lock is
+// refused, or the others are about to expire, the transaction keeps its error and so starts over.
+func (r *Runner) grow(ctx context.Context, l *locks, until time.Time) error {
+	s := l.txn
+	for s.Err != nil && s.run.refused != nil && time.Now().Before(until) {
+		more := s.Grow()
+		if len(more) == 0 {
+			break
+		}
+		if granted := l.add(ctx, more); !granted {
+			break
+		}
+		r.runWith(s, nil, until)
+	}
+	return s.Err
 }
 
 // WithLocks calls f while it holds the locks of some distinct keys at their coordinators.
@@ -147,7 +192,7 @@ func (r *Runner) WithLocks(ctx context.Context, keys []object.Key, f func()) err
 		return nil
 	}
 	id := coordinator.LockID{Began: r.stamp(), Node: string(r.Self)}
-	return r.whileLocked(ctx, id, &Txn{Keys: keys}, time.Now().Add(r.Timeout()), func() error {
+	return r.whileLocked(ctx, id, &Txn{Keys: keys}, time.Now().Add(r.Timeout()), func(*locks) error {
 		f()
 		return nil
 	})
@@ -155,14 +200,14 @@ func (r *Runner) WithLocks(ctx context.Context, keys []object.Key, f func()) err
 
 // whileLocked calls run while the keys of a transaction are locked at their coordinators, retrying until a deadline.
 func (r *Runner) whileLocked(
-	ctx context.Context, id coordinator.LockID, s *Txn, deadline time.Time, run func() error,
+	ctx context.Context, id coordinator.LockID, s *Txn, deadline time.Time, run func(*locks) error,
 ) error {
 	l := &locks{r: r, id: id, txn: s, deadline: deadline}
 	for try := 1; time.Now().Before(deadline); try++ {
 		phase, writing := r.InFlight.Begin(), r.Coordinator.InFlight.Begin()
 		granted, err := l.acquire(ctx)
 		if err == nil && granted {
-			err = run()
+			err = run(l)
 		}
 		l.release()
 		r.InFlight.End(phase)

@@ -274,7 +274,7 @@ func (access *Access) resume(e *object.Edit) *object.Edit {
 // Refuse makes the task fail with an error and change nothing. The first error wins.
 func (access *Access) Refuse(why error) { access.fail(why) }
 
-// Abort is like Refuse, but overrides any earlier error.
+// Abort is like Refuse, but overrides any earlier error. With nil it lets the function go on.
 func (access *Access) Abort(why error) { access.failed = why }
 
 // Refused returns the error that the task will fail with, or nil.

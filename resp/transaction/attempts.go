@@ -16,25 +16,40 @@ import (
 // txnFunc is a transaction function as the store runs it. It resets the Txn before each run.
 type txnFunc struct {
 	Txn
-	fn    func(*Txn)
-	db    uint8 // the database each run starts in
-	proto uint8
-	names int // total length of the keys found by earlier runs
+	fn     func(*Txn)
+	db     uint8 // the database each run starts in
+	proto  uint8
+	names  int // total length of the keys found by earlier runs
+	misses int // runs that have missed keys
 	// savedKeys holds the transaction's keys during a rehearsal, which runs without them: see rehearsal.go.
 	savedKeys []object.Key
 }
 
-// errMoreKeys discards a run so that it is repeated, usually because it used keys that were not locked.
-var errMoreKeys = errors.New("the transaction used keys that it has not locked")
+// errMoreKeys discards a run so that it is repeated, usually because it used keys that were not locked. Unlike
+// after cluster.ErrMissedKeys, the run cannot commit in any case.
+var errMoreKeys = errors.New("the transaction must run again")
 
 // errUnstableKeys fails a transaction that keeps finding new keys.
 var errUnstableKeys = errors.New("the commands come to other keys each time they are run")
+
+// maxMisses is how many runs of a script may miss keys. Its names may come from the clock or from math.random, so it then
+// runs like a slow script, of which only the commands are repeated.
+const maxMisses = 8
 
 // Run runs the function once, and discards the run if it missed keys or was, or needs, a rehearsal.
 func (b *txnFunc) Run(access *engine.Access) {
 	defer b.leases.end(false) // in case of a panic
 	b.run(access)
-	if len(b.missed) > 0 || (!b.ended && (b.savedKeys != nil || b.scripting.queries.open != nil)) {
+	b.misses += min(len(b.missed), 1)
+	switch {
+	case !b.ended && (b.savedKeys != nil || b.scripting.queries.open != nil):
+		access.Abort(errMoreKeys)
+	case len(b.missed) == 0:
+	case b.interruptible && b.misses > maxMisses:
+		b.Abort(ErrSlowScript)
+	case access.Refused() == nil && len(b.leases) == 0:
+		access.Abort(cluster.ErrMissedKeys)
+	default:
 		access.Abort(errMoreKeys)
 	}
 	b.leases.end(access.Refused() == nil)
@@ -74,10 +89,10 @@ type runner struct {
 	many      map[object.Key]struct{}       // index of txn.Keys, from manyKeys on
 	keyBuf    [command.UsualKeys]object.Key // backs txn.Keys while it is short
 	scripting scripting
-	onCommit  func()      // committed, bound once
-	onExtend  func() bool // extend, bound once
-	began     time.Time   // when the first run ended
-	runs      int         // so far
+	onCommit  func()    // committed, bound once
+	onExtend  func()    // extend, bound once
+	began     time.Time // when the first run ended
+	runs      int       // so far
 	done      func(error)
 	onRan     func() // ran, bound once
 }
@@ -208,12 +223,10 @@ func (a *runner) chooseKeys() {
 }
 
 // extend is cluster.Txn.Extend.
-func (a *runner) extend() bool {
-	if len(a.fn.missed) == 0 || a.scripting.queries.open != nil {
-		return false
+func (a *runner) extend() {
+	if a.scripting.queries.open == nil && a.fn.savedKeys == nil {
+		a.chooseKeys()
 	}
-	a.chooseKeys()
-	return true
 }
 
 // run repeats the function until it finds no new keys. It returns false if ran will continue asynchronously.
@@ -247,7 +260,7 @@ func (a *runner) ran() {
 func (a *runner) outcome() (err error, again bool) {
 	a.runs++
 	switch {
-	case !errors.Is(a.txn.Err, errMoreKeys):
+	case !errors.Is(a.txn.Err, errMoreKeys) && !errors.Is(a.txn.Err, cluster.ErrMissedKeys):
 		return a.txn.Err, false
 	case a.began.IsZero():
 		a.began = time.Now()
