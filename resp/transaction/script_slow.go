@@ -22,8 +22,9 @@ import (
 //      are recorded.
 //   2. The recorded commands are replayed in a transaction. If every reply matches, the script would have behaved the
 //      same there, so the transaction commits, and the trial's result is the reply.
-//   3. Otherwise a concurrent write has intervened, and the script starts over. After optimisticTries conflicts it runs
-//      under locks, however long that takes.
+//   3. Otherwise a concurrent write has intervened, and the script starts over under locks. Keys that were written
+//      during one run are usually written during the next too. Only a script that might hold its locks for too long
+//      is first tried again without.
 //
 // None of these runs holds the store's shards, so only the clients of the script's keys wait for it.
 
@@ -36,7 +37,7 @@ var (
 	errUnrecorded = errors.New("the script runs too many commands to record")
 )
 
-// optimisticTries is how often a script runs optimistically before it runs under locks.
+// optimisticTries is how often such a script runs optimistically before it runs under locks.
 const optimisticTries = 3
 
 // maxRecorded limits the commands in a recording.
@@ -186,6 +187,7 @@ func runFuncOptimistic(
 ) (last deferred, err error) {
 	record := &recording{}
 	for range optimisticTries {
+		began := r.Handler.Now()
 		last, err = tryOptimistic(r, record, keys, readOnly, precondition, fn)
 		if errors.Is(err, errUnrecorded) {
 			keys, record.commands = record.keys, nil
@@ -193,6 +195,9 @@ func runFuncOptimistic(
 		}
 		if !errors.Is(err, errConflict) && !errors.Is(err, errLeaseFirst) {
 			return last, err
+		}
+		if errors.Is(err, errConflict) && r.Handler.Now().Sub(began) < r.Handler.Settings().BusyReplyThreshold/4 {
+			break
 		}
 	}
 	err = Atomically(r, keys, readOnly, func(s *Txn) {
