@@ -44,24 +44,19 @@ func TestScriptsFindTheirKeysUnderContention(t *testing.T) {
 		return []string{"EVAL", script, "6", "q:id", "q:wait", "q:active", "q:meta", "q:events", "q:delayed", arg}
 	}
 	inEachMode(t, func(t *testing.T, c *clients) {
-		var running sync.WaitGroup
 		var taken sync.Map
 		began := time.Now()
-		for worker := range workers {
-			running.Go(func() {
-				node := worker % len(c.Nodes)
-				for job := range jobs {
-					name := fmt.Sprint("job ", worker*jobs+job)
-					if got := c.do(node, eval(add, name)); got[0] != "OK" {
-						t.Errorf("adding %s: %q", name, got)
-					}
+		c.inParallel(workers, func(worker, node int) {
+			for job := range jobs {
+				name := fmt.Sprint("job ", worker*jobs+job)
+				if got := c.do(node, eval(add, name)); got[0] != "OK" {
+					t.Errorf("adding %s: %q", name, got)
 				}
-				for range jobs {
-					taken.Store(c.do(node, eval(take, ""))[0], true)
-				}
-			})
-		}
-		running.Wait()
+			}
+			for range jobs {
+				taken.Store(c.do(node, eval(take, ""))[0], true)
+			}
+		})
 		for job := range workers * jobs {
 			if _, ok := taken.Load(fmt.Sprint("job ", job)); !ok {
 				t.Errorf("job %d was not delivered", job)
@@ -90,4 +85,51 @@ func TestAScriptMayNameKeysByChanceOrByTheClock(t *testing.T) {
 			t.Errorf("discarded runs have left keys: %q", got)
 		}
 	})
+}
+
+// inParallel calls f with each of n numbers, and the node for it.
+func (c *clients) inParallel(n int, f func(i, node int)) {
+	var running sync.WaitGroup
+	for i := range n {
+		running.Go(func() { f(i, i%len(c.Nodes)) })
+	}
+	running.Wait()
+}
+
+// The slots that one script finds are also wanted by those that wait for it.
+func TestScriptsFindManyKeysUnderContention(t *testing.T) {
+	const script = `local id = redis.call('incr', KEYS[1])
+		for i = 1, 400 do redis.call('set', 'q:'..id..':'..i, 1) end return redis.status_reply('OK')`
+	inEachMode(t, func(t *testing.T, c *clients) {
+		c.inParallel(6, func(_, node int) {
+			for range 2 {
+				c.wantReply(t, node, "OK", "EVAL", script, "1", "q")
+			}
+		})
+		c.wantReply(t, 0, "12", "GET", "q")
+	})
+}
+
+// Runs that are repeated for the keys of another client leave no trace in a library's variables.
+func TestLibraryVariablesChangeOnceUnderContention(t *testing.T) {
+	const library = `#!lua name=calls
+		local n = 0
+		redis.register_function('count', function() n = n + 1 return n end)`
+	const script = `return redis.call('set', '{q}'..redis.call('incr', KEYS[1]), 1)`
+	inEachMode(t, func(t *testing.T, c *clients) {
+		c.wantReply(t, 0, "calls", "FUNCTION", "LOAD", library)
+		c.inParallel(8, func(i, _ int) {
+			for range 10 {
+				c.do(0, [][]string{{"FCALL", "count", "1", "q"}, {"EVAL", script, "1", "q"}}[i%2])
+			}
+		})
+		c.wantReply(t, 0, "(integer) 41", "FCALL", "count", "0")
+	})
+}
+
+func (c *clients) wantReply(t *testing.T, node int, want string, args ...string) {
+	t.Helper()
+	if got := c.do(node, args); len(got) != 1 || got[0] != want {
+		t.Errorf("%.60q at node %d: %q, want %q", args, node, got, want)
+	}
 }

@@ -283,11 +283,12 @@ func (t *term) mustWait(p *pending, awaited *object.SlotSet) bool {
 		return false
 	}
 	sharesBatch := p.op == opRun && !p.runsAlone()
+	overtakes := p.op == opTryLock && hasAny(awaited, p.slots) && t.holdsLock(p.txn) // they may be waiting for it
 	return slices.ContainsFunc(p.slots, func(slot object.Slot) bool {
 		if held := t.locks[slot]; held != nil {
 			return !p.locksSlots() || held.txn != p.txn // otherwise the grant was lost
 		}
-		return t.blocked.Has(slot) || awaited.Has(slot) || (t.changing.Has(slot) && !sharesBatch)
+		return t.blocked.Has(slot) || (awaited.Has(slot) && !overtakes) || (t.changing.Has(slot) && !sharesBatch)
 	})
 }
 

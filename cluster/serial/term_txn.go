@@ -44,6 +44,15 @@ func (t *term) lockOf(q *request) *lock {
 	return nil
 }
 
+func (t *term) holdsLock(txn requestID) bool {
+	for _, held := range t.locks {
+		if held.txn == txn {
+			return true
+		}
+	}
+	return false
+}
+
 // release releases a lock that is held, or nil.
 func (t *term) release(held *lock) {
 	if held == nil {

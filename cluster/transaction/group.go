@@ -36,7 +36,7 @@ type waiting struct {
 
 // join registers a waiting transaction. It returns nil if the transaction cannot be grouped.
 func (c *groups) join(s *Txn) *waiting {
-	if len(s.Keys) == 0 || len(s.Keys) > maxGroupKeys {
+	if len(s.Keys) == 0 || len(s.Keys) > maxGroupKeys || s.Alone {
 		return nil
 	}
 	w := &waiting{txn: s, over: make(chan bool, 1)}
@@ -83,7 +83,7 @@ func (c *groups) drop(key object.Key, matches func(*waiting) bool) {
 
 // take removes and returns the waiting transactions that can run with s: those that need no other keys.
 func (c *groups) take(s *Txn) (members []*waiting) {
-	if len(s.Keys) > maxGroupKeys {
+	if len(s.Keys) > maxGroupKeys || s.Alone {
 		return nil
 	}
 	c.mu.Lock()

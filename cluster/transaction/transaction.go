@@ -37,7 +37,9 @@ type Txn struct {
 	// ReadOnly is set if Func changes nothing.
 	ReadOnly bool
 	// Blind is set if neither its changes nor its result depend on the keys, as for MSET.
-	Blind  bool
+	Blind bool
+	// Alone keeps it from sharing a run with others, whose aborts would repeat a side effect of Func.
+	Alone  bool
 	Quorum ring.Quorum
 	// By identifies the client, as in coordinator.Command.
 	By uint64

@@ -288,6 +288,15 @@ func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from
 	return refusalText(why, u.Name, object, false)
 }
 
+// Unlimited reports whether the session's user has all permissions.
+func (h *Handler) Unlimited(s *frontend.Session) bool {
+	u := h.userOf(s)
+	return u != nil && u.Unlimited()
+}
+
+// InnerAccount returns the node's own account, which has all permissions.
+func (h *Handler) InnerAccount() *acl.Account { return h.Accounts.inner }
+
 // AllowsAll reports whether the session's user may still run all queued commands. It does not write to ACL LOG.
 func (h *Handler) AllowsAll(s *frontend.Session, commands [][][]byte) bool {
 	u := h.userOf(s)

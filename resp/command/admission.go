@@ -56,10 +56,12 @@ func NeedsMemory(flags script.Flags) bool {
 	return flags&(script.Undeclared|script.AllowOOM|script.NoWrites) == 0
 }
 
-// ScriptCache is what the admission of a transaction needs to know of scripts. *eval.Scripts implements it.
+// ScriptCache is what a transaction needs to know of scripts. *eval.Scripts implements it.
 type ScriptCache interface {
 	// Flags returns the flags of the script that EVAL, EVALSHA or FCALL would run, script.Undeclared if it is unknown.
 	Flags(spec *Spec, name []byte) script.Flags
+	// Cached returns the script that EVAL or EVALSHA would run, or nil if this node has yet to compile or fetch it.
+	Cached(spec *Spec, name []byte) *script.Script
 	// Remember caches the script of an EVAL that runs in another region, as running it here would.
 	Remember(spec *Spec, text []byte)
 }

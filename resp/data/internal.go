@@ -33,7 +33,7 @@ func InternalSpecs() []command.Spec {
 			Summary: "Used internally by PSYNC: returns the version and the value of a key.",
 		}),
 		row(command.Spec{
-			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1,
+			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys | command.NoScript, NumKeys: 1,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Complexity: "Depends on commands in the transaction", Mode: changes, Run: transaction.ExecInSlot,
 			NoDryRun:     true,

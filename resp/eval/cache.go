@@ -122,13 +122,22 @@ func (s *scripts) withText(text []byte) *evalScript {
 	return s.byText[string(text)]
 }
 
+// repeated returns the script for a source text if EVAL has run it before, and then shares it. Otherwise it returns nil.
+func (s *scripts) repeated(text []byte) *script.Script {
+	known := s.withText(text)
+	if known == nil {
+		return nil
+	}
+	if !known.repeated.Load() {
+		s.publish(known)
+	}
+	return known.Script
+}
+
 // compile returns the compiled script for a source text, from the cache if possible.
 func (s *scripts) compile(text []byte) (*script.Script, error) {
-	if known := s.withText(text); known != nil {
-		if !known.repeated.Load() {
-			s.publish(known)
-		}
-		return known.Script, nil
+	if known := s.repeated(text); known != nil {
+		return known, nil
 	}
 	c, err := script.Compile(string(text))
 	if err != nil {
@@ -321,4 +330,15 @@ func (h *Scripts) Libraries() (codes map[string][]byte) {
 		codes[setting.Name[len(functionPrefix):]] = setting.Value
 	}
 	return codes
+}
+
+// Cached implements command.ScriptCache.
+func (h *Scripts) Cached(spec *command.Spec, name []byte) *script.Script {
+	switch strings.TrimSuffix(spec.Name, "_ro") {
+	case "evalsha":
+		return h.scripts.find(name)
+	case "eval":
+		return h.scripts.repeated(name)
+	}
+	return nil
 }

@@ -41,7 +41,7 @@
 //	on a goroutine       SCAN, WAIT, CONFIG             may block; Quick avoids this        wait, quick
 //	blocking             BLPOP and the like             a waiter costs no goroutine         block
 //	transaction          several slots, EXEC, scripts   atomic on any keys, using locks     transact, exec
-//	EXEC in one slot     keys of one slot               one keyed command, without locks    gatherExec
+//	EXEC in one slot     EXEC or a short script         one keyed command, without locks    gatherExec, transact
 //	optimistic read      MGET, EXISTS across slots      writers do not wait for readers     readOptimistically
 //	snapshot read        the same, standalone node      no split, no second round           readSnapshot
 //	batch                consecutive transactions       one round of locks, one commit      batch.go

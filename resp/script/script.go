@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"strings"
+	"sync/atomic"
 
 	"github.com/kindredkv/kindred/internal/lua"
 	"github.com/kindredkv/kindred/resp"
@@ -54,6 +55,8 @@ type Script struct {
 	SHA   string
 	Text  string
 	Flags Flags
+	// Attachment is free for the host's use.
+	Attachment atomic.Value
 
 	program *lua.Program
 }

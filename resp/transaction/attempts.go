@@ -233,6 +233,7 @@ func (a *runner) extend() {
 func (a *runner) run() (completed bool, err error) {
 	for {
 		a.chooseKeys()
+		a.txn.Alone, a.fn.mayShareRun = a.fn.wantsOwnRun, !a.fn.wantsOwnRun
 		if !a.r.Handler.Cluster.RunTxn(a.r.Ctx, &a.txn, a.onRan) {
 			return false, nil
 		}

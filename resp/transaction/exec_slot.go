@@ -52,7 +52,7 @@ func PackExec(
 	for _, queued := range t.Commands {
 		spec := h.Table().Find(queued)
 		specs = append(specs, spec)
-		if spec.Run == nil || !spec.ArityOK(len(queued)) || (spec.NeedsMayWait != nil && spec.NeedsMayWait(queued)) {
+		if !runsInSlot(spec, queued) {
 			return SlotExec{}, false
 		}
 		keys = spec.AppendKeyNames(keys, queued)
@@ -138,12 +138,15 @@ func ExecInSlot(c *command.Call) {
 	start := len(c.Reply.Buf)
 	c.Reply.Array(len(commands))
 	for _, args := range commands {
-		spec := c.Handler.Table().Find(args)
-		if spec == nil || spec.Run == nil || !spec.ArityOK(len(args)) {
-			c.Access.Refuse(errors.New("the coordinator does not know a command of the transaction"))
+		switch spec := c.Handler.Table().Find(args); {
+		case spec != nil && runsInSlot(spec, args):
+			s.Do(&c.Reply, spec, args)
+		case spec != nil && (spec.Name == "eval" || spec.Name == "eval_ro"):
+			s.evalInSlot(c, spec, args)
+		default:
+			c.Access.Refuse(errNotInSlot)
 			return
 		}
-		s.Do(&c.Reply, spec, args)
 		if len(c.Reply.Buf)-start > c.Handler.LongestReply {
 			c.Access.Refuse(errLongExecReply)
 			break
@@ -178,6 +181,7 @@ var slotTxnPool = sync.Pool{New: func() any {
 func (s *slotTxn) begin(c *command.Call, names [][]byte) *Txn {
 	s.session.DB, s.of, s.names = c.Handler.Cluster.Databases().Shown(c.DB), c.Command, names
 	s.h, s.Access, s.Txn.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
+	s.session.Account = c.Handler.InnerAccount() // the client's node has checked its permissions
 	s.quorum, s.known = c.Command.Quorum, c.Command.Known
 	if len(names) >= manyKeys {
 		s.many = make(map[string]struct{}, len(names))

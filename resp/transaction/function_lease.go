@@ -36,6 +36,11 @@ func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.R
 	if !s.Access.RequireShards() { // the library's variables are committed when the run ends
 		return nil
 	}
+	if s.mayShareRun && len(s.known) > 0 && !s.Access.Dynamic() {
+		s.wantsOwnRun = true
+		s.Abort(errLeaseFirst)
+		return nil
+	}
 	for _, lease := range s.leases {
 		if lease.Library == library {
 			return lease.Start()

@@ -3,6 +3,7 @@ package transaction
 import (
 	"errors"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp"
@@ -33,12 +34,34 @@ func NewSingle(done func()) *Single {
 func (c *Single) Start(r *command.Request) bool {
 	c.r = *r
 	c.r.Ctx, c.out.Proto = r.Session.Context(), r.Reply.Proto
-	completed, err := beginTransaction(&c.r, appendNamedKeys(&c.r, c.keys[:0], &c.names),
-		c.r.Spec().ChangesNothing(), c.fn, c.ran)
-	if !completed {
-		return false
+	keys := appendNamedKeys(&c.r, c.keys[:0], &c.names)
+	if packed := packScript(&c.r, keys); packed != nil {
+		return c.startInSlot(packed, keys)
 	}
-	return c.end(err)
+	return c.startHere(keys)
+}
+
+func (c *Single) startHere(keys []object.Key) bool {
+	completed, err := beginTransaction(&c.r, keys, c.r.Spec().ChangesNothing(), c.fn, c.ran)
+	return completed && c.end(err)
+}
+
+func (c *Single) startInSlot(packed *slotScript, keys []object.Key) bool {
+	executed := func() (completed bool) {
+		reply, ran := packed.outcome()
+		if !ran {
+			return c.startHere(keys)
+		}
+		c.out.Buf = mem.Append(c.out.Buf[:0], reply)
+		c.reply(packed.Err)
+		return true
+	}
+	finished := c.r.Handler.Cluster.Execute([]*cluster.Command{&packed.Command}, func() {
+		if completed := executed(); completed {
+			c.done()
+		}
+	})
+	return finished && executed()
 }
 
 func (c *Single) run(s *Txn) {

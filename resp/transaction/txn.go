@@ -42,6 +42,9 @@ type Txn struct {
 	events         []pubsub.Event          // keyspace events, published after the commit
 
 	interruptible bool       // a slow script is rerun optimistically: see script_slow.go
+	inSlot        bool       // the script runs at its coordinator: see script_slot.go
+	mayShareRun   bool       // the opposite of cluster.Txn.Alone
+	wantsOwnRun   bool       // it has called a stateful library
 	followsScript bool       // the script is not the first of its batch
 	ended         bool       // Abort was called
 	named         bool       // all keys were known in advance

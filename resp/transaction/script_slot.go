@@ -1,0 +1,131 @@
+package transaction
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/script"
+)
+
+// The scripts of locks and rate limiters run a few commands on keys of one slot. Such a script is sent to that slot's
+// coordinator as an EXEC of one EVAL (exec_slot.go), which takes one round trip and no locks. The coordinator refuses
+// it, without effect, if it does anything else or takes long. It then runs as a transaction at the client's node.
+
+// Limits of such a script, which runs on the coordinator's event loop.
+const (
+	maxSlotScriptBytes = 4 << 10
+	maxSlotArgBytes    = 64 << 10
+	maxSlotScriptTime  = time.Millisecond
+)
+
+// errNotInSlot is that refusal. Nodes that run no scripts in kindred.exec have the same text.
+var errNotInSlot = errors.New("the coordinator does not know a command of the transaction")
+
+// slotHistory is how a script has fared at coordinators. A refusal makes their other commands run again, so a script
+// without credit is sent only once in probeInterval calls.
+type slotHistory struct {
+	calls  atomic.Uint32
+	credit atomic.Int32
+}
+
+const probeInterval, refusalCost, maxCredit = 128, 8, 32
+
+func historyOf(s *script.Script) *slotHistory {
+	if s.Attachment.Load() == nil {
+		s.Attachment.CompareAndSwap(nil, &slotHistory{})
+	}
+	return s.Attachment.Load().(*slotHistory)
+}
+
+func (h *slotHistory) sends() bool { return h.credit.Load() > 0 || h.calls.Add(1)%probeInterval == 1 }
+
+// note records an outcome. Concurrent ones may be lost.
+func (h *slotHistory) note(ran bool) {
+	if ran {
+		h.credit.Store(min(h.credit.Load()+1, maxCredit))
+	} else {
+		h.credit.Store(max(h.credit.Load()-refusalCost, 0))
+	}
+}
+
+// slotScript is a script on its way to the coordinator.
+type slotScript struct {
+	cluster.Command
+	history *slotHistory
+}
+
+// mayLeaveNode reports whether a script's commands need nothing of the client's session and node but what a keyed
+// command carries.
+func mayLeaveNode(r *command.Request) bool {
+	h, s := r.Handler, r.Session
+	return r.Spec().IsScript && !h.Cluster.Standalone() && s.Tracker == nil && !s.Replay && h.Unlimited(s) &&
+		h.PublicTable() == h.Table() && !h.Cluster.Monitor().Wanted() && !h.MemoryFull() && !h.LacksReplicas(s)
+}
+
+// packScript returns a request with its declared keys as kindred.exec, or nil if it is to run here.
+func packScript(r *command.Request, keys []object.Key) *slotScript {
+	if len(keys) == 0 || len(keys) > command.UsualKeys || !mayLeaveNode(r) || command.SizeOf(r.Args) > maxSlotArgBytes {
+		return nil
+	}
+	slot := keys[0].Slot()
+	if slices.ContainsFunc(keys[1:], func(key object.Key) bool { return key.Slot() != slot }) {
+		return nil
+	}
+	s := r.Handler.ScriptCache.Cached(r.Spec(), r.Args[1])
+	if s == nil || len(s.Text) > maxSlotScriptBytes || permitted(r, s.Flags) != "" ||
+		!r.Handler.Cluster.SupportsTxns(slot) || !historyOf(s).sends() {
+		return nil
+	}
+
+	name, mode := "eval", cluster.Read|cluster.Atomic|cluster.Write
+	if r.Spec().ChangesNothing() {
+		name, mode = "eval_ro", mode&^cluster.Write
+	}
+	plan := binary.AppendUvarint([]byte{1}, uint64(len(r.Args)))
+	args := slices.Concat([][]byte{execInSlot, strconv.AppendInt(nil, int64(len(keys)), 10)}, r.Args[3:3+len(keys)],
+		[][]byte{plan, []byte(name), []byte(s.Text)}, r.Args[2:])
+	c := &slotScript{history: historyOf(s)}
+	command.Prepare(&c.Command, r.Handler.Table().Find(args), args, slot)
+	c.Mode, c.DB, c.Proto, c.Quorum, c.Known = mode, keys[0].DB, r.Reply.Proto, r.Quorum, keys
+	return c
+}
+
+// outcome returns the script's reply, which counts unless there is an Err. It reports false after a refusal.
+func (c *slotScript) outcome() (reply []byte, ran bool) {
+	ran = c.Err == nil || c.Err.Error() != errNotInSlot.Error()
+	if c.Err == nil {
+		reply, ran = bytes.CutPrefix(c.Reply, []byte("*1\r\n")) // an EXEC may be refused as a whole
+	}
+	c.history.note(ran)
+	return reply, ran
+}
+
+// runsInSlot reports whether kindred.exec can run a command.
+func runsInSlot(spec *command.Spec, args [][]byte) bool {
+	return spec.Run != nil && spec.ArityOK(len(args)) && (spec.NeedsMayWait == nil || !spec.NeedsMayWait(args))
+}
+
+// evalInSlot runs an EVAL of kindred.exec, or refuses.
+func (s *Txn) evalInSlot(c *command.Call, spec *command.Spec, args [][]byte) {
+	began := s.h.Now()
+	s.scripting, s.interruptible, s.inSlot = &scripting{began: began}, true, true
+	if !s.h.MemoryFull() && !s.h.DiskFull() {
+		s.Do(&c.Reply, spec, args)
+		if s.Access.Stopped() {
+			return
+		}
+		if s.Access.Refused() == nil && len(s.missed) == 0 && s.h.Now().Sub(began) <= maxSlotScriptTime {
+			s.h.Stats.AddCalls(s.scripting.calls...)
+			return
+		}
+	}
+	s.Abort(errNotInSlot)
+}
