@@ -134,8 +134,8 @@ func (a *attempt) hasSameInputs(access *engine.Access, atFirstPrimary bool) bool
 // maxLockTries is how often an attempt asks for a lock that it must not wait for.
 const maxLockTries = 4
 
-// lockAdded is lock for parts that are out of order, so that waiting could deadlock. A slot is usually busy only for one
-// round of votes. If it stays busy, the next attempt has all slots from its start.
+// lockAdded is lock for parts that are out of order, so that waiting could deadlock. A slot is usually busy only for
+// one round of votes. If it stays busy, the next attempt has all slots from its start.
 func (a *attempt) lockAdded() error {
 	for try := range maxLockTries {
 		if try > 1 {

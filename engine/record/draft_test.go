@@ -30,7 +30,7 @@ func TestADraftEqualsItsResult(t *testing.T) {
 			changed := drawChange(t, want, of, causal.Time(101+step)).Touched
 			got, want = Draft(got, changed, arena), want.With(changed)
 			if got.Count(of) != want.Count(of) || got.NumCells() != want.NumCells() || got.Size() != want.Size() {
-				t.Fatalf("%d elements of %d bytes, want %d of %d", got.Count(of), got.Size(), want.Count(of), want.Size())
+				t.Fatalf("%d elements, %d bytes; want %d, %d", got.Count(of), got.Size(), want.Count(of), want.Size())
 			}
 			names := []object.CellName{object.CellsEnd, "\xf1", "\xff"}
 			for _, c := range changed {
@@ -39,8 +39,9 @@ func TestADraftEqualsItsResult(t *testing.T) {
 					t.Fatalf("cell %q differs", c.Name)
 				}
 			}
+			read := func(o *object.Object) any { return observations(o.Outline.Tree, names) }
 			if got.Outline != nil && rapid.IntRange(0, 3).Draw(t, "reads in order") == 0 &&
-				!reflect.DeepEqual(observations(got.Outline.Tree, names), observations(inTree(want).Outline.Tree, names)) {
+				!reflect.DeepEqual(read(got), read(inTree(want))) {
 				t.Fatal("the order of the cells differs")
 			}
 		}

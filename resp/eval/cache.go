@@ -122,7 +122,7 @@ func (s *scripts) withText(text []byte) *evalScript {
 	return s.byText[string(text)]
 }
 
-// repeated returns the script for a source text if EVAL has run it before, and then shares it. Otherwise it returns nil.
+// repeated returns the script for a source text and shares it, or nil unless EVAL has run it before.
 func (s *scripts) repeated(text []byte) *script.Script {
 	known := s.withText(text)
 	if known == nil {

@@ -30,6 +30,8 @@ import (
 
 // fakeCluster is one node over a store in memory, which tests can make slow, failing or asynchronous.
 type fakeCluster struct {
+	slotTxns atomic.Int32 // transactions that have committed as one command, at once
+
 	flushes atomic.Int32 // calls of Flush
 
 	store   *engine.Store
@@ -89,7 +91,11 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 		})
 		return false
 	}
-	return c.run(batch, done)
+	finished := c.run(batch, done)
+	if finished && len(batch) == 1 && string(batch[0].Args[0]) == "kindred.exec" && batch[0].Err == nil {
+		c.slotTxns.Add(1)
+	}
+	return finished
 }
 
 func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }

@@ -60,8 +60,8 @@ func TestScriptsInPipelines(t *testing.T) {
 					t.Errorf("%.60q: %v, want %v", fmt.Sprint(c.batch[i]), got[i], c.want[i])
 				}
 			}
-			if n.cluster.txns != c.steps {
-				t.Errorf("%d transactions, want %d", n.cluster.txns, c.steps)
+			if got := n.cluster.txns + int(n.cluster.slotTxns.Load()); got != c.steps {
+				t.Errorf("%d transactions, want %d", got, c.steps)
 			}
 		})
 	}
