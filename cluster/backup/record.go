@@ -26,6 +26,9 @@ const (
 	Last
 	// Rest continues an encoding that did not fit in the previous record.
 	Rest
+	// Range has bytes of a long string, which end at the offset Size. A restore sends it between First and Last. It
+	// does not occur in backups.
+	Range
 )
 
 // Record is an object, or a part of one.
@@ -53,7 +56,7 @@ func (r *Record) appendHead(b []byte, here int) []byte {
 func Next(b []byte) (r Record, rest []byte, err error) {
 	in := wire.NewReader(b)
 	r = Record{Form: Form(in.Byte()), Key: in.Key(), Size: int(in.UvarintMax(1 << 40)), Object: in.Bytes()}
-	if in.Failed() || r.Form > Rest || len(r.Object) > r.Size {
+	if in.Failed() || r.Form > Range || len(r.Object) > r.Size {
 		return Record{}, nil, ErrMalformed
 	}
 	return r, in.Rest(), nil

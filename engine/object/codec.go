@@ -60,6 +60,26 @@ func EncodeAroundText(o *Object) (before, after []byte) {
 	return before, after
 }
 
+// CutString takes the start of an encoding of size bytes. If that ends with a string without siblings, it returns the
+// encoding of the object with an empty string instead, and the start of the string.
+func CutString(start []byte, size int) (emptied, text []byte, ok bool) {
+	_, cells, err := causal.DecodeContext(nil, start)
+	r := wire.NewReader(cells)
+	for n := r.Uvarint(); err == nil && n > 0 && !r.Failed(); n-- {
+		name, versions := r.Bytes(), r.Uvarint()
+		for i := uint64(0); i < versions && !r.Failed(); i++ {
+			_, _ = r.Uvarint(), r.Uint64() // the dot
+			head, length := slices.Clip(start[:len(start)-r.Len()]), r.Uvarint()
+			if n == 1 && versions == 1 && CellName(name) == ValueCell {
+				ok = !r.Failed() && length == uint64(size-len(start)+r.Len())
+				return append(head, 0), r.Rest(), ok
+			}
+			r.Take(length)
+		}
+	}
+	return nil, nil, false
+}
+
 func appendCells(b []byte, cells []Cell, context causal.Context) []byte {
 	b = binary.AppendUvarint(b, uint64(len(cells)))
 	for i := range cells {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -48,7 +49,8 @@ func backupWrite(r *command.Request) {
 	var continues []bool // the record continues a key
 	for len(all) > 0 {
 		record, rest, err := backup.Next(all)
-		if err != nil || len(record.Object) < record.Size || record.Form == backup.Large || record.Form == backup.Rest {
+		incomplete := len(record.Object) < record.Size && record.Form != backup.Range
+		if err != nil || incomplete || record.Form == backup.Large || record.Form == backup.Rest {
 			r.Fail("ERR " + backup.ErrMalformed.Error())
 			return
 		}
@@ -59,7 +61,7 @@ func backupWrite(r *command.Request) {
 		c := r.Command(importCommand(&record, keep)...)
 		c.DB, c.Silent = r.Databases.Stored(record.Key.DB), true
 		commands, continues, all = append(commands, c),
-			append(continues, record.Form == backup.More || record.Form == backup.Last), rest
+			append(continues, record.Form != backup.Whole && record.Form != backup.First), rest
 	}
 	r.Execute(commands...)
 	written, kept, refused := int64(0), int64(0), int64(0)
@@ -92,6 +94,8 @@ func importCommand(record *backup.Record, keep bool) [][]byte {
 	switch record.Form {
 	case backup.More:
 		return append(args, []byte("more"), []byte("part"))
+	case backup.Range:
+		return append(args, []byte("at"), strconv.AppendInt(nil, int64(record.Size-len(record.Object)), 10))
 	case backup.Last:
 		return append(args, []byte("more"))
 	case backup.First:

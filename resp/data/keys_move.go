@@ -36,10 +36,35 @@ func exportKey(c *command.Call) {
 }
 
 func importMode(args [][]byte) cluster.Mode {
-	if len(args) > 3 {
+	switch {
+	case importsRange(args):
+		return changes | cluster.Patches
+	case len(args) > 3:
 		return changes
 	}
 	return sets
+}
+
+func importsRange(args [][]byte) bool { return len(args) == 5 && command.EqualFold(args[3], "at") }
+
+// kindred.import key bytes AT offset → 1, or 0 unless the key is an unfinished string
+func importRange(c *command.Call) {
+	key, part := c.Key(1), c.Args[2]
+	offset, ok := c.Int(4)
+	if !ok || !c.Access.MayAllocate(int64(len(part))) {
+		return
+	}
+	switch o := c.Access.Object(key); {
+	case !kind.Unfinished(o) || o.Kind() != object.String:
+		c.Reply.Int(0)
+	case offset < 0 || offset > int64(kind.Length(o)):
+		c.Fail("ERR an earlier part of the string is missing")
+	default:
+		e := c.Access.Edit(key)
+		kind.Overwrite(e, int(offset), part)
+		kind.SetUnfinished(e, true)
+		c.Reply.Int(1)
+	}
 }
 
 // importOptions are the options of kindred.import. If an object comes in parts, all but the last have PART, and all but
@@ -66,6 +91,10 @@ func parseImport(c *command.Call) (o importOptions, ok bool) {
 
 // kindred.import key object [NX | MORE] [PART] → 1, or 0 if NX fails or MORE finds no unfinished import
 func importKey(c *command.Call) {
+	if importsRange(c.Args) {
+		importRange(c)
+		return
+	}
 	options, ok := parseImport(c)
 	if !ok {
 		return

@@ -40,6 +40,7 @@ type restoreWriter struct {
 	skipped        object.Key // the key whose remaining parts are skipped
 	rejected       error      // names the keys of the unit that the cluster will never accept
 	written, kept  int64
+	wholeStrings   bool // the cluster takes no backup.Range
 }
 
 func (w *restoreWriter) close() {
@@ -69,6 +70,10 @@ func (w *restoreWriter) unit(unit int) error {
 			return nil
 		}
 		w.close()
+		if !w.wholeStrings && refusesRanges(err) {
+			w.wholeStrings = true
+			continue
+		}
 		if !retryable(err) || time.Since(begun) > restoreTimeout || w.ctx.Err() != nil {
 			return err
 		}
@@ -87,6 +92,8 @@ func (w *restoreWriter) writeUnit(unit int) error {
 	if w.manifest.Logical {
 		dumps := &dumpWriter{restoreWriter: w, db: -1}
 		visit, finish = dumps.add, dumps.drain
+	} else if !w.wholeStrings {
+		visit = (&stringSplitter{visit: visit}).add
 	}
 	var err error
 	if unit == w.reader.Units() {
@@ -150,14 +157,14 @@ func (w *restoreWriter) record(r backup.Record) error {
 		return nil
 	}
 	w.long, r.Key.DB = r.Key, uint8(db)
-	if r.Size > len(r.Object) {
+	if r.Size > len(r.Object) && r.Form != backup.Range {
 		if err := w.flush(); err != nil {
 			return err
 		}
 		return w.begin(r)
 	}
 	w.batch = r.Append(w.batch)
-	if len(w.batch) >= restoredBytes {
+	if len(w.batch) >= restoredBytes || r.Form == backup.Range { // Last must not run after a range has failed
 		return w.flush()
 	}
 	return nil
@@ -174,7 +181,7 @@ func (w *restoreWriter) wants(db int, r *backup.Record) bool {
 	if !w.selects(db, r.Key.Name) {
 		return false
 	}
-	if r.Form == backup.More || r.Form == backup.Last {
+	if r.Form == backup.More || r.Form == backup.Last || r.Form == backup.Range {
 		return r.Key != w.skipped
 	}
 	if r.Size > len(r.Object) {

@@ -126,13 +126,16 @@ func TestExpensiveSerialCommands(t *testing.T) {
 	}
 }
 
-// A serial string can grow beyond what one write may change. It must not keep the other keys from being restored.
+// A serial string can grow beyond what one write may change, and is restored all the same.
 func TestRestoreOfLongSerialString(t *testing.T) {
 	t.Parallel()
 	from, dir := serve(t, t.TempDir()), t.TempDir()
 	c := from.client()
-	const keys, length = 100, 33 << 20
-	c.want("OK", "SET", "log", strings.Repeat("x", length))
+	const keys, deadline = 100, "4102444800"
+	value := strings.Repeat("0123456789x", 3<<20)
+	c.want("OK", "SET", "log", value, "EXAT", deadline)
+	c.want("OK", "SET", "ordinary", value[:5<<20])
+	digests := map[string]string{"log": c.do("DIGEST", "log"), "ordinary": c.do("DIGEST", "ordinary")}
 	for i := range keys {
 		c.want("OK", "SET", strconv.Itoa(i), "v")
 	}
@@ -142,9 +145,14 @@ func TestRestoreOfLongSerialString(t *testing.T) {
 	nodes := threeZones(t)
 	c = nodes[0].client()
 	c.want("OK", "CONFIG", "SET", "serial-keys", "log")
-	wantText(t, nodes[0].cli(1, "restore", dir).err, `"log" was not restored: ERR a serial write may`, "resume")
-	c.want(strconv.Itoa(keys), "DBSIZE")
-	c.want("OK", "CONFIG", "SET", "serial-keys", "")
-	nodes[0].cli(0, "restore", dir)
-	c.want(strconv.Itoa(length), "STRLEN", "log")
+	wantText(t, nodes[0].cli(0, "restore", dir).out, "102 keys written")
+	c.want(strconv.Itoa(keys+2), "DBSIZE")
+	c.want(deadline, "EXPIRETIME", "log")
+	for key, digest := range digests {
+		nodes[1].client().want(digest, "DIGEST", key)
+	}
+
+	c.want("OK", "SET", "ordinary", "newer")
+	wantText(t, nodes[0].cli(0, "restore", dir, "--keep").out, "0 keys written, 102 kept")
+	c.want("newer", "GET", "ordinary")
 }
