@@ -23,6 +23,7 @@ func (f *fleet) orderedWrites() contest {
 		add("small script", load{command: evalSHA(swap, "swap:__rand_int__")})
 		add("queue script", load{command: queueing("{queue}:")})
 		add("the same on six slots", load{command: queueing("queue:")})
+		add("undeclared key", load{command: evalSHA(addJob, "job:id", "job:waiting")})
 	}
 	for i := range r {
 		r[i].defersNothing = true

@@ -19,6 +19,11 @@ redis.call('SADD', KEYS[5], job) redis.call('HDEL', KEYS[2], job) redis.call('ZR
 	` redis.call('SREM', KEYS[5], job)
 return redis.call('INCR', KEYS[6])`
 
+// addJob takes the name of a key that it has not declared from a counter, as job queues do.
+const addJob = `local id = redis.call('INCR', KEYS[1])
+redis.call('HSET', 'job:' .. id, 'data', ARGV[1])
+return redis.call('LPUSH', KEYS[2], id)`
+
 func evalSHA(script string, keys ...string) []string {
 	return append([]string{"EVALSHA", fmt.Sprintf("%x", sha1.Sum([]byte(script))), fmt.Sprint(len(keys))},
 		append(keys, "value")...)
@@ -34,7 +39,7 @@ func queueing(prefix string) []string {
 func loadScripts(s *system) error {
 	c := connect(s.processes[0].port)
 	defer c.Close()
-	for _, script := range []string{swap, enqueue} {
+	for _, script := range []string{swap, enqueue, addJob} {
 		if err := c.ScriptLoad(context.Background(), script).Err(); err != nil {
 			return fmt.Errorf("load a script into %s: %w", s.name, err)
 		}
