@@ -70,23 +70,21 @@ func (q *scheduler) add(j *job) bool {
 	return q.admit(j)
 }
 
-// joined returns jobs that can start, followed by those that wait only for the jobs before them in the result.
-func (q *scheduler) joined(jobs ...*job) []*job {
+// joined returns a job that can start, and those that wait only for the jobs before them in the result.
+func (q *scheduler) joined(first *job) []*job {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	first, limit, taken := jobs[0], maxJoinedTxns, map[object.Slot]int{}
+	jobs, limit, taken := []*job{first}, maxJoinedTxns, map[object.Slot]int{}
 	if first.reran {
 		limit = fewJoinedTxns
 	}
-	for _, j := range jobs {
-		for _, slot := range j.slots {
-			taken[slot]++
-		}
+	for _, slot := range first.slots {
+		taken[slot]++
 	}
 	for i := 0; i < len(jobs); i++ {
 		for _, slot := range jobs[i].slots {
 			rest := q.queues[slot][taken[slot]:]
-			if len(rest) == 0 || len(jobs) >= limit || len(taken)+len(rest[0].slots) > maxJoinedSlots {
+			if len(rest) == 0 || len(jobs) == limit || len(taken)+len(rest[0].slots) > maxJoinedSlots {
 				continue
 			}
 			j := rest[0]
@@ -157,14 +155,11 @@ func (s *Service) startJobs(first *job) {
 			return
 		}
 		jobs := s.scheduler.joined(first)
-		err := s.runTxns(jobs, func() []*job {
-			jobs = s.scheduler.joined(jobs...)
-			return jobs
-		})
+		err := s.runTxns(jobs)
 		refused := errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrUnordered)
 		for i := 0; refused && i < len(jobs); i++ { // the cause may be a slot of another job
 			if j := jobs[i]; j.txn.Err == nil && hasFewerSlots(j, jobs) && !s.tooLate(j) {
-				own := s.runTxns(jobs[i:i+1], nil)
+				own := s.runTxns(jobs[i : i+1])
 				j.txn.Err, j.ranAlone = cmp.Or(j.txn.Err, own), true
 			}
 		}

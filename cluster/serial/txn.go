@@ -35,15 +35,13 @@ func slotsOfTxns(txns ...*transaction.Txn) (slots []object.Slot) {
 // errConflict means that an attempt has lost a lock, and has no effect.
 var errConflict = errors.New("a lock was revoked")
 
-// runTxns runs transactions as one, and repeats that while it loses locks. join, which may be nil, is called once they
-// have their locks, and returns them with those that have arrived meanwhile.
-func (s *Service) runTxns(jobs []*job, join func() []*job) error {
+// runTxns runs transactions as one, and repeats that while it loses locks.
+func (s *Service) runTxns(jobs []*job) error {
 	for try, began := 0, time.Now(); time.Since(began) < s.timeout(); try++ {
 		a, err := s.newAttempt(jobs)
 		if err == nil {
-			a.join, join = join, nil
 			err = a.run()
-			jobs, jobs[0].reran = a.jobs, a.aborts > 0
+			jobs[0].reran = a.aborts > 0
 		}
 		if s.leavesUnordered(err) {
 			return coordinator.ErrUnordered
@@ -60,7 +58,6 @@ func (s *Service) runTxns(jobs []*job, join func() []*job) error {
 type attempt struct {
 	s      *Service
 	id     requestID
-	jobs   []*job
 	txns   []*transaction.Txn // those that have not aborted
 	quorum ring.Quorum
 	by     uint64 // the client, if there is only one
@@ -91,7 +88,7 @@ type part struct {
 }
 
 func (s *Service) newAttempt(jobs []*job) (a *attempt, err error) {
-	a = &attempt{s: s, jobs: jobs, partOf: map[object.Slot]*part{}, keys: map[object.Key]*part{}}
+	a = &attempt{s: s, partOf: map[object.Slot]*part{}, keys: map[object.Key]*part{}}
 	writes := false
 	for _, j := range jobs {
 		if j.txn.Err == nil {
@@ -163,7 +160,6 @@ func (a *attempt) execute() (err error) {
 		if err := a.lock(); err != nil {
 			return err
 		}
-		a.admitLate()
 		err = a.propose()
 		if a.missedPage() {
 			return errConflict

@@ -15,12 +15,9 @@ import (
 // A script may use keys that it has not declared. It reads them optimistically, from the local store. The attempt then
 // locks them too, while it keeps its other locks, and validates the run: if a second one would start from the same
 // objects, the first is committed. Otherwise the transactions run again.
-//
-// The keys of transactions that join an attempt after it has got its locks are treated in the same way.
 
 // growth is an attempt's state for that.
 type growth struct {
-	join     func() []*job // see runTxns; nil once it was called
 	firstRun time.Time
 	added    bool                       // parts were added after a run
 	guessed  map[object.Key]causal.Node // see leaderNode
@@ -41,18 +38,6 @@ var (
 	errUnchanged = errors.New("the keys are unchanged")
 )
 
-// admitLate adds the transactions that have arrived while the attempt waited for its locks, unless the leaders have
-// granted those for reads only.
-func (a *attempt) admitLate() {
-	if a.join != nil && (a.quorum.W > 0 || !a.s.ordinary) {
-		early := len(a.jobs)
-		a.jobs, a.join = a.join(), nil
-		for _, j := range a.jobs[early:] {
-			a.txns, a.by = append(a.txns, j.txn), 0
-		}
-	}
-}
-
 // propose runs the transactions, or validates their latest run. Its changes are final if it leaves no inputs.
 func (a *attempt) propose() error {
 	proposed, err := a.s.Store.Propose(a)
@@ -66,7 +51,7 @@ func (a *attempt) propose() error {
 	return err
 }
 
-// runFuncs runs the transactions in order, and reports whether they need more locks. Others wait for the attempt's
+// runFuncs runs the transactions in order, and reports whether they have found more keys. Others wait for the attempt's
 // locks, so after a quarter of a timeout such a transaction has to start over instead.
 func (a *attempt) runFuncs(access *engine.Access, atFirstPrimary bool) (grown bool) {
 	if a.firstRun.IsZero() {
@@ -74,19 +59,14 @@ func (a *attempt) runFuncs(access *engine.Access, atFirstPrimary bool) (grown bo
 	}
 	mayGrow, complete := time.Since(a.firstRun) < a.s.timeout()/4, true
 	for i := 0; i < len(a.txns) && access.Refused() == nil; i++ {
-		txn, known := a.txns[i], len(a.txns[i].Keys)
-		late := slices.ContainsFunc(txn.Keys, func(key object.Key) bool { return a.keys[key] == nil })
+		txn := a.txns[i]
 		a.refused, txn.AtFirstPrimary = txn, atFirstPrimary
 		txn.Func.Run(access)
 		switch err := access.Refused(); {
 		case err == nil:
-			grown = grown || late
 		case mayGrow && len(txn.Grow()) > 0:
 			access.Abort(nil)
 			grown, complete = true, complete && errors.Is(err, transaction.ErrMissedKeys)
-		case late && len(txn.Keys) == known: // it may have failed on stale data
-			access.Abort(nil)
-			complete = false
 		default:
 			return false
 		}
