@@ -75,8 +75,9 @@ func (s *Service) resting() (due []*group) {
 type openTxn struct {
 	ticks    int
 	checking bool
-	relayed  bool   // its origin may reach this node only through others
-	unblock  func() // see Coordinator.Block; nil without an intent
+	relayed  bool     // its origin may reach this node only through others
+	unblock  []func() // see Coordinator.Block; nil without an intent
+	blocked  int      // the keys of those calls
 }
 
 func (t *term) txn(id requestID) *openTxn {
@@ -87,10 +88,10 @@ func (t *term) txn(id requestID) *openTxn {
 }
 
 func (o *openTxn) unblockReads() {
-	if o.unblock != nil {
-		o.unblock()
-		o.unblock = nil
+	for _, unblock := range o.unblock {
+		unblock()
 	}
+	o.unblock, o.blocked = nil, 0
 }
 
 // checkTxns is called at each tick. It asks whether the transactions that have been open for a while still run.

@@ -262,8 +262,9 @@ func (t *term) updateBlocked() {
 		}
 	}
 	for id, keys := range open {
-		if txn := t.txn(id); txn.unblock == nil {
-			txn.unblock = t.s.Coordinator.Block(t.s.side(), keys)
+		if txn := t.txn(id); txn.blocked < len(keys) { // a part that was added has an intent of its own
+			txn.unblock = append(txn.unblock, t.s.Coordinator.Block(t.s.side(), keys[txn.blocked:]))
+			txn.blocked = len(keys)
 		}
 	}
 	for id, txn := range t.txns {
