@@ -6,12 +6,10 @@ import (
 
 // orderedWrites measures what the vote on writes costs, through `port` of one of three nodes.
 func (f *fleet) orderedWrites() contest {
-	with := func(name string, offset int, more ...string) contestant {
-		start := func() (*system, error) { return f.startNodes(f.settings.kindred, f.base+offset, 3, more...) }
-		return contestant{name: name, start: start}
-	}
-	leaderless := with("ordered-writes no", 120, "--ordered-writes", "no")
-	leaderless.peer = true
+	ordered := f.kindreds("", 0, func(path string, port int) (*system, error) { return f.startNodes(path, port, 3) })
+	leaderless := contestant{name: "ordered-writes no", peer: true, start: func() (*system, error) {
+		return f.startNodes(f.settings.kindred, f.base+130, 3, "--ordered-writes", "no")
+	}}
 	var r round
 	for _, size := range []load{{pipeline: 1, requests: 10_000}, {pipeline: 16, requests: 40_000}} {
 		add := func(name string, l load) {
@@ -28,6 +26,6 @@ func (f *fleet) orderedWrites() contest {
 	for i := range r {
 		r[i].defersNothing = true
 	}
-	contestants := []contestant{with("Kindred", 110), leaderless}
+	contestants := append(ordered, leaderless)
 	return contest{title: "Ordered writes", interleaved: true, contestants: contestants, rounds: []round{r}}
 }
