@@ -21,6 +21,7 @@ import (
 
 // Limits of such a script, which runs on the coordinator's event loop.
 const (
+	maxSlotKeys        = 2 // with more, hot keys are faster as transactions that share their locks and reads
 	maxSlotScriptBytes = 4 << 10
 	maxSlotArgBytes    = 64 << 10
 	maxSlotScriptTime  = time.Millisecond
@@ -72,7 +73,7 @@ func mayLeaveNode(r *command.Request) bool {
 
 // packScript returns a request with its declared keys as kindred.exec, or nil if it is to run here.
 func packScript(r *command.Request, keys []object.Key) *slotScript {
-	if len(keys) == 0 || len(keys) > command.UsualKeys || !mayLeaveNode(r) || command.SizeOf(r.Args) > maxSlotArgBytes {
+	if len(keys) == 0 || len(keys) > maxSlotKeys || !mayLeaveNode(r) || command.SizeOf(r.Args) > maxSlotArgBytes {
 		return nil
 	}
 	slot := keys[0].Slot()
