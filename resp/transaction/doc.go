@@ -3,8 +3,8 @@
 // commits.
 //
 // A transaction is a function of a [Txn]. Its keys are not always known in advance, so the function may run several
-// times: a run that uses an unlocked key is discarded, and repeated with that key locked. Only the last run takes
-// effect.
+// times: a run that uses an unlocked key is repeated with that key locked, unless the cluster can validate it. Only the
+// last run takes effect.
 //
 // A MULTI over two slots takes this path:
 //

@@ -162,7 +162,7 @@ func ExecInSlot(c *command.Call) {
 	slotTxnPool.Put(run)
 }
 
-// slotTxn is a transaction within one kindred.exec. Only keyed commands run in it, and they do not modify its session.
+// slotTxn is a transaction within one kindred.exec. Nothing that runs in it modifies its session.
 type slotTxn struct {
 	Txn
 	session frontend.Session

@@ -23,8 +23,8 @@ import (
 // ones, and other clients see none before the commit.
 //
 // A run that uses a key outside the transaction's key set continues on the local copy, to discover as many keys as
-// possible. It is then discarded, and the function runs again with all of them. A standalone node needs no second
-// run, because its store isolates whichever keys the first one uses.
+// possible. The cluster then locks them, and validates or repeats the run. A standalone node needs neither, because its
+// store isolates whichever keys the run uses.
 type Txn struct {
 	h              *command.Handler
 	Access         *engine.Access
