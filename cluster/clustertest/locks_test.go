@@ -3,6 +3,7 @@ package clustertest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,21 +21,27 @@ func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 }
 
 func locksWhileANodeDies(t *testing.T, defaults Config) {
-	take := map[string]func(key, value string) []string{
-		"by SET NX": func(key, value string) []string { return []string{"set", key, value, "nx"} },
-		"by a script": func(key, value string) []string {
-			return []string{
-				"eval", "if redis.call('exists', KEYS[1]) == 1 then return false end return redis.call('set', " +
-					"KEYS[1], ARGV[1])", "1", key, value,
-			}
-		},
+	const (
+		acquire = "if redis.call('exists', KEYS[1]) == 1 then return false end " +
+			"return redis.call('set', KEYS[1], ARGV[1])"
+		release = "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('del', KEYS[1])"
+	)
+	by := func(script string) func(key, value string) []string {
+		return func(key, value string) []string { return []string{"eval", script, "1", key, value} }
 	}
-	release := "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('del', KEYS[1])"
+	t.Run("by scripts at the coordinator",
+		func(t *testing.T) { locks(t, defaults, time.Millisecond, by(acquire), release) })
+
+	long := strings.Repeat(" ", 4<<10) // such a script is a transaction of the client's node
+	take := map[string]func(key, value string) []string{
+		"by SET NX":   func(key, value string) []string { return []string{"set", key, value, "nx"} },
+		"by a script": by(acquire + long),
+	}
 	for name, take := range take {
 		// at 8 ms a command takes longer than reconnecting to the third node
 		for _, apart := range []time.Duration{time.Millisecond, 8 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, ", at nodes ", apart, " apart"),
-				func(t *testing.T) { locks(t, defaults, apart, take, release) })
+				func(t *testing.T) { locks(t, defaults, apart, take, release+long) })
 		}
 	}
 }
