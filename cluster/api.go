@@ -63,6 +63,9 @@ func (n *Node) StandaloneStore() *engine.Store {
 // EvictInPlace makes up for what commands have written in place, if the store is full.
 func (n *Node) EvictInPlace() { n.sweeper.EvictInPlace() }
 
+// ReportUses tells the coordinators of some keys, which decide on their eviction, that a transaction has used them.
+func (n *Node) ReportUses(keys []object.Key) { n.sweeper.ReportUses(keys, n.writeCoordinator) }
+
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.
 func (n *Node) ViewLocal(funcs iter.Seq[engine.Func]) bool {

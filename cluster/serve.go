@@ -79,7 +79,7 @@ func mayWait(kind uint8) bool {
 	case coordinator.KindRun, coordinator.KindRunWithin, coordinator.KindRunWithIDs, coordinator.KindReplicate,
 		coordinator.KindDigest, coordinator.KindReadDigest, coordinator.KindFollowerDigest, coordinator.KindHint,
 		coordinator.KindHintDigest, coordinator.KindPrepare, coordinator.KindProbe, pubsub.KindPublish,
-		peers.KindSlowNodes:
+		peers.KindSlowNodes, coordinator.KindValidate:
 		return false
 	}
 	return true
@@ -96,7 +96,8 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 	start := 0
 	for i, r := range batch {
 		if (r.Kind < peers.KindManyKeys && !blocking.Handles(r.Kind)) || r.Kind == coordinator.KindReserve ||
-			r.Kind == coordinator.KindFollowerDigest || r.Kind == coordinator.KindReadDigest {
+			r.Kind == coordinator.KindFollowerDigest || r.Kind == coordinator.KindReadDigest ||
+			r.Kind == coordinator.KindValidate {
 			continue
 		}
 		if start < i {
@@ -128,6 +129,9 @@ func (n *Node) dispatch(from ring.NodeID, r *transport.Request) {
 	case r.Kind == peers.KindHandover:
 		r.Respond(coordinator.StatusOK)
 		n.handover.Receive(from, r.Payload)
+	case r.Kind == peers.KindUses:
+		n.sweeper.ServeUses(r.Payload)
+		r.Respond(coordinator.StatusOK)
 	case r.Kind == peers.KindSlowNodes:
 		n.serveOutliers(r)
 	case r.Kind == peers.KindLineage:

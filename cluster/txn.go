@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -37,6 +38,43 @@ func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
 		n.runSerialTxn(ctx, s, done)
 		return false
 	}
+	if s.ReadOnly && !s.Alone && n.ValidatesReads(s.Quorum, len(s.Keys)) {
+		n.runValidatedTxn(ctx, s, maxValidations, done)
+		return false
+	}
+	return n.runLockedTxn(ctx, s, done)
+}
+
+// A read-only transaction of up to maxValidatedKeys takes locks only after maxValidations conflicts.
+const maxValidatedKeys, maxValidations = 1024, 3
+
+// ValidatesReads reports whether a read-only transaction on so many ordinary keys first tries to run without locks.
+func (n *Node) ValidatesReads(choice ring.Quorum, keys int) bool {
+	return keys > 0 && keys <= maxValidatedKeys && !n.store.Standalone() && n.coordinator.ValidatesReads(choice)
+}
+
+func (n *Node) runValidatedTxn(ctx context.Context, s *Txn, tries int, done func()) {
+	s.AtFirstPrimary = true
+	n.coordinator.ReadValidated(s.Keys, s.Func, func(err error) {
+		unconfirmed := errors.Is(err, coordinator.ErrUnconfirmed)
+		again := unconfirmed || errors.Is(err, coordinator.ErrConflict) || (err != nil && len(s.Grow()) > 0)
+		switch {
+		case !again:
+			if s.Err = err; err == nil && s.OnCommit != nil {
+				s.OnCommit()
+			}
+			done()
+		case !unconfirmed && tries > 1 && n.ValidatesReads(s.Quorum, len(s.Keys)):
+			n.runValidatedTxn(ctx, s, tries-1, done)
+		default:
+			if finished := n.runLockedTxn(ctx, s, done); finished {
+				done()
+			}
+		}
+	})
+}
+
+func (n *Node) runLockedTxn(ctx context.Context, s *Txn, done func()) bool {
 	if n.isOrderedTxn(s) {
 		n.runOrderedTxn(ctx, s, done)
 		return false

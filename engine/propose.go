@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"errors"
 	"math"
 
 	"github.com/kindredkv/kindred/engine/btree"
@@ -53,6 +54,28 @@ func (s *Store) Propose(fn Proposer) (Proposed, error) { return s.propose(fn, fa
 
 // TryPropose is Propose for a caller that must not block. It fails if the function is expensive, or would have to wait.
 func (s *Store) TryPropose(fn Proposer) (Proposed, error) { return s.propose(fn, true) }
+
+// ViewTxn runs a transaction on the caller's goroutine, without isolation, and discards its changes. It reads each key
+// once.
+func (s *Store) ViewTxn(fn txn.Keyed) error {
+	_, err := s.Propose(discarded{fn})
+	return err
+}
+
+// TryViewTxn is ViewTxn for a caller that must not block. It reports false if the function is expensive, or may wait.
+func (s *Store) TryViewTxn(fn txn.Keyed) (finished bool, err error) {
+	if s.db.UsesDevice() {
+		return false, nil
+	}
+	_, err = s.TryPropose(discarded{fn})
+	return !errors.Is(err, txn.ErrRestart), err
+}
+
+// discarded is a Proposer whose changes nobody applies.
+type discarded struct{ txn.Keyed }
+
+func (discarded) NodeOf(object.Key) causal.Node { return SerialNode }
+func (discarded) Exclusive(object.Key) bool     { return false }
 
 func (s *Store) propose(fn Proposer, mayStop bool) (Proposed, error) {
 	r, reused := s.proposers.Get().(*txn.Runner)

@@ -44,6 +44,7 @@ func newClients(t testing.TB, config Config) *clients {
 		h := pipeline.New(command.Options{
 			Table:   redis.Table(),
 			Cluster: n,
+			Usage:   &n.Usage,
 			Settings: func() *command.Settings {
 				return &command.Settings{
 					Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: config.Replicas,

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -117,6 +118,7 @@ type Node struct {
 	Store *engine.Store
 	Host  string
 	ID    ring.NodeID
+	Usage keyspace.UsageTracker
 
 	c             *Cluster
 	state         ring.State // used when it starts without member records
@@ -304,6 +306,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		Runner:         c.config.Runner(n),
 		Deliveries:     c.config.Deliveries,
 		Caches:         caches,
+		Usage:          &n.Usage,
 		Settings:       func() coordinator.Settings { return c.config.Settings },
 		RepairRate:     func() int64 { return c.config.RepairRate },
 		HandoffRate:    c.handoffRate.Load,

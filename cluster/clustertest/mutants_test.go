@@ -29,6 +29,8 @@ var scenarios = map[string]string{
 	"answers-before-votes":        "TestReadsFollowOrderedWrites$",
 	"reads-before-serial-votes":   "TestReadsFollowSerialWrites$",
 	"releases-reads-early":        "TestNoWritePassesARaisedFence$",
+	"validates-pending-writes":    "TestValidatedReadWaitsForALocalLock$",
+	"reads-unvalidated-versions":  "TestValidatedReadsAreLinearizable$",
 	"keeps-caches":                "TestCachesAmongFaults$",
 	"runs-with-lost-locks":        "TestLocksWhileANodeDiesAndComesBack$/leaderless",
 	"coordinates-at-once":         "TestLocksWhileANodeDiesAndComesBack$/leaderless",

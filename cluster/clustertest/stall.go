@@ -166,8 +166,8 @@ func (c stalledConn) Write(b []byte) (int, error) {
 }
 
 // Read reports an access to a key to the wrapped runner.
-func (s StallingRunner) Read(key object.Key) {
+func (s StallingRunner) Read(key object.Key, absent bool) {
 	if users, ok := s.Runner.(coordinator.UsageRecorder); ok {
-		users.Read(key)
+		users.Read(key, absent)
 	}
 }

@@ -168,7 +168,7 @@ type Stats struct {
 // New returns a Coordinator.
 func New(o Options) *Coordinator {
 	c := &Coordinator{Options: o}
-	c.replica.init(&c.Options, &c.Stats, &c.running, c.MayBlock)
+	c.replica.init(&c.Options, &c.Stats, &c.running, c.isSettled)
 	if c.Incomplete == nil {
 		c.Incomplete = func() bool { return false }
 	}

@@ -6,21 +6,32 @@ import (
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A follower read runs on the replica that received it from the client, instead of on the slot's coordinator. It takes
 // one round trip between nodes rather than two:
 //
 //  1. The replica sends the coordinator the digest of its copy (KindFollowerDigest).
-//  2. The coordinator responds whether its copy is equal. It refuses if it would not run a read at once itself.
+//  2. The coordinator responds whether its copy is equal. It denies that while a write of the key is pending.
 //  3. If the copies are equal, the reply is the one that the coordinator would have given after consulting this
 //     replica.
 //
 // Otherwise nothing is merged or repaired. All follower reads of the batch fail with ErrUnconfirmed, and the router
 // forwards them to their coordinators in order.
 
-// ErrUnconfirmed means that a follower read did not run and must be forwarded to its coordinator.
+// ErrUnconfirmed means that a follower read or a validated read did not run, and needs its coordinators.
 var ErrUnconfirmed = errors.New("the coordinator has not confirmed a read")
+
+// isSettled reports whether a read of a key would count the local store at once, because no write of it is pending.
+func (c *Coordinator) isSettled(slot object.Slot, key object.Key) bool {
+	rep := &c.replica
+	locked := c.locks.Busy() && c.locks.Has(slices.Values([]object.Key{key})) && !mutant.ConfirmsWhileLocked
+	voted := c.Votes.Unapplied(slot, key) && !mutant.Breaks("answers-before-votes")
+	locksElsewhere := c.takeover.active.Load() > 0 ||
+		(slices.Index(c.Ring().Primaries(slot), c.Self) == 0 && !c.Coordinates(slot))
+	return !locked && !voted && !locksElsewhere && !rep.inDoubt.overdue() && !rep.missesRefused(key)
+}
 
 // countConfirmations processes the response for follower reads, and reports whether the read phase has ended. mu must
 // be held.

@@ -27,8 +27,8 @@ type replica struct {
 	*Options
 	stats   *Stats
 	running *background
-	// mayBlock reports whether the local coordinator may delay commands. Follower reads are not confirmed then.
-	mayBlock func() bool
+	// isSettled is Coordinator.isSettled.
+	isSettled func(object.Slot, object.Key) bool
 
 	// The exactly-once state.
 	requestIDs   *dedup.Table        // the request ids that the store holds, or has promised
@@ -54,8 +54,8 @@ type replica struct {
 	copying map[peerKey]bool // copies that copyLater has in progress
 }
 
-func (rep *replica) init(o *Options, stats *Stats, running *background, holds func() bool) {
-	rep.Options, rep.stats, rep.running, rep.mayBlock = o, stats, running, holds
+func (rep *replica) init(o *Options, stats *Stats, running *background, isSettled func(object.Slot, object.Key) bool) {
+	rep.Options, rep.stats, rep.running, rep.isSettled = o, stats, running, isSettled
 	rep.requestIDs = dedup.New(rememberEffects, rememberPromises)
 	rep.inDoubt.begun = time.Now()
 	rep.wholes = make(chan struct{}, wholesAtOnce)
@@ -88,8 +88,8 @@ func (rep *replica) serve(from string, request *transport.Request, work *replica
 		err = work.serveDigest(request)
 	case KindReadDigest:
 		err = work.serveReadDigest(request)
-	case KindFollowerDigest:
-		err = work.followerDigest(request)
+	case KindFollowerDigest, KindValidate:
+		err = work.serveConfirmation(request)
 	case KindFetch:
 		err = rep.serveFetch(request)
 	case KindPrepare, KindReserve:

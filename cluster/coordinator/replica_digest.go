@@ -8,7 +8,6 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mutant"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -20,7 +19,13 @@ type digestQuery struct {
 	own     []byte // the encoded local object, if it differs
 	seen    bool   // own is a context: the object is large
 	overdue bool   // see digestOverdue
+
+	confirms bool // the peer only asks whether its copy is current
+	denied   bool // it is not
 }
+
+// denial is the object in the reply to a query that is denied.
+var denial = object.Append(nil, &object.Object{})
 
 // Keys implements engine.Func.
 func (d *digestQuery) Keys(yield func(object.Key) bool) { yield(d.key) }
@@ -32,18 +37,21 @@ func (d *digestQuery) Run(access *engine.Access) {
 	switch {
 	case o == nil && d.theirs == 0, o != nil && o.Context.Digest() == d.theirs:
 	case o == nil:
-		d.own = object.Append(nil, &object.Object{})
+		d.note(&object.Object{})
 	default:
 		d.note(o)
 	}
 }
 
 func (d *digestQuery) note(o *object.Object) {
-	if o.HasTree() || o.Size() > largeObject {
+	switch {
+	case d.confirms:
+		d.denied = true
+	case o.HasTree() || o.Size() > largeObject:
 		d.own, d.seen = causal.AppendContext(nil, o.Context), true
-		return
+	default:
+		d.own = object.Append(nil, o)
 	}
-	d.own = object.Append(nil, o)
 }
 
 func (d *digestQuery) appendReply(b []byte) []byte {
@@ -51,6 +59,8 @@ func (d *digestQuery) appendReply(b []byte) []byte {
 		b = append(b, digestOverdue)
 	}
 	switch {
+	case d.denied:
+		return wire.AppendBytes(append(b, digestDiffer), denial)
 	case d.own == nil:
 		return append(b, digestSame)
 	case d.seen:
@@ -116,10 +126,8 @@ func (w *replicaWork) answerDigests() {
 				} else {
 					q.note(o)
 				}
-			} else if r.request.Kind == KindFollowerDigest {
-				w.countFollowerRead(q.key)
 			}
-			w.reply = w.queries[j].appendReply(w.reply)
+			w.appendAnswer(r.request, &w.queries[j])
 		}
 		w.respond(&r, status)
 	}
@@ -213,13 +221,11 @@ func (rep *replica) appendFetched(b []byte, at peerKey, seen causal.Context) ([]
 // refuseInDoubt refuses the latest digest request if one of its keys is in doubt, or misses a write that the store
 // refused.
 func (w *replicaWork) refuseInDoubt() {
-	if rep := w.rep; rep.inDoubt.overdue() || rep.refusals.some.Load() {
-		w.refuseIf(func(key object.Key) bool { return rep.inDoubt.blocked(key) || rep.missesRefused(key) })
+	rep := w.rep
+	if !rep.inDoubt.overdue() && !rep.refusals.some.Load() {
+		return
 	}
-}
-
-// refuseIf refuses the latest digest request if unfit is true for one of its keys.
-func (w *replicaWork) refuseIf(unfit func(object.Key) bool) {
+	unfit := func(key object.Key) bool { return rep.inDoubt.blocked(key) || rep.missesRefused(key) }
 	request := w.requests[len(w.requests)-1].request
 	if keys := w.withdrawIf(unfit); keys != nil {
 		request.Respond(StatusRefused)
@@ -244,29 +250,32 @@ func (w *replicaWork) withdrawIf(unfit func(object.Key) bool) (keys []object.Key
 // UsageRecorder is a Runner that counts the uses of keys.
 type UsageRecorder interface {
 	// Read records a follower read of a key that this node coordinates.
-	Read(key object.Key)
+	Read(key object.Key, absent bool)
 }
 
-// followerDigest decodes a request to confirm follower reads, or refuses it.
-func (w *replicaWork) followerDigest(request *transport.Request) error {
-	rep := w.rep
-	if rep.Incomplete() || (rep.mayBlock() && !mutant.ConfirmsWhileLocked) {
+// serveConfirmation decodes a request to confirm follower reads or validated reads.
+func (w *replicaWork) serveConfirmation(request *transport.Request) error {
+	if w.rep.Incomplete() {
 		request.Respond(StatusRefused)
 		return nil
 	}
-	if err := w.digest(request); err != nil {
-		return err
+	from := len(w.queries)
+	err := w.digest(request)
+	for i := from; i < len(w.queries); i++ {
+		q := &w.queries[i]
+		q.confirms, q.denied = true, !w.rep.isSettled(q.key.Slot(), q.key)
 	}
-	w.refuseIf(func(key object.Key) bool {
-		return !rep.Coordinates(key.Slot()) || rep.missesRefused(key) || rep.hasUnapplied(key)
-	})
-	return nil
+	return err
 }
 
-// countFollowerRead counts a confirmed follower read as a use of its key.
-func (w *replicaWork) countFollowerRead(key object.Key) {
+// appendAnswer adds a key to the reply. A confirmed follower read counts as a use of it.
+func (w *replicaWork) appendAnswer(request *transport.Request, q *digestQuery) {
+	w.reply = q.appendReply(w.reply)
+	if request.Kind != KindFollowerDigest || q.denied {
+		return
+	}
 	if users, ok := w.rep.Runner.(UsageRecorder); ok {
-		users.Read(key)
+		users.Read(q.key, q.theirs == 0)
 	}
 }
 

@@ -103,7 +103,7 @@ func (w *replicaWork) done() {
 			if w.queries[j].Err != nil {
 				status = StatusRefused // the local copy cannot be read, or is too large for a message
 			}
-			w.reply = w.queries[j].appendReply(w.reply)
+			w.appendAnswer(r.request, &w.queries[j])
 		}
 		w.respond(r, status)
 	}

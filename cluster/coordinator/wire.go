@@ -56,6 +56,9 @@ const (
 	KindFollowerDigest uint8 = 69
 	// KindReadDigest is KindDigest, but waits for changes that the replica has voted for. Since protocol version 26.
 	KindReadDigest uint8 = 70
+	// KindValidate is KindFollowerDigest for a validated read: any primary answers, and it does not count as a use of
+	// the keys. Since protocol version 32.
+	KindValidate uint8 = 71
 )
 
 // The status of a reply.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -51,6 +52,7 @@ type Sweeper struct {
 	exhausted  atomic.Bool                 // the store is full, and samples have found no evictable key
 	sampling   chan *sample                // holds the sample of evictSome while it is not in use
 	byWriters  writerEviction
+	reports    useReports
 }
 
 // NewSweeper returns a Sweeper. The caller runs its Expire and Evict loops.
@@ -61,6 +63,7 @@ func NewSweeper(o SweeperOptions) *Sweeper {
 		paused: o.Paused, limit: o.ExpiryLimit, sampling: make(chan *sample, 1),
 	}
 	s.sampling <- &sample{}
+	s.reports.pending = map[ring.NodeID][]byte{}
 	if s.paused == nil {
 		s.paused = func() bool { return false }
 	}

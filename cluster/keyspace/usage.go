@@ -64,13 +64,22 @@ func NewUsageTable(mode UsageMode, keys int, now int64) *UsageTable {
 // Mode is what the table keeps.
 func (t *UsageTable) Mode() UsageMode { return t.mode }
 
-func (t *UsageTable) word(key object.Key) *atomic.Uint32 {
-	return &t.words[(xxh3.HashString(key.Name)^uint64(key.DB)*0x9e3779b97f4a7c15)>>t.shift]
+// Counts reports whether a use should be recorded. A new key has the time of its write, so its entry, or an absent
+// key's, would only make others look recent.
+func (t *UsageTable) Counts(absent bool) bool { return t.mode != Recency || !absent }
+
+// usageHash is part of the peer protocol.
+func usageHash(key object.Key) uint64 {
+	return xxh3.HashString(key.Name) ^ uint64(key.DB)*0x9e3779b97f4a7c15
 }
 
+func (t *UsageTable) word(key object.Key) *atomic.Uint32 { return &t.words[usageHash(key)>>t.shift] }
+
 // Touch records an access. Concurrent updates may be lost.
-func (t *UsageTable) Touch(key object.Key, now int64) {
-	w := t.word(key)
+func (t *UsageTable) Touch(key object.Key, now int64) { t.touch(usageHash(key), now) }
+
+func (t *UsageTable) touch(hash uint64, now int64) {
+	w := &t.words[hash>>t.shift]
 	old := w.Load()
 	next := max(recently, uint32(t.since(now, usageTick)))
 	if t.mode == Frequency {

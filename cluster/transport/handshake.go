@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionLagging
+	maxVersion       = VersionValidate
 )
 
 const (
@@ -59,6 +59,8 @@ const (
 	VersionPages uint8 = 30
 	// VersionLagging lets a node that is catching up report itself as slow, and adds Request.KeepAlive.
 	VersionLagging uint8 = 31
+	// VersionValidate lets read-only transactions run without locks, and reports the keys that transactions use.
+	VersionValidate uint8 = 32
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

@@ -143,8 +143,8 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	c.Reply = call.Reply.Buf
 	*call = Call{}
 	h.calls.Put(call)
-	if c.FollowerRead {
-		return // the coordinator counts the access: see Read
+	if c.FollowerRead || spec.RunsOthers {
+		return // the coordinator counts the access (see Read), or the inner commands do
 	}
 	for key := range c.Keys {
 		h.noteUse(access, key, spec, c.Mode&cluster.NoTouch == 0)
@@ -156,18 +156,17 @@ func (h *Handler) noteUse(access *engine.Access, key object.Key, spec *Spec, tou
 	if h.Hot.Sampled() {
 		h.Hot.Note(key, spec.Flags&WriteFlag != 0, access.Now())
 	}
-	// A new key has the time of its write. Its entry, or an absent key's, would only make others look used.
-	if table := h.Usage.Table(); table != nil && touch && (table.Mode() != keyspace.Recency || !access.WasAbsent(key)) {
+	if table := h.Usage.Table(); table != nil && touch && table.Counts(access.WasAbsent(key)) {
 		table.Touch(key, access.Now())
 	}
 }
 
 // Read records an access to a key that this node coordinates, for a follower read served by another node.
-func (h *Handler) Read(key object.Key) {
+func (h *Handler) Read(key object.Key, absent bool) {
 	if h.Hot.Sampled() {
 		h.Hot.Note(key, false, h.Now().UnixMilli())
 	}
-	if table := h.Usage.Table(); table != nil {
+	if table := h.Usage.Table(); table != nil && table.Counts(absent) {
 		table.Touch(key, h.Now().UnixMilli())
 	}
 }

@@ -40,6 +40,10 @@ type Cluster interface {
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called
 	// once, later, from another goroutine.
 	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool
+	// ValidatesReads reports whether a read-only transaction on so many keys first tries to run without locks.
+	ValidatesReads(choice ring.Quorum, keys int) bool
+	// ReportUses tells the coordinators of some keys, which decide on their eviction, that a transaction has used them.
+	ReportUses(keys []object.Key)
 	// SupportsTxns reports whether the coordinator of a slot supports transactions. Older versions do not.
 	SupportsTxns(slot object.Slot) bool
 	// LagsForTxns reports whether transactions should run on another node, while this one catches up.

@@ -80,6 +80,8 @@ type Spec struct {
 	// AllowFollowerRead lets a single-key read run on the replica that the client is connected to. That pays off for
 	// small objects, on which replicas usually agree.
 	AllowFollowerRead bool
+	// RunsOthers means that its keys are used by the commands in its arguments.
+	RunsOthers bool
 	// InPlace lets a command without the flag Fast run in place, because it is fast with a few small keys.
 	InPlace bool
 	// ModeOf, if set, replaces Mode and computes it from the arguments. Only their number has been validated.
@@ -354,4 +356,12 @@ const (
 // KeyFlagNames are the names of the key flags, by bit.
 var KeyFlagNames = [...]string{
 	"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key", "incomplete", "variable_flags",
+}
+
+// NoTouchMode returns cluster.NoTouch if a client's command must not count as a use of its keys, and 0 otherwise.
+func (s *Spec) NoTouchMode(clientNoTouch bool) cluster.Mode {
+	if clientNoTouch && s.Name != "touch" { // TOUCH always counts, as in Redis
+		return cluster.NoTouch
+	}
+	return 0
 }

@@ -36,7 +36,7 @@ func InternalSpecs() []command.Spec {
 			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys | command.NoScript, NumKeys: 1,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Complexity: "Depends on commands in the transaction", Mode: changes, Run: transaction.ExecInSlot,
-			NoDryRun:     true,
+			NoDryRun: true, RunsOthers: true,
 			NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "EXEC of a transaction on keys of one slot.",
 		}),

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // lcsOptions are the options of LCS.
@@ -34,6 +35,9 @@ func lcs(r *command.Request) {
 		r.Fail("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 		return
 	}
+	if s := transaction.Of(r); s != nil && len(a)*len(b) > quickLCSCells && !s.Access.RunOptimistically() {
+		return
+	}
 	t := newLCSTable(a, b)
 	switch {
 	case o.indexes:
@@ -44,6 +48,9 @@ func lcs(r *command.Request) {
 		r.Reply.Bulk(t.subsequence())
 	}
 }
+
+// quickLCSCells is the size of the largest table that is computed where other clients wait.
+const quickLCSCells = 1 << 20
 
 // twoStrings reads the values of both keys; a missing key is empty. On failure it writes the error reply.
 func twoStrings(r *command.Request) (a, b []byte, ok bool) {

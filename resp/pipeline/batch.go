@@ -34,7 +34,7 @@ func (p *pipeline) runBatch() flow {
 }
 
 // gatherBatch fills the batch while admission control has room, since wide transactions conflict more. Scripts are not
-// mixed with other commands, which MONITOR shows later.
+// mixed with other commands, which MONITOR shows later, nor is MGET, which would then take locks.
 func (p *pipeline) gatherBatch() {
 	r, rest := transaction.Batched{Request: p.request}, p.batch[p.next:]
 	if p.s.Multi {
@@ -44,8 +44,8 @@ func (p *pipeline) gatherBatch() {
 	}
 	for p.shared.Add(&r, &p.scratch.Names) {
 		spec, sent := p.nextBatched(rest)
-		if spec == nil || spec.IsScript != r.Spec().IsScript || !p.accepts(sent) ||
-			!p.ticket.Grow(costOfTransaction(sent)) {
+		if spec == nil || spec.IsScript != r.Spec().IsScript || spec.ReadsEachKey() != r.Spec().ReadsEachKey() ||
+			!p.accepts(sent) || !p.ticket.Grow(costOfTransaction(sent)) {
 			return
 		}
 		last := len(sent) - 1

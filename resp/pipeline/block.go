@@ -241,9 +241,7 @@ func (b *blocked) prepare(args [][]byte) {
 	command.Prepare(&b.command, spec, args, object.SlotOf(args[first]))
 	b.command.DB = b.p.h.Cluster.Databases().Stored(b.waiter.Keys[0].DB)
 	b.command.Proto, b.command.Quorum = b.p.s.Out.Proto, b.waiter.Quorum
-	if b.p.s.NoTouch {
-		b.command.Mode |= cluster.NoTouch
-	}
+	b.command.Mode |= spec.NoTouchMode(b.p.s.NoTouch)
 }
 
 // attemptInTxn runs an attempt that needs a transaction, such as one on keys of several slots.

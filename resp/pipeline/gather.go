@@ -160,20 +160,12 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	if p.s.Tracker != nil {
 		c.By = p.h.Author(p.s)
 	}
-	c.Mode |= p.noTouchMode(spec)
+	c.Mode |= spec.NoTouchMode(p.s.NoTouch)
 	if p.s.Replay {
 		c.Mode |= cluster.Replay
 	}
 	c.AllowFollowerRead = spec.AllowFollowerRead
 	return c
-}
-
-// noTouchMode returns cluster.NoTouch if the command must not count as a use of its keys, and 0 otherwise.
-func (p *pipeline) noTouchMode(spec *command.Spec) cluster.Mode {
-	if p.s.NoTouch && spec.Name != "touch" { // TOUCH always counts, as in Redis
-		return cluster.NoTouch
-	}
-	return 0
 }
 
 // mayJoin reports whether the next command may be batched with the one that ended the segment, provided that it is of

@@ -176,7 +176,7 @@ func (p *pipeline) dispatchLocal() flow {
 		return p.transact()
 	case spec.ReadsEachKey() && p.h.Cluster.Standalone():
 		return p.readSnapshot()
-	case spec.ReadsEachKey():
+	case spec.ReadsEachKey() && !p.readsAsTransaction():
 		return p.readOptimistically()
 	case transaction.Batches(spec, p.request.Args):
 		return p.runBatch()

@@ -42,6 +42,11 @@ type optimisticRead struct {
 	err    error
 }
 
+// readsAsTransaction reports whether a transaction is the cheaper way. Only a split command can span regions.
+func (p *pipeline) readsAsTransaction() bool {
+	return p.h.Cluster.ValidatesReads(p.request.Quorum, len(p.request.Args)-1) && !p.h.Cluster.Regions().Routes()
+}
+
 // readOptimistically runs the command that ended the segment, with the multi-slot reads that directly follow it.
 func (p *pipeline) readOptimistically() flow {
 	g := &optimisticReads{p: p, began: time.Now()}
@@ -78,7 +83,7 @@ func (g *optimisticReads) add(r command.Request) {
 		args = append(args, r.Args[0])
 		c := p.add(p.h.Table().Find(args), args, part.Slot, r.Quorum)
 		// No cluster.Atomic is needed: the stamps reveal a write between two keys.
-		c.Mode = r.Spec().ModeFor(part.Args) | p.noTouchMode(r.Spec())
+		c.Mode = r.Spec().ModeFor(part.Args) | r.Spec().NoTouchMode(p.s.NoTouch)
 	}
 	g.reads = append(g.reads, read)
 }

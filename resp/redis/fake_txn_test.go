@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -58,3 +59,6 @@ type declared struct {
 }
 
 func (d declared) Keys(yield func(object.Key) bool) { slices.Values(d.keys)(yield) }
+
+func (c *fakeCluster) ValidatesReads(ring.Quorum, int) bool { return false }
+func (c *fakeCluster) ReportUses([]object.Key)              {}

@@ -58,7 +58,7 @@ func (b *txnFunc) Run(access *engine.Access) {
 // run resets the per-run state and calls the function.
 func (b *txnFunc) run(access *engine.Access) {
 	b.Access, b.missed, b.missedSet, b.events, b.afterCommit = access, nil, nil, nil, nil
-	b.latest[0] = object.Key{}
+	b.latest[0], b.used, b.reportsUses = object.Key{}, nil, !access.Dynamic()
 	b.ended, b.admission, b.deferredOps, b.flushed = false, command.Admission{}, deferred{}, nil
 	b.scripting.calls, b.usesKeys = b.scripting.calls[:0], false
 	b.footprint = footprint{names: b.names}
@@ -138,6 +138,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	s := &a.session
 	s.ID, s.RemoteAddr, s.Persona, s.User, s.Account = from.ID, from.RemoteAddr, from.Persona, from.User, from.Account
 	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
+	s.NoTouch = from.NoTouch
 	b := &a.fn
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
@@ -162,6 +163,9 @@ func (a *runner) release() {
 func (a *runner) committed() {
 	a.r.Handler.Cluster.PublishEvents(a.fn.events)
 	a.r.Handler.Stats.AddCalls(a.scripting.calls...)
+	if len(a.fn.used) > 0 {
+		a.r.Handler.Cluster.ReportUses(a.fn.used)
+	}
 	for _, f := range a.fn.afterCommit {
 		f()
 	}

@@ -57,7 +57,7 @@ func mayShare(spec *command.Spec, args [][]byte) bool {
 
 // Batches reports whether a command would be a transaction of its own, and may share one.
 func Batches(spec *command.Spec, args [][]byte) bool {
-	return spec.IsScript || mayShare(spec, args) && !spec.ReadsEachKey() && spec.CrossesSlots(args)
+	return spec.IsScript || mayShare(spec, args) && spec.CrossesSlots(args)
 }
 
 // BatchesExec is Batches for an EXEC of some commands.

@@ -182,6 +182,7 @@ func (s *slotTxn) begin(c *command.Call, names [][]byte) *Txn {
 	s.session.DB, s.of, s.names = c.Handler.Cluster.Databases().Shown(c.DB), c.Command, names
 	s.h, s.Access, s.Txn.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
 	s.session.Account = c.Handler.InnerAccount() // the client's node has checked its permissions
+	s.session.NoTouch = c.Command.Mode&cluster.NoTouch != 0
 	s.quorum, s.known = c.Command.Quorum, c.Command.Known
 	if len(names) >= manyKeys {
 		s.many = make(map[string]struct{}, len(names))

@@ -40,7 +40,9 @@ type Txn struct {
 	atFirstPrimary func() bool             // see cluster.Command
 	command        cluster.Command         // for reuse
 	events         []pubsub.Event          // keyspace events, published after the commit
+	used           []object.Key            // keys whose coordinators learn of their use after the commit
 
+	reportsUses   bool       // other nodes may coordinate its keys
 	interruptible bool       // a slow script is rerun optimistically: see script_slow.go
 	inSlot        bool       // the script runs at its coordinator: see script_slot.go
 	mayShareRun   bool       // the opposite of cluster.Txn.Alone
@@ -79,6 +81,7 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		reply := c.Reply
 		command.Prepare(c, spec, args, 0)
 		c.DB, c.Proto, c.Reply, c.Known = s.StoredDB(), w.Proto, w.Buf, s.known
+		c.Mode |= spec.NoTouchMode(s.session.NoTouch)
 		s.run(c)
 		w.Buf, c.Reply = c.Reply, reply
 	case spec.MayWait != nil:
@@ -228,7 +231,17 @@ func (s *Txn) run(c *cluster.Command) {
 	s.Access.NextCommand()
 	s.h.RunAdmitted(s.Access, c, &s.admission, s.maxReply)
 	s.events = append(s.events, c.Events...)
+	if table := s.h.Usage.Table(); table != nil && s.reportsUses && c.Mode&cluster.NoTouch == 0 {
+		for key := range c.Keys {
+			if len(s.used) < maxReportedUses && table.Counts(s.Access.WasAbsent(key)) {
+				s.used = append(s.used, key)
+			}
+		}
+	}
 }
+
+// maxReportedUses bounds Txn.used, which a script's loop would otherwise grow without end.
+const maxReportedUses = 100_000
 
 // attempt runs a blocking command without blocking: it pops what is available, or replies null.
 func (s *Txn) attempt(w *resp.Writer, spec *command.Spec, args [][]byte) {

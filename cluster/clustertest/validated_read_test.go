@@ -1,0 +1,191 @@
+package clustertest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/internal/testkit"
+)
+
+// spreadKeys returns a function that replaces A, B and C in commands with keys of three coordinators.
+func (c *clients) spreadKeys() func(string) string {
+	return strings.NewReplacer("A", c.keyOn(0, 1, 2), "B", c.keyOn(1, 2, 0), "C", c.keyOn(2, 0, 1)).Replace
+}
+
+func TestReadOnlyTransactionsTakeOneRoundTrip(t *testing.T) {
+	const oneWay = time.Millisecond
+	for _, row := range []struct {
+		write, read, want string
+		rounds            time.Duration
+	}{
+		{"mset A 1 B 2", "mget A B C", "1 2 (nil)", 1},
+		{"mset A 1 B 2", "mget A B;mget B A;exists A C", "1 2 2 1 (integer) 1", 1},
+		{"set A 1;hset B f 2", "multi;get A;hget B f;exec", "OK QUEUED QUEUED 1 2", 1},
+		{"sadd A x y;sadd B y", "sinter A B", "y", 1},
+		{"mset A 1 B 2", "eval_ro return(redis.call('mget',unpack(KEYS))) 2 A B", "1 2", 1},
+		{"rpush A x;set wx 7", "sort_ro A by nosort get w*", "7", 2},
+		{"setrange B 3000000 x;set A 1", "multi;get A;bitcount B;exec", "OK QUEUED QUEUED 1 (integer) 4", 1},
+	} {
+		withCoordinators(t, 3, func(t *testing.T, c *clients) {
+			named := c.spreadKeys()
+			c.slowLinks(oneWay)
+			c.pipeline(0, commandsOf(named(row.write)))
+			c.pipeline(0, commandsOf(named(row.read))) // distributes the script
+			time.Sleep(time.Second)                    // of fake time, for the third replica
+			for node := range c.Nodes {
+				began := time.Now()
+				got := strings.Join(c.pipeline(node, commandsOf(named(row.read))), " ")
+				if rounds := time.Since(began) / (2 * oneWay); got != row.want || rounds != row.rounds {
+					t.Errorf("%s at node %d: %q in %d rounds, want %q in %d",
+						row.read, node, got, rounds, row.want, row.rounds)
+				}
+			}
+		})
+	}
+}
+
+func TestValidatedReadsAmongFaults(t *testing.T) {
+	for name, fault := range map[string]func(c *clients, key string){
+		"this node lacks a key":     func(c *clients, key string) { c.forget(0, key) },
+		"its coordinator lacks it":  func(c *clients, key string) { c.forget(1, key) },
+		"its coordinator is dead":   func(c *clients, _ string) { c.Crash(1) },
+		"its coordinator is paused": func(c *clients, _ string) { c.Stall(1, time.Second) },
+		"its coordinator is cut off": func(c *clients, _ string) {
+			c.Net.Partition(memnet.Reset, []string{c.Nodes[0].Host}, []string{c.Nodes[1].Host})
+		},
+	} {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			named := c.spreadKeys()
+			c.wantWords(t, 0, named("mset A 1 B 2 C 3"), "OK")
+			time.Sleep(5 * time.Second) // the nodes are past their startup
+			fault(c, named("B"))
+			began := time.Now()
+			c.wantWords(t, 0, named("mget A B C"), "1", "2", "3")
+			if took := time.Since(began); took > 150*time.Millisecond {
+				t.Errorf("%s: MGET takes %s of the fake clock", name, took)
+			}
+			time.Sleep(time.Second) // of fake time, to end the pause
+		})
+	}
+}
+
+// The only peer that is asked about the node's own keys knows nothing of their locks.
+func TestValidatedReadWaitsForALocalLock(t *testing.T) {
+	withCoordinators(t, 3, func(t *testing.T, c *clients) {
+		named := c.spreadKeys()
+		c.delayFrom(2, 50*time.Millisecond)
+		var writer sync.WaitGroup
+		writer.Go(func() { c.wantWords(t, 2, named("mset A 1 C 1"), "OK") })
+		time.Sleep(60 * time.Millisecond) // of fake time, until the lock is granted
+		c.wantWords(t, 0, named("mget A B"), "1", "(nil)")
+		writer.Wait()
+	})
+}
+
+// One writer raises A, B and C, together or in turn. A read must return one of its states, and none before that of an
+// earlier read or an acknowledged write.
+func TestValidatedReadsAreLinearizable(t *testing.T) {
+	for _, steps := range [][]string{
+		{"set A #", "set B #", "set C #"},
+		{"incr A", "incr B", "incr C"},
+		{"incr A", "mset B # C #"},
+		{"mset A # B # C #"},
+		{"multi;incr A;incr B;incr C;exec"},
+		{"set A #", "multi;incr B;incr C;exec"},
+		{"quorum serial;multi;incr A;incr B;incr C;exec"},
+	} {
+		withCoordinators(t, 3, func(t *testing.T, c *clients) {
+			h := &risingKeys{t: t, c: c, named: c.spreadKeys(), steps: steps, states: [][3]int{{}}}
+			h.run()
+		})
+	}
+}
+
+// risingKeys is the history of that test.
+type risingKeys struct {
+	t     *testing.T
+	c     *clients
+	named func(string) string
+	steps []string
+
+	mu     sync.Mutex // guards the fields below
+	states [][3]int   // after each write that has begun
+	seen   int        // the latest of them that a client knows of
+}
+
+func (h *risingKeys) run() {
+	end := time.Now().Add(3 * time.Second)
+	if testkit.Soak {
+		end = end.Add(10 * time.Second)
+	}
+	var running sync.WaitGroup
+	for i, step := range append(slices.Repeat([]func(*rand.Rand){h.read}, 4), h.write, h.varyLink) {
+		rng := rand.New(rand.NewPCG(uint64(i), 0))
+		running.Go(func() {
+			for time.Now().Before(end) && !h.t.Failed() {
+				step(rng)
+				time.Sleep(time.Duration(rng.IntN(4000)) * time.Microsecond) // of fake time
+			}
+		})
+	}
+	running.Wait()
+	if h.seen < 20 {
+		h.t.Errorf("%q: only %d writes", h.steps, h.seen)
+	}
+}
+
+func (h *risingKeys) varyLink(rng *rand.Rand) {
+	from, nodes := rng.IntN(3), h.c.Nodes
+	delay := []time.Duration{50, 50, 50, 1000, 8000}[rng.IntN(5)] * time.Microsecond
+	h.c.Net.SetDelay(nodes[from].Host, nodes[(from+1+rng.IntN(2))%3].Host, delay)
+}
+
+func (h *risingKeys) write(rng *rand.Rand) {
+	h.mu.Lock()
+	n := len(h.states) - 1
+	state, step, value := h.states[n], h.steps[n%len(h.steps)], n/len(h.steps)+1
+	for i, key := range "ABC" {
+		if strings.ContainsRune(step, key) {
+			state[i] = value
+		}
+	}
+	h.states = append(h.states, state)
+	h.mu.Unlock()
+	got := h.c.pipeline(rng.IntN(3), commandsOf(h.named(strings.ReplaceAll(step, "#", itoa(value)))))
+	if strings.Contains(fmt.Sprint(got), "error") {
+		h.t.Errorf("%s: %q", step, got)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.seen = n + 1
+}
+
+// read reads one, two or all keys.
+func (h *risingKeys) read(rng *rand.Rand) {
+	keys, line, node := rng.Perm(3)[rng.IntN(3):], "mget", rng.IntN(3)
+	for _, key := range keys {
+		line += " " + "ABC"[key:key+1]
+	}
+	h.mu.Lock()
+	before := h.seen
+	h.mu.Unlock()
+	got := h.c.do(node, strings.Fields(h.named(line)))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	later := slices.IndexFunc(h.states[before:], func(state [3]int) bool {
+		return slices.EqualFunc(keys, got, func(key int, value string) bool {
+			return value == strconv.Itoa(state[key]) || (value == "(nil)" && state[key] == 0)
+		})
+	})
+	if later < 0 {
+		h.t.Errorf("%q: %s at node %d returns %q, which is none of %v", h.steps, line, node, got, h.states[before:])
+	}
+	h.seen = max(h.seen, before+later)
+}
