@@ -39,33 +39,32 @@ func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
 		return false
 	}
 	if s.ReadOnly && !s.Alone && n.ValidatesReads(s.Quorum, len(s.Keys)) {
-		n.runValidatedTxn(ctx, s, maxValidations, done)
+		n.runValidatedTxn(ctx, s, maxValidatedRuns, done)
 		return false
 	}
 	return n.runLockedTxn(ctx, s, done)
 }
 
-// A read-only transaction of up to maxValidatedKeys takes locks only after maxValidations conflicts.
-const maxValidatedKeys, maxValidations = 1024, 3
+// A read-only transaction takes locks if it has more than maxValidatedKeys, or keeps finding more.
+const maxValidatedKeys, maxValidatedRuns = 1024, 3
 
 // ValidatesReads reports whether a read-only transaction on so many ordinary keys first tries to run without locks.
 func (n *Node) ValidatesReads(choice ring.Quorum, keys int) bool {
 	return keys > 0 && keys <= maxValidatedKeys && !n.store.Standalone() && n.coordinator.ValidatesReads(choice)
 }
 
-func (n *Node) runValidatedTxn(ctx context.Context, s *Txn, tries int, done func()) {
+func (n *Node) runValidatedTxn(ctx context.Context, s *Txn, runs int, done func()) {
 	s.AtFirstPrimary = true
 	n.coordinator.ReadValidated(s.Keys, s.Func, func(err error) {
-		unconfirmed := errors.Is(err, coordinator.ErrUnconfirmed)
-		again := unconfirmed || errors.Is(err, coordinator.ErrConflict) || (err != nil && len(s.Grow()) > 0)
+		locks := errors.Is(err, coordinator.ErrConflict) || (errors.Is(err, coordinator.ErrUnconfirmed) && !s.Splits)
 		switch {
-		case !again:
+		case !locks && (err == nil || len(s.Grow()) == 0):
 			if s.Err = err; err == nil && s.OnCommit != nil {
 				s.OnCommit()
 			}
 			done()
-		case !unconfirmed && tries > 1 && n.ValidatesReads(s.Quorum, len(s.Keys)):
-			n.runValidatedTxn(ctx, s, tries-1, done)
+		case !locks && runs > 1 && len(s.Keys) <= maxValidatedKeys:
+			n.runValidatedTxn(ctx, s, runs-1, done)
 		default:
 			if finished := n.runLockedTxn(ctx, s, done); finished {
 				done()

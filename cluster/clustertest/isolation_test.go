@@ -151,12 +151,11 @@ func (i isolation) run(t *testing.T, c *clients, tag string) {
 	}
 }
 
-// With more nodes than replicas, keys without recent writes are read in one round, and others in two. A deletion counts
-// as a write.
+// A split read takes one round for keys without recent writes, and two for others. A deletion counts as a write.
 func TestRoundsOfMGET(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
-		config.Nodes = 5
+		config.Nodes, config.Settings.Quorum.R = 3, 3
 		c := newClients(t, config)
 		defer c.Close()
 		for _, change := range []string{"mset a 1 b 2", "del a", "pexpire b 1000000"} {

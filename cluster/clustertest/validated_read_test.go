@@ -14,9 +14,17 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// spreadKeys returns a function that replaces A, B and C in commands with keys of three coordinators.
+// spreadKeys returns a function that replaces A, B and C in commands with keys that nodes 0, 1 and 2 coordinate.
 func (c *clients) spreadKeys() func(string) string {
-	return strings.NewReplacer("A", c.keyOn(0, 1, 2), "B", c.keyOn(1, 2, 0), "C", c.keyOn(2, 0, 1)).Replace
+	var pairs []string
+	for first, name := range "ABC" {
+		nodes := make([]int, len(c.Nodes))
+		for i := range nodes {
+			nodes[i] = (first + i) % len(nodes)
+		}
+		pairs = append(pairs, string(name), c.keyOn(nodes...))
+	}
+	return strings.NewReplacer(pairs...).Replace
 }
 
 func TestReadOnlyTransactionsTakeOneRoundTrip(t *testing.T) {
@@ -49,6 +57,29 @@ func TestReadOnlyTransactionsTakeOneRoundTrip(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node first copies the keys of which it is no replica. Large ones stay with their coordinators.
+func TestValidatedReadsOfOtherNodesKeys(t *testing.T) {
+	withCoordinators(t, 5, func(t *testing.T, c *clients) {
+		named := c.spreadKeys()
+		c.slowLinks(time.Millisecond)
+		for _, row := range []struct {
+			write, want string
+			rounds      time.Duration
+		}{
+			{"ping", "0", 2}, {"mset A 1 B 2", "2", 2}, {"del A", "1", 2}, {"pexpire B 1", "0", 2},
+			{"set A " + strings.Repeat("x", 30_000), "1", 2}, {"set B " + strings.Repeat("x", 40_000), "2", 3},
+		} {
+			c.pipeline(0, commandsOf(named(row.write)))
+			time.Sleep(3 * time.Second) // the keys count as not recently written
+			began := time.Now()
+			c.wantWords(t, 4, named("exists A B C"), "(integer) "+row.want)
+			if rounds := time.Since(began) / (2 * time.Millisecond); rounds != row.rounds {
+				t.Errorf("after %.20s: %d rounds, want %d", row.write, rounds, row.rounds)
+			}
+		}
+	})
 }
 
 func TestValidatedReadsAmongFaults(t *testing.T) {
@@ -89,6 +120,24 @@ func TestValidatedReadWaitsForALocalLock(t *testing.T) {
 	})
 }
 
+// A coordinator may lack the writes of a transaction that has just released its locks, and the other primaries may
+// have been asked before those arrived.
+func TestValidatedReadIsRepeatedAfterAnUnlock(t *testing.T) {
+	withCoordinators(t, 5, func(t *testing.T, c *clients) {
+		const round = 50 * time.Millisecond
+		named, began := c.spreadKeys(), time.Now()
+		c.delayFrom(4, round)
+		var reader sync.WaitGroup
+		reader.Go(func() { c.wantWords(t, 4, named("mget A B"), "(nil)", "(nil)") })
+		time.Sleep(round * 5 / 4) // of fake time, until the keys have been copied
+		c.wantWords(t, 1, named("mset {A}other 1 {B}other 1"), "OK")
+		reader.Wait()
+		if rounds := time.Since(began) / round; rounds != 3 {
+			t.Errorf("%d rounds, want 3", rounds)
+		}
+	})
+}
+
 // One writer raises A, B and C, together or in turn. A read must return one of its states, and none before that of an
 // earlier read or an acknowledged write.
 func TestValidatedReadsAreLinearizable(t *testing.T) {
@@ -101,10 +150,12 @@ func TestValidatedReadsAreLinearizable(t *testing.T) {
 		{"set A #", "multi;incr B;incr C;exec"},
 		{"quorum serial;multi;incr A;incr B;incr C;exec"},
 	} {
-		withCoordinators(t, 3, func(t *testing.T, c *clients) {
-			h := &risingKeys{t: t, c: c, named: c.spreadKeys(), steps: steps, states: [][3]int{{}}}
-			h.run()
-		})
+		for _, nodes := range []int{3, 5} {
+			withCoordinators(t, nodes, func(t *testing.T, c *clients) {
+				h := &risingKeys{t: t, c: c, named: c.spreadKeys(), steps: steps, states: [][3]int{{}}}
+				h.run()
+			})
+		}
 	}
 }
 
@@ -142,9 +193,10 @@ func (h *risingKeys) run() {
 }
 
 func (h *risingKeys) varyLink(rng *rand.Rand) {
-	from, nodes := rng.IntN(3), h.c.Nodes
+	nodes := h.c.Nodes
+	ends := rng.Perm(len(nodes))
 	delay := []time.Duration{50, 50, 50, 1000, 8000}[rng.IntN(5)] * time.Microsecond
-	h.c.Net.SetDelay(nodes[from].Host, nodes[(from+1+rng.IntN(2))%3].Host, delay)
+	h.c.Net.SetDelay(nodes[ends[0]].Host, nodes[ends[1]].Host, delay)
 }
 
 func (h *risingKeys) write(rng *rand.Rand) {
@@ -158,7 +210,7 @@ func (h *risingKeys) write(rng *rand.Rand) {
 	}
 	h.states = append(h.states, state)
 	h.mu.Unlock()
-	got := h.c.pipeline(rng.IntN(3), commandsOf(h.named(strings.ReplaceAll(step, "#", itoa(value)))))
+	got := h.c.pipeline(rng.IntN(len(h.c.Nodes)), commandsOf(h.named(strings.ReplaceAll(step, "#", itoa(value)))))
 	if strings.Contains(fmt.Sprint(got), "error") {
 		h.t.Errorf("%s: %q", step, got)
 	}
@@ -169,7 +221,7 @@ func (h *risingKeys) write(rng *rand.Rand) {
 
 // read reads one, two or all keys.
 func (h *risingKeys) read(rng *rand.Rand) {
-	keys, line, node := rng.Perm(3)[rng.IntN(3):], "mget", rng.IntN(3)
+	keys, line, node := rng.Perm(3)[rng.IntN(3):], "mget", rng.IntN(len(h.c.Nodes))
 	for _, key := range keys {
 		line += " " + "ABC"[key:key+1]
 	}

@@ -180,7 +180,12 @@ func (c *Coordinator) passGateLocked(id LockID, keys []object.Key, answer func(L
 		patience = c.Settings().Timeout / 2
 	}
 	c.gate.Enter(Leaderless, slots, true, patience, func(inTime bool) {
-		c.locks.OnRelease(id, func() { c.gate.Leave(Leaderless, slots) })
+		c.locks.OnRelease(id, func() {
+			for _, slot := range slots {
+				c.replica.unlocks[slot].Add(1)
+			}
+			c.gate.Leave(Leaderless, slots)
+		})
 		if inTime {
 			c.drains.await(keys, func() { answer(LockGranted) })
 		} else {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -29,6 +30,8 @@ type replica struct {
 	running *background
 	// isSettled is Coordinator.isSettled.
 	isSettled func(object.Slot, object.Key) bool
+	// unlocks counts the transactions that have released their locks in each slot.
+	unlocks [object.Slots]atomic.Uint32
 
 	// The exactly-once state.
 	requestIDs   *dedup.Table        // the request ids that the store holds, or has promised

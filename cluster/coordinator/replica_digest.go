@@ -1,7 +1,9 @@
 package coordinator
 
 import (
+	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -22,6 +24,8 @@ type digestQuery struct {
 
 	confirms bool // the peer only asks whether its copy is current
 	denied   bool // it is not
+	copies   bool // it has none: see digestCopy
+	unlocks  uint32
 }
 
 // denial is the object in the reply to a query that is denied.
@@ -47,7 +51,7 @@ func (d *digestQuery) note(o *object.Object) {
 	switch {
 	case d.confirms:
 		d.denied = true
-	case o.HasTree() || o.Size() > largeObject:
+	case o.HasTree() || o.Size() > largeCopy || (o.Size() > largeObject && !d.copies):
 		d.own, d.seen = causal.AppendContext(nil, o.Context), true
 	default:
 		d.own = object.Append(nil, o)
@@ -65,6 +69,9 @@ func (d *digestQuery) appendReply(b []byte) []byte {
 		return append(b, digestSame)
 	case d.seen:
 		return wire.AppendBytes(append(b, digestSeen), d.own)
+	case d.copies:
+		b = binary.AppendUvarint(append(b, digestCopy), uint64(4+len(d.own)))
+		return append(binary.BigEndian.AppendUint32(b, d.unlocks), d.own...)
 	default:
 		return wire.AppendBytes(append(b, digestDiffer), d.own)
 	}
@@ -262,8 +269,16 @@ func (w *replicaWork) serveConfirmation(request *transport.Request) error {
 	from := len(w.queries)
 	err := w.digest(request)
 	for i := from; i < len(w.queries); i++ {
-		q := &w.queries[i]
-		q.confirms, q.denied = true, !w.rep.isSettled(q.key.Slot(), q.key)
+		q, slot := &w.queries[i], w.queries[i].key.Slot()
+		pending, primaries := !w.rep.isSettled(slot, q.key), w.rep.Ring().Primaries(slot)
+		q.copies = request.Kind == KindValidate && slices.Index(primaries, w.rep.Self) == 0 &&
+			!slices.Contains(primaries, ring.NodeID(request.From))
+		if q.copies {
+			q.overdue, q.unlocks = pending, w.rep.unlocks[slot].Load()
+			q.theirs -= causal.Digest(q.unlocks)
+		} else {
+			q.confirms, q.denied = true, pending
+		}
 	}
 	return err
 }

@@ -91,7 +91,11 @@ const (
 	digestDeltas = 3
 	digestLarge  = 4
 	// digestOverdue precedes an item of a KindReadDigest if the replica has stopped waiting for a change of the key.
+	// In a KindValidate it precedes a copied key with a pending write.
 	digestOverdue = 5
+	// digestCopy is how a coordinator answers a KindValidate of a node that is no replica: with replica.unlocks (4
+	// bytes) and the object. That node adds the number to its next digest.
+	digestCopy = 6
 )
 
 func readDigestHeader(r *wire.Reader) (how byte, overdue bool) {
@@ -111,6 +115,9 @@ func skipDigestAnswer(r *wire.Reader) {
 // largeObject is the size above which a digest reply has only an object's context, since the coordinator may not need
 // the object.
 const largeObject = 4 << 10
+
+// largeCopy takes its place for a validated read, which has no other way to the object.
+const largeCopy = 32 << 10
 
 // decodeContext reads a context that is all of b.
 func decodeContext(b []byte) (causal.Context, error) {

@@ -38,6 +38,9 @@ type Txn struct {
 	ReadOnly bool
 	// Blind is set if neither its changes nor its result depend on the keys, as for MSET.
 	Blind bool
+	// Splits is set for a read that its caller can also split by slot. If it would take locks for another reason than a
+	// conflict, it may end with coordinator.ErrUnconfirmed instead.
+	Splits bool
 	// Alone keeps it from sharing a run with others, whose aborts would repeat a side effect of Func.
 	Alone  bool
 	Quorum ring.Quorum

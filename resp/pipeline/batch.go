@@ -26,6 +26,10 @@ func (p *pipeline) runBatch() flow {
 		}
 		return p.transact()
 	}
+	return p.startBatch()
+}
+
+func (p *pipeline) startBatch() flow {
 	over, err := p.shared.Start(p.onBatchRan)
 	if !over {
 		return suspended
@@ -34,7 +38,7 @@ func (p *pipeline) runBatch() flow {
 }
 
 // gatherBatch fills the batch while admission control has room, since wide transactions conflict more. Scripts are not
-// mixed with other commands, which MONITOR shows later, nor is MGET, which would then take locks.
+// mixed with other commands, which MONITOR shows later, nor are MGET and its kind, which can also be split.
 func (p *pipeline) gatherBatch() {
 	r, rest := transaction.Batched{Request: p.request}, p.batch[p.next:]
 	if p.s.Multi {
@@ -42,7 +46,7 @@ func (p *pipeline) gatherBatch() {
 			return
 		}
 	}
-	for p.shared.Add(&r, &p.scratch.Names) {
+	for p.shared.Add(&r, &p.scratch.Names) && p.mayJoin() {
 		spec, sent := p.nextBatched(rest)
 		if spec == nil || spec.IsScript != r.Spec().IsScript || spec.ReadsEachKey() != r.Spec().ReadsEachKey() ||
 			!p.accepts(sent) || !p.ticket.Grow(costOfTransaction(sent)) {
@@ -80,7 +84,11 @@ func (p *pipeline) nextBatched(rest [][][]byte) (spec *command.Spec, sent [][][]
 // others run one by one.
 func (p *pipeline) batchRan(err error) flow {
 	all, ran := p.shared.Requests, p.shared.Ran()
-	switch {
+	switch splits := p.request.Spec().ReadsEachKey(); {
+	case splits && err != nil:
+		p.shared.Clear()
+		return p.readOptimistically()
+	case splits:
 	case errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrIndeterminate):
 		ran = len(all)
 	case err != nil:

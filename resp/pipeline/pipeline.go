@@ -176,8 +176,8 @@ func (p *pipeline) dispatchLocal() flow {
 		return p.transact()
 	case spec.ReadsEachKey() && p.h.Cluster.Standalone():
 		return p.readSnapshot()
-	case spec.ReadsEachKey() && !p.readsAsTransaction():
-		return p.readOptimistically()
+	case spec.ReadsEachKey():
+		return p.readValidated()
 	case transaction.Batches(spec, p.request.Args):
 		return p.runBatch()
 	case spec.NeedsTransaction():

@@ -12,9 +12,9 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// MGET, EXISTS and TOUCH on keys of several slots are split among coordinators, but must still see one snapshot. A
-// transaction would guarantee that, but it locks the keys and waits for the slowest node. So they first try an
-// optimistic read, which takes no locks:
+// MGET, EXISTS and TOUCH on keys of several slots must see one snapshot. They normally run as a transaction without
+// locks. That needs healthy nodes, the default quorum, and small or local keys. Otherwise they are split among
+// coordinators as an optimistic read, since locks would wait for the slowest node:
 //
 //   1. Each part returns a stamp: a digest of its keys' versions, and the age of the latest write to them.
 //   2. If every write is well older than the start of the command, the parts are a snapshot as of that start.
@@ -42,9 +42,16 @@ type optimisticRead struct {
 	err    error
 }
 
-// readsAsTransaction reports whether a transaction is the cheaper way. Only a split command can span regions.
-func (p *pipeline) readsAsTransaction() bool {
-	return p.h.Cluster.ValidatesReads(p.request.Quorum, len(p.request.Args)-1) && !p.h.Cluster.Regions().Routes()
+// readValidated runs the command that ended the segment, and those like it that follow, as a transaction that the
+// cluster validates. Where it cannot, they are split.
+func (p *pipeline) readValidated() flow {
+	if p.h.Cluster.ValidatesReads(p.request.Quorum, len(p.request.Args)-1) && !p.h.Cluster.Regions().Routes() {
+		p.gatherBatch()
+	}
+	if len(p.shared.Requests) == 0 {
+		return p.readOptimistically()
+	}
+	return p.startBatch()
 }
 
 // readOptimistically runs the command that ended the segment, with the multi-slot reads that directly follow it.

@@ -115,9 +115,12 @@ func newRunner() *runner {
 func beginTransaction(
 	r *command.Request, keys []object.Key, readOnly bool, fn func(*Txn), done func(error),
 ) (completed bool, err error) {
-	a := acquireRunner(r, fn)
+	return acquireRunner(r, fn).begin(keys, readOnly, done)
+}
+
+func (a *runner) begin(keys []object.Key, readOnly bool, done func(error)) (completed bool, err error) {
 	a.done, a.fn.missed, a.txn.ReadOnly = done, keys, readOnly
-	a.txn.Blind = isBlind(r.Spec())
+	a.txn.Blind = isBlind(a.r.Spec())
 	completed, err = a.run()
 	if completed {
 		a.release()

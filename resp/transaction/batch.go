@@ -109,7 +109,9 @@ func (b *Batch) Start(done func(error)) (completed bool, err error) {
 	if b.writes {
 		lead.Handler.NoteWrite()
 	}
-	return beginTransaction(lead, b.keys, !b.writes, b.fn, done)
+	a := acquireRunner(lead, b.fn)
+	a.txn.Splits = lead.Spec().ReadsEachKey()
+	return a.begin(b.keys, !b.writes, done)
 }
 
 // Reply returns the reply of request i, or nil if it has not run.
