@@ -96,6 +96,11 @@ func (s *Store) Scan(slots *SlotSet, from Cursor, visit Visitor) error {
 // Visitor is called with the objects of a scan until it returns false.
 type Visitor = func(Cursor, object.Key, *object.Object) bool
 
+// Search is Scan for the objects, or those in hints, that a filter selects. It neither copies nor decodes the others.
+func (s *Store) Search(space storage.Space, slots *SlotSet, from Cursor, filter storage.Filter, visit Visitor) error {
+	return s.scan(storage.Partial{DB: s.db, Filter: filter}, space, slots, from, visit)
+}
+
 // ScanWhole is Scan for a visitor that reads all cells.
 func (s *Store) ScanWhole(slots *SlotSet, from Cursor, visit Visitor) error {
 	return s.scan(record.WithTrees{DB: s.db, Of: s.db}, storage.Objects, slots, from, visit)

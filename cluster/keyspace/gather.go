@@ -11,8 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
 )
 
 // A keyspace operation sends each node a request for the slots that the sender believes it coordinates. The request
@@ -170,13 +169,10 @@ func (k *Keyspace) Local(kind uint8, payload []byte) ([]byte, error) {
 	}
 }
 
-// scanFunc visits the objects of a set of slots, from a position on, until the visitor returns false.
-type scanFunc func(*engine.SlotSet, engine.Cursor, func(engine.Cursor, object.Key, *object.Object) bool) error
-
-// scanner returns the function that scans this node's replicas, or its hints.
-func (k *Keyspace) scanner(hints bool) scanFunc {
+// spaceOf returns where this node has its hints, or else its replicas.
+func spaceOf(hints bool) storage.Space {
 	if hints {
-		return k.store.ScanHintObjects
+		return storage.Hints
 	}
-	return k.store.Scan
+	return storage.Objects
 }

@@ -103,11 +103,10 @@ func (k *Keyspace) draw(hints bool, set *engine.SlotSet, slot object.Slot, db ui
 		}
 		return seen < drawnFrom
 	}
-	scan := k.scanner(hints)
-	err := scan(set, start, visit)
+	err := k.store.Search(spaceOf(hints), set, start, nil, visit)
 	around = true
 	if err == nil && seen < drawnFrom {
-		err = scan(set, engine.Cursor{}, visit)
+		err = k.store.Search(spaceOf(hints), set, engine.Cursor{}, nil, visit)
 	}
 	return out, err
 }

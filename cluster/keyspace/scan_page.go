@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -92,6 +91,7 @@ func compare(found []foundKey, end uint64, readers targets, db uint8) (keys []st
 	slices.SortFunc(found, func(a, b foundKey) int {
 		return cmp.Or(cmp.Compare(a.cursor, b.cursor), cmp.Compare(a.name, b.name))
 	})
+	sets := slices.Collect(maps.Values(readers))
 	for len(found) > 0 && found[0].cursor < end {
 		f := found[0]
 		returned, requested := 0, 0
@@ -99,7 +99,7 @@ func compare(found []foundKey, end uint64, readers targets, db uint8) (keys []st
 			returned++
 		}
 		found = found[returned:]
-		for _, set := range readers {
+		for _, set := range sets {
 			if set.Has(peers.PositionOf(f.cursor).Slot) {
 				requested++
 			}
@@ -129,56 +129,7 @@ const (
 
 	// maxScanCount bounds the memory used by one page.
 	maxScanCount = 1 << 20
-	// scanSkipBudget is how many invisible keys (deleted, or in other databases) a page may skip. As in Redis, a
-	// database with few keys is then one page, whatever else the store holds.
-	scanSkipBudget = 1000
 )
-
-// serveScan responds with the position at which it stopped and the keys before it, each with its position.
-func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
-	set, b, err := peers.DecodeSlots(payload)
-	r := wire.NewReader(b)
-	db, kind := r.Byte(), object.Kind(r.Byte())
-	start, budget, match := r.Uint64(), int(r.Uint32()), string(r.Rest())
-	if err != nil || r.Failed() {
-		return nil, coordinator.ErrMalformed
-	}
-	if set = narrowToPattern(set, match); !hints {
-		set = k.narrowToDB(set, db)
-	}
-	from := peers.PositionOf(start)
-	now := k.now().UnixMilli()
-	if kind == withExpired {
-		kind, now = object.None, 0
-	}
-
-	out := binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)
-	last := uint64(peers.EndOfKeys)
-	others := max(scanSkipBudget, budget)
-	err = k.scanner(hints)(set, from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
-		cursor := peers.CursorAt(p)
-		if (budget <= 0 || others <= 0) && cursor>>droppedBits != last>>droppedBits {
-			// Keys that a client's cursor cannot distinguish must be on the same page.
-			binary.BigEndian.PutUint64(out, cursor)
-			return false
-		}
-		last = cursor
-		if key.DB != db || isGone(o, now) {
-			others--
-			return true
-		}
-		budget--
-		switch {
-		case kind != object.None && o.Kind() != kind:
-		case match != "" && !glob.Match(match, key.Name):
-		default:
-			out = binary.BigEndian.AppendUint64(out, cursor)
-			out = wire.AppendBytes(out, key.Name)
-		}
-		return true
-	})
-	return out, err
-}
 
 func decodeScan(b []byte) (stopped uint64, keys []foundKey, err error) {
 	r := wire.NewReader(b)

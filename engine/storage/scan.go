@@ -30,12 +30,29 @@ type Partial struct {
 	SkipBuckets uint16
 	// Tombstones lets the scan leave out other records. It visits those that it has to read anyway.
 	Tombstones bool
+	// Filter may be nil. It cannot be combined with the fields above.
+	Filter Filter
 }
+
+// Filter decides on each record of a scan once, in order, and possibly ahead of the visits. It may run under a latch,
+// so it must be quick, and must neither use the store nor keep the name.
+type Filter func(Key, Flags) Verdict
+
+// Verdict is the result of a Filter.
+type Verdict uint8
+
+// Stop ends the scan before the record.
+const (
+	Visit Verdict = iota
+	Skip
+	Stop
+)
 
 // Scan is DB.Scan for the part.
 func (part Partial) Scan(space Space, slots *object.SlotSet, from object.Cursor, visit Visitor) error {
 	d := part.DB.data.Load()
-	s := d.newScanner(liveRows{d, part.Tombstones}, visit)
+	s := d.newScanner(liveRows{d, part.Tombstones, part.Filter}, visit)
+	s.filter = part.Filter
 	return s.scan(space, new(d.usedSlots(space, slots)), ^part.SkipBuckets, from)
 }
 
@@ -55,6 +72,7 @@ func (d *dataset) usedSlots(space Space, slots *object.SlotSet) (used object.Slo
 type liveRows struct {
 	*dataset
 	tombstones bool // see Partial
+	filter     Filter
 }
 
 // readChunk reads the table first and the disk second, so that it cannot miss a record that is evicted meanwhile.
@@ -66,6 +84,9 @@ func (d liveRows) readChunk(c *chunk, from *Key, stored *storedRows) diskVersion
 		p.table.AscendTombstones(from, c.add)
 		cold = false
 	} else {
+		if !cold { // otherwise a skipped record would not hide its row
+			c.filter = d.filter
+		}
 		p.table.Ascend(from, c.add)
 	}
 	p.Unlock()
@@ -126,6 +147,8 @@ type scanSource interface {
 type scanner struct {
 	source  scanSource
 	visitor Visitor
+	filter  Filter // for the records that the chunk has not filtered
+	start   Key    // of the current range
 	chunk   chunk
 	below   diskVersion // of chunk
 	stored  storedRows
@@ -144,21 +167,21 @@ func (d *dataset) newScanner(source scanSource, visit Visitor) *scanner {
 // scan visits a bit set of buckets in each slot, and recycles the scanner.
 func (s *scanner) scan(space Space, slots *object.SlotSet, buckets uint16, from object.Cursor) (err error) {
 	defer func() { // also if the visitor panics
-		err = cmp.Or(s.stored.close(), err)
-		s.source, s.visitor, s.below, s.stored.data = nil, nil, diskVersion{}, nil
+		err = cmp.Or(s.stored.close(), err, s.stored.data.db.Flush()) // a skipped record is a result too
+		s.source, s.visitor, s.filter, s.below, s.stored.data = nil, nil, nil, diskVersion{}, nil
 		if s.chunk.reset(); err == nil {
 			scanners.Put(s)
 		}
 	}()
 	s.stored.end = space.group(slots.End())
 	for slot := range slots.From(from.Slot) {
-		start := space.startOf(slot, from)
+		s.start = space.startOf(slot, from)
 		for left := buckets; left != 0; {
 			first := bits.TrailingZeros16(left)
 			end := first + bits.TrailingZeros16(^(left >> first))
 			left = left >> end << end
-			start.Hash = max(start.Hash, uint64(first)*(1<<64/object.Buckets))
-			if more := s.scanRange(new(start), end); !more {
+			s.start.Hash = max(s.start.Hash, uint64(first)*(1<<64/object.Buckets))
+			if more := s.scanRange(&s.start, end); !more {
 				return s.err
 			}
 		}
@@ -190,7 +213,7 @@ func (s *scanner) scanRange(from *Key, endBucket int) (more bool) {
 				stored.next()
 			}
 		}
-		if stored.err != nil {
+		if stored.err != nil || c.stopped {
 			return false
 		}
 		if c.next != nil && within(c.next) {
@@ -201,6 +224,11 @@ func (s *scanner) scanRange(from *Key, endBucket int) (more bool) {
 }
 
 func (s *scanner) visit(row *row) (more bool) {
+	if s.filter != nil && s.chunk.filter == nil && len(row.value) > 0 {
+		if v := s.filter(row.key, FlagsOf(row.value)); v != Visit {
+			return v == Skip
+		}
+	}
 	db, r := s.stored.data.db, Record{Value: row.value}
 	if TreeOf(r.Value) != 0 {
 		r, s.err = s.source.pin(row, s.below)

@@ -20,6 +20,10 @@ type chunk struct {
 	bytes  int
 	names  mem.Strings // they outlive the chunk
 	values mem.Arena[byte]
+
+	filter  Filter // may be nil
+	skipped int    // they count towards the limit
+	stopped bool
 }
 
 // Many scans end after a few records, so their chunks start at minChunkRows and then double.
@@ -27,8 +31,15 @@ const minChunkRows, chunkRows, chunkBytes = 16, 128, 256 << 10
 
 // add appends a record, or ends the chunk before it and returns false. A value above MaxPacked must be immutable.
 func (c *chunk) add(key Key, value []byte) bool {
+	full := len(c.rows)+c.skipped == c.limit || c.bytes >= chunkBytes
+	if c.filter != nil && !full && len(value) > 0 {
+		if v := c.filter(key, FlagsOf(value)); v != Visit {
+			c.skipped, c.stopped = c.skipped+1, v == Stop
+			return !c.stopped
+		}
+	}
 	key.Name = c.names.Of([]byte(key.Name))
-	if len(c.rows) == c.limit || c.bytes >= chunkBytes {
+	if full {
 		c.next = new(key)
 		return false
 	}
@@ -55,5 +66,6 @@ func (c *chunk) overlay(upper *chunk) {
 func (c *chunk) reset() {
 	clear(c.rows)
 	c.rows, c.next, c.bytes = c.rows[:0], nil, 0
+	c.filter, c.skipped, c.stopped = nil, 0, false
 	c.values.Clear()
 }

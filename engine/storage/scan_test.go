@@ -105,6 +105,41 @@ func TestPartialScansMatchAModel(t *testing.T) {
 	}
 }
 
+// A filter sees each record once and in order, wherever it is. One that it skips still hides its older row.
+func TestFilteredScansMatchAModel(t *testing.T) {
+	for _, fs := range []disk.FS{nil, disktest.New()} {
+		onScanned(t, fs, func(t *testing.T, s *scanned) {
+			rng := rand.New(rand.NewPCG(testkit.Seed, 3))
+			for range testkit.Rounds(30, 1000) {
+				for range rng.IntN(100) {
+					s.put(rng.IntN(scannedKeys), Flags(rng.IntN(3)))
+				}
+				all := slices.SortedFunc(maps.Keys(s.want), func(a, b Key) int { return compareStored(&a, &b) })
+				next, last, oneIn := 0, rng.IntN(len(all)), 1<<rng.IntN(10)
+				var want, got []Key
+				filter := func(key Key, flags Flags) Verdict {
+					if key != all[next] || flags != FlagsOf([]byte(s.want[key])) {
+						t.Errorf("the filter gets %s with flags %d, want %s", key.Name, flags, all[next].Name)
+					}
+					switch next++; {
+					case next > last || t.Failed():
+						return Stop
+					case rng.IntN(oneIn) > 0:
+						return Skip
+					}
+					want = append(want, all[next-1])
+					return Visit
+				}
+				visit := func(key *Key, _ Record) bool { got = append(got, *key); return true }
+				must(t, Partial{DB: s.DB, Filter: filter}.Scan(Objects, nil, object.Cursor{}, visit))
+				if next != last+1 || !slices.Equal(got, want) {
+					t.Fatalf("%d records filtered and %d visited, want %d and %d", next, len(got), last+1, len(want))
+				}
+			}
+		})
+	}
+}
+
 func TestFewTombstonesAreFoundWithoutScanningTheirSlots(t *testing.T) {
 	const deleted = 40
 	for _, fs := range []disk.FS{nil, disktest.New()} {

@@ -36,7 +36,9 @@ func match(pattern, name string, fold bool) bool {
 	for n < len(name) {
 		if p < len(pattern) {
 			if pattern[p] == '*' {
-				p++
+				if p++; p == len(pattern) {
+					return true
+				}
 				star, anchor = p, n
 				continue
 			}

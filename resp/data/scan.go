@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -16,7 +17,8 @@ const ScanStep = 1000
 // KEYS pattern. On port it covers the whole cluster. On cluster-port, where clients query every node, it covers this
 // node's slots.
 func keys(r *command.Request) {
-	names := map[string]bool{} // a scan may name a key twice
+	var names []string
+	size := 0
 	request := keyspace.ScanRequest{DB: r.StoredDB(), Count: ScanStep, Scope: r.Scope(), Quorum: r.Quorum}
 	for {
 		result, err := ScanFor(r, request, r.Args[1])
@@ -25,17 +27,15 @@ func keys(r *command.Request) {
 			return
 		}
 		for _, name := range result.Keys {
-			names[name] = true
+			names, size = mem.Push(names, name), size+len(name)+len("$100\r\n\r\n")
 		}
 		request.Cursor = result.Next
 		if request.Cursor == 0 {
 			break
 		}
 	}
-	r.Reply.Array(len(names))
-	for name := range names {
-		r.Reply.BulkString(name)
-	}
+	r.Reply.Buf = slices.Grow(r.Reply.Buf, size)
+	command.WriteStrings(r, names)
 }
 
 // ScanFor runs one scan call with a pattern. An empty pattern matches all names in Scan, but only the empty name for a

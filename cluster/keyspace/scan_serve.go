@@ -1,0 +1,87 @@
+package keyspace
+
+import (
+	"encoding/binary"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+const (
+	// scanSkipBudget is how many invisible keys (deleted, or in other databases) a page may skip. As in Redis, a
+	// database with few keys is then one page, whatever else the store holds.
+	scanSkipBudget = 1000
+	// quickMatch is the length of a pattern and a name up to which they are matched while writers wait.
+	quickMatch = 512
+)
+
+// serveScan responds with the position at which it stopped and the keys before it, each with its position.
+func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
+	set, b, err := peers.DecodeSlots(payload)
+	r := wire.NewReader(b)
+	p := &pageSearch{db: r.Byte(), kind: object.Kind(r.Byte()), now: k.now().UnixMilli(), last: peers.EndOfKeys}
+	from := peers.PositionOf(r.Uint64())
+	p.budget, p.match = int(r.Uint32()), string(r.Rest())
+	if err != nil || r.Failed() {
+		return nil, coordinator.ErrMalformed
+	}
+	if set = narrowToPattern(set, p.match); !hints {
+		set = k.narrowToDB(set, p.db)
+	}
+	if p.kind == withExpired {
+		p.kind, p.now = object.None, 0
+	}
+	p.others, p.response = max(scanSkipBudget, p.budget), binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)
+	err = k.store.Search(spaceOf(hints), set, from, p.filter, p.visit)
+	return p.response, err
+}
+
+// pageSearch is one store's part of a page.
+type pageSearch struct {
+	db    uint8
+	kind  object.Kind
+	match string
+	now   int64
+
+	budget, others int    // how many more keys of the database, and invisible ones, it may pass
+	last           uint64 // the position of the latest
+	response       []byte
+}
+
+func (p *pageSearch) filter(key storage.Key, flags storage.Flags) storage.Verdict {
+	cursor := peers.CursorAt(engine.Cursor{Slot: storage.SlotOf(key.Group), At: key.Position()})
+	// Keys that a client's cursor cannot distinguish must be on the same page.
+	if (p.budget <= 0 || p.others <= 0) && cursor>>droppedBits != p.last>>droppedBits {
+		binary.BigEndian.PutUint64(p.response, cursor)
+		return storage.Stop
+	}
+	p.last = cursor
+	if key.DB != p.db || flags&storage.Live == 0 {
+		p.others--
+		return storage.Skip
+	}
+	p.budget--
+	if p.isQuick(key.Name) && !p.matches(key.Name) {
+		return storage.Skip
+	}
+	return storage.Visit
+}
+
+func (p *pageSearch) visit(at engine.Cursor, key object.Key, o *object.Object) bool {
+	switch {
+	case isGone(o, p.now):
+		p.budget, p.others = p.budget+1, p.others-1
+	case p.kind != object.None && o.Kind() != p.kind:
+	case p.isQuick(key.Name) || p.matches(key.Name):
+		p.response = wire.AppendBytes(binary.BigEndian.AppendUint64(p.response, peers.CursorAt(at)), key.Name)
+	}
+	return true
+}
+
+func (p *pageSearch) isQuick(name string) bool { return len(p.match)+len(name) <= quickMatch }
+func (p *pageSearch) matches(name string) bool { return p.match == "" || glob.Match(p.match, name) }
