@@ -38,7 +38,7 @@ func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
 		n.runSerialTxn(ctx, s, done)
 		return false
 	}
-	if s.ReadOnly && !s.Alone && n.ValidatesReads(s.Quorum, len(s.Keys)) {
+	if s.ReadOnly && !s.NeedsLocks && !s.Alone && n.ValidatesReads(s.Quorum, len(s.Keys)) {
 		n.runValidatedTxn(ctx, s, maxValidatedRuns, done)
 		return false
 	}

@@ -36,7 +36,9 @@ func TestUsesCountAtTheCoordinator(t *testing.T) {
 				check(line, true)
 				check("client no-touch on;"+line, strings.Contains(line, "touch"))
 			}
-			for _, line := range []string{"exists a b", "multi;ttl a;exec", "multi;ttl a;get b;exec", "eval return 1 a"} {
+			for _, line := range []string{
+				"exists a b", "multi;ttl a;exec", "multi;ttl a;get b;exec", "eval return 1 a",
+			} {
 				check(line, false)
 			}
 		})

@@ -8,10 +8,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // spreadKeys returns a function that replaces A, B and C in commands with keys that nodes 0, 1 and 2 coordinate.
@@ -134,6 +136,33 @@ func TestValidatedReadIsRepeatedAfterAnUnlock(t *testing.T) {
 		reader.Wait()
 		if rounds := time.Since(began) / round; rounds != 3 {
 			t.Errorf("%d rounds, want 3", rounds)
+		}
+	})
+}
+
+func TestLongestReplyOfMGETIsPerSlot(t *testing.T) {
+	withCoordinators(t, 3, func(t *testing.T, c *clients) {
+		for _, handler := range c.handlers.Range {
+			handler.(*pipeline.Handler).LongestReply = 1000
+		}
+		value := strings.Repeat("x", 600)
+		c.wantWords(t, 0, "mset a "+value+" b "+value+";mget a b", "OK", value, value)
+	})
+}
+
+// A script's keys are tracked only once it runs, so they must not change between their validation and the run.
+func TestScriptOfATrackingClientTakesLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaching(t, 3, DefaultConfig().Settings.Quorum)
+		defer c.Close()
+		time.Sleep(5 * time.Second) // the nodes are past their startup
+		const script = "eval_ro return(redis.call('get',KEYS[2])) 2 a b"
+		for line, want := range map[string]uint64{"mget a b": 0, script: 1, "multi;" + script + ";exec": 1} {
+			before := c.Nodes[0].Stats().Ordered.Commands
+			got := c.pipeline(0, commandsOf("client tracking on;"+line))
+			if locked := c.Nodes[0].Stats().Ordered.Commands - before; locked != want {
+				t.Errorf("%s: %q after %d transactions with locks, want %d", line, got, locked, want)
+			}
 		}
 	})
 }

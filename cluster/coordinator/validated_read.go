@@ -186,6 +186,10 @@ func (v *validatedRead) Run(access *engine.Access) {
 		if k.object != nil {
 			access.Merge(k.Key, k.object)
 		}
+		if access.Refused() != nil && !access.Stopped() { // the copy is ahead of this node's clock, for example
+			access.Abort(ErrUnconfirmed)
+			return
+		}
 		if record.Digest(access.Raw(k.Key)) != k.version && !mutant.Breaks("reads-unvalidated-versions") {
 			access.Refuse(ErrConflict)
 			return

@@ -41,6 +41,8 @@ type Txn struct {
 	// Splits is set for a read that its caller can also split by slot. If it would take locks for another reason than a
 	// conflict, it may end with coordinator.ErrUnconfirmed instead.
 	Splits bool
+	// NeedsLocks is set for a read whose keys must still be unchanged while Func runs.
+	NeedsLocks bool
 	// Alone keeps it from sharing a run with others, whose aborts would repeat a side effect of Func.
 	Alone  bool
 	Quorum ring.Quorum

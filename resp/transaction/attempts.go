@@ -121,6 +121,8 @@ func beginTransaction(
 func (a *runner) begin(keys []object.Key, readOnly bool, done func(error)) (completed bool, err error) {
 	a.done, a.fn.missed, a.txn.ReadOnly = done, keys, readOnly
 	a.txn.Blind = isBlind(a.r.Spec())
+	// A script's keys are tracked only as it reads them, so an earlier invalidation would be lost.
+	a.txn.NeedsLocks = a.session.Tracker != nil && (a.r.Spec().IsScript || a.r.Spec().FullName() == "exec")
 	completed, err = a.run()
 	if completed {
 		a.release()

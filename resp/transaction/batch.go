@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"time"
@@ -163,7 +164,8 @@ func (b *Batch) run(s *Txn) {
 		s.followsScript, s.admission, s.named = i > 0, command.Admission{}, b.Requests[i].Spec().Merge != nil
 		b.Requests[i].run(s, &b.out)
 		b.ends = append(b.ends, len(b.out.Buf))
-		if !s.deferredOps.empty() {
+		tooLong := b.Requests[i].Spec().ReadsEachKey() && bytes.HasPrefix(b.Reply(i), []byte("-")) // unless it is split
+		if tooLong || !s.deferredOps.empty() {
 			s.Access.Refuse(errUnbatch)
 		}
 	}
