@@ -42,7 +42,8 @@
 //	blocking             BLPOP and the like             a waiter costs no goroutine         block
 //	transaction          several slots, EXEC, scripts   atomic on any keys, using locks     transact, exec
 //	EXEC in one slot     EXEC or a short script         one keyed command, without locks    gatherExec, transact
-//	optimistic read      MGET, EXISTS across slots      writers do not wait for readers     readOptimistically
+//	validated read       a transaction that only reads  writers do not wait for readers     cluster, readValidated
+//	optimistic read      MGET, EXISTS if that cannot    bypasses nodes, copies no key       readOptimistically
 //	snapshot read        the same, standalone node      no split, no second round           readSnapshot
 //	batch                consecutive transactions       one round of locks, one commit      batch.go
 //	at home              keys of another region         only that region stores them        home.go
