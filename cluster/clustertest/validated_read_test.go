@@ -177,6 +177,7 @@ func TestValidatedReadsAreLinearizable(t *testing.T) {
 		{"mset A # B # C #"},
 		{"multi;incr A;incr B;incr C;exec"},
 		{"set A #", "multi;incr B;incr C;exec"},
+		{"eval redis.call('incr','A')redis.call('incr','B')redis.call('incr','C') 1 A"},
 		{"quorum serial;multi;incr A;incr B;incr C;exec"},
 	} {
 		for _, nodes := range []int{3, 5} {

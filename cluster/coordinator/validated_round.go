@@ -107,10 +107,11 @@ func (r *validationRound) note(err error) {
 // readAnswer reads one item of a response, and returns nil if it confirms the key.
 func (k *validatedKey) readAnswer(response *wire.Reader, copies bool) error {
 	how, pending := readDigestHeader(response)
-	if how == digestSame && !pending {
-		return nil
-	} else if how == digestSame {
+	switch {
+	case how == digestSame && pending:
 		return ErrConflict
+	case how == digestSame:
+		return nil
 	}
 	r := wire.NewReader(response.Bytes())
 	if !copies {
