@@ -159,3 +159,29 @@ func TestJoiningNodeShowsSwaps(t *testing.T) {
 		})
 	})
 }
+
+// A command on several slots that overlaps with a swap uses one of the two databases, with all its keys.
+func TestSwapDuringACommandOnSeveralSlots(t *testing.T) {
+	for line, outcomes := range map[string][]string{ // the reply, and then both databases
+		"mget A B":     {"0 0 1 1 OK 0 0", "1 1 1 1 OK 0 0"},
+		"mset A x B x": {"OK 1 1 OK x x", "OK x x OK 0 0"},
+		"del A B":      {"(integer) 2 1 1 OK (nil) (nil)", "(integer) 2 (nil) (nil) OK 0 0"},
+	} {
+		t.Run(line, func(t *testing.T) {
+			withCoordinators(t, 5, func(t *testing.T, c *clients) {
+				named := c.spreadKeys()
+				c.wantWords(t, 0, named("mset A 0 B 0;select 1;mset A 1 B 1"), "OK", "OK", "OK")
+				c.slowLinks(time.Millisecond)
+				c.Net.SetDelay(c.Nodes[4].Host, c.Nodes[1].Host, 100*time.Millisecond)
+				var swap sync.WaitGroup
+				swap.Go(func() { c.wantWords(t, 2, "swapdb 0 1", "OK") })
+				got := c.pipeline(4, commandsOf(named(line)))
+				swap.Wait()
+				got = append(got, c.pipeline(4, commandsOf(named("mget A B;select 1;mget A B")))...)
+				if !slices.Contains(outcomes, strings.Join(got, " ")) {
+					t.Errorf("%s: %q, want one of %q", line, got, outcomes)
+				}
+			})
+		})
+	}
+}

@@ -62,6 +62,7 @@ func (b *txnFunc) run(access *engine.Access) {
 	b.ended, b.admission, b.deferredOps, b.flushed = false, command.Admission{}, deferred{}, nil
 	b.scripting.calls, b.usesKeys = b.scripting.calls[:0], false
 	b.footprint = footprint{names: b.names}
+	b.databases = b.h.Cluster.Databases()
 	b.leases.end(false) // left by a trial run that restarted
 	b.beginQueries()
 	b.session.DB = b.db
@@ -121,8 +122,8 @@ func beginTransaction(
 func (a *runner) begin(keys []object.Key, readOnly bool, done func(error)) (completed bool, err error) {
 	a.done, a.fn.missed, a.txn.ReadOnly = done, keys, readOnly
 	a.txn.Blind = isBlind(a.r.Spec())
-	// A script's keys are tracked only as it reads them, so an earlier invalidation would be lost.
-	a.txn.NeedsLocks = a.session.Tracker != nil && (a.r.Spec().IsScript || a.r.Spec().FullName() == "exec")
+	// The keys of a script or a blocked read are tracked only as it runs, so an earlier invalidation would be lost.
+	a.txn.NeedsLocks = a.session.Tracker != nil && !a.r.Spec().ReadsEachKey()
 	completed, err = a.run()
 	if completed {
 		a.release()

@@ -161,7 +161,7 @@ func (b *Batch) run(s *Txn) {
 			b.fits = i
 			return
 		}
-		s.followsScript, s.admission, s.named = i > 0, command.Admission{}, b.Requests[i].Spec().Merge != nil
+		s.followsScript, s.admission, s.named = i > 0, command.Admission{}, s.hasKeysOf(&b.Requests[i].Request)
 		b.Requests[i].run(s, &b.out)
 		b.ends = append(b.ends, len(b.out.Buf))
 		tooLong := b.Requests[i].Spec().ReadsEachKey() && bytes.HasPrefix(b.Reply(i), []byte("-")) // unless it is split

@@ -8,7 +8,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/keyspace"
-	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -125,12 +124,12 @@ func (s *Txn) SwapDatabases(a, b uint8) {
 	if len(s.deferredOps.swaps) == 0 && !s.h.Cluster.Standalone() {
 		s.probeSwap()
 	}
-	s.swapped = s.databases().Swap(a, b)
+	s.databases = s.databases.Swap(a, b)
 	s.deferredOps.swaps = append(s.deferredOps.swaps, [2]uint8{a, b})
 	if s.record != nil {
-		swapped := s.swapped
+		swapped := s.databases
 		s.record.addEffect(func(s *Txn) {
-			s.swapped, s.deferredOps.swaps = swapped, append(s.deferredOps.swaps, [2]uint8{a, b})
+			s.databases, s.deferredOps.swaps = swapped, append(s.deferredOps.swaps, [2]uint8{a, b})
 		})
 	}
 }
@@ -147,14 +146,6 @@ func (s *Txn) probeSwap() {
 	case probe.err != nil:
 		s.Abort(cluster.ErrClusterDown) // whatever became of the probe, nothing was changed
 	}
-}
-
-// databases returns the database mapping for the transaction's next command.
-func (s *Txn) databases() *metadata.Databases {
-	if len(s.deferredOps.swaps) > 0 {
-		return s.swapped
-	}
-	return s.h.Cluster.Databases()
 }
 
 // finishFlushes ends a run. A replication stream must not be refused, so its final flush stays pending too.
@@ -183,7 +174,7 @@ func (s *Txn) applyFlushes() bool {
 // flushesSwapped reports whether a pending flush is of a single database that the transaction has renumbered before.
 func (s *Txn) flushesSwapped() bool {
 	pending := s.deferredOps.flushes
-	before, after := s.h.Cluster.Databases(), s.databases()
+	before, after := s.h.Cluster.Databases(), s.databases
 	return s.deferredOps.swapsFirst && !slices.Contains(pending, allDatabases) &&
 		slices.ContainsFunc(pending, func(db int) bool { return before.Shown(uint8(db)) != after.Shown(uint8(db)) })
 }

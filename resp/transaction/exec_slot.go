@@ -179,7 +179,8 @@ var slotTxnPool = sync.Pool{New: func() any {
 
 // begin prepares the transaction for a call with the given keys.
 func (s *slotTxn) begin(c *command.Call, names [][]byte) *Txn {
-	s.session.DB, s.of, s.names = c.Handler.Cluster.Databases().Shown(c.DB), c.Command, names
+	s.databases = c.Handler.Cluster.Databases()
+	s.session.DB, s.of, s.names = s.databases.Shown(c.DB), c.Command, names
 	s.h, s.Access, s.Txn.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
 	s.session.Account = c.Handler.InnerAccount() // the client's node has checked its permissions
 	s.session.NoTouch = c.Command.Mode&cluster.NoTouch != 0

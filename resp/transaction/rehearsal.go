@@ -68,7 +68,7 @@ func (s *Txn) fetch(spec *command.Spec, args [][]byte, proto uint8) (reply []byt
 		return nil, false
 	}
 	args = command.CopyOf(args)
-	db, mapping := s.session.DB, s.databases()
+	db, mapping := s.session.DB, s.databases
 	get := func(s *Txn) queryResult {
 		w := resp.Writer{Proto: proto}
 		s.session.DB = db

@@ -65,7 +65,7 @@ func (c *Single) startInSlot(packed *slotScript, keys []object.Key) bool {
 }
 
 func (c *Single) run(s *Txn) {
-	s.interruptible, s.named = c.r.Spec().IsScript, c.r.Spec().Merge != nil
+	s.interruptible, s.named = c.r.Spec().IsScript, s.hasKeysOf(&c.r)
 	c.out.Buf = c.out.Buf[:0]
 	s.Do(&c.out, c.r.Spec(), c.r.Args)
 	s.finishFlushes()

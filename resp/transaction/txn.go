@@ -57,11 +57,11 @@ type Txn struct {
 	admission command.Admission
 	footprint footprint
 	// maxReply bounds the reply to a command of a script; 0 outside scripts.
-	maxReply int
-	leases   leases
-	swapped  *metadata.Databases // the mapping after the deferred swaps
-	flushed  flushes             // databases whose keys this run has deleted
-	usesKeys bool                // the run has called a keyed command, or depends on watched keys
+	maxReply  int
+	leases    leases
+	databases *metadata.Databases // the mapping at the start of the run, with its own swaps
+	flushed   flushes             // databases whose keys this run has deleted
+	usesKeys  bool                // the run has called a keyed command, or depends on watched keys
 }
 
 // Do runs a command and appends its reply.
@@ -142,8 +142,13 @@ func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) {
 	*after = append(*after, func() { channels.Publish(m, nil) })
 }
 
+// hasKeysOf reports whether all keys of a request were known in advance. A SWAPDB since then makes them other keys.
+func (s *Txn) hasKeysOf(r *command.Request) bool {
+	return r.Spec().Merge != nil && r.Databases.Stored(s.session.DB) == s.StoredDB()
+}
+
 // StoredDB returns the stored number of the selected database.
-func (s *Txn) StoredDB() uint8 { return s.databases().Stored(s.session.DB) }
+func (s *Txn) StoredDB() uint8 { return s.databases.Stored(s.session.DB) }
 
 func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *command.Request {
 	var r *command.Request
@@ -153,7 +158,7 @@ func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *comman
 		r = new(command.Request)
 	}
 	*r = s.h.NewRequest(s.session, spec, args, s.quorum)
-	r.Ctx, r.Reply, r.Databases, r.Txn = s.ctx, w, s.databases(), s
+	r.Ctx, r.Reply, r.Databases, r.Txn = s.ctx, w, s.databases, s
 	return r
 }
 
@@ -294,7 +299,7 @@ func appendNamedKeys(r *command.Request, keys []object.Key, memory *mem.Strings)
 func beginSingle(r *command.Request, out *resp.Writer, done func(error)) (completed bool, err error) {
 	return beginTransaction(r, namedKeys(r), r.Spec().ChangesNothing(), func(s *Txn) {
 		out.Buf = out.Buf[:0]
-		s.named = r.Spec().Merge != nil
+		s.named = s.hasKeysOf(r)
 		s.Do(out, r.Spec(), r.Args)
 	}, done)
 }
