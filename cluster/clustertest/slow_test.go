@@ -147,7 +147,7 @@ func TestPublishingDoesNotDelayAFailover(t *testing.T) {
 		nodes := c.preferred("k")
 		for range 20 {
 			c.wantWords(t, nodes[1], "PUBLISH c v", "(integer) 0")
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // fake time, for the polls
 		}
 		c.Stall(nodes[0], lossLasts)
 		began := time.Now()
@@ -155,6 +155,6 @@ func TestPublishingDoesNotDelayAFailover(t *testing.T) {
 		if took := time.Since(began); took > 150*time.Millisecond {
 			t.Errorf("the SET takes %s", took)
 		}
-		time.Sleep(lossLasts)
+		time.Sleep(lossLasts) // fake time, until the pause ends
 	})
 }

@@ -41,7 +41,7 @@ func TestGateAlternatesItsSides(t *testing.T) {
 		g.Leave(Ordered, both)
 		want("later set true")
 		enter("last set", Leaderless, one, false)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time, until the waiter gives up
 		want("last set false")
 	})
 }

@@ -67,7 +67,7 @@ func newCaller(t testing.TB) *caller {
 	begin("served", c.replicaWork)
 	c.Transport = begin("caller", c.replicaWork)
 	c.SetPeers([]transport.Peer{{ID: "served", Address: "served:1"}})
-	for start := time.Now(); !c.Up("served"); time.Sleep(time.Millisecond) {
+	for start := time.Now(); !c.Up("served"); time.Sleep(time.Millisecond) { // polls for the connection
 		if time.Since(start) > time.Minute {
 			t.Fatal("there is no connection")
 		}

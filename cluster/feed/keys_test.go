@@ -161,9 +161,9 @@ func TestNothingStaysStale(t *testing.T) {
 				case n < 300:
 					w.change(a, fmt.Sprint("key", rng.IntN(50)))
 				case n < 390:
-					time.Sleep(time.Duration(rng.IntN(3000)) * time.Microsecond)
+					time.Sleep(time.Duration(rng.IntN(3000)) * time.Microsecond) // fake time
 				case n < 392:
-					time.Sleep(time.Duration(rng.IntN(7)) * time.Second)
+					time.Sleep(time.Duration(rng.IntN(7)) * time.Second) // fake time
 				case n < 394:
 					w.mu.Lock()
 					w.mute = rng.IntN(4) - 1
@@ -192,7 +192,7 @@ func TestNothingStaysStale(t *testing.T) {
 					}
 				}
 			}
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // fake time, until all reports have arrived
 			for i, s := range w.nodes {
 				w.mu.Lock()
 				if len(w.stale[i]) > 0 {

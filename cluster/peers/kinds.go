@@ -54,6 +54,6 @@ const (
 	KindEvict uint8 = 92
 	// KindSlowNodes carries the requests of package outlier. Since protocol version 28.
 	KindSlowNodes uint8 = 93
-	// KindUses reports the keys that transactions have used to their coordinator. Since protocol version 32.
+	// KindUses tells a coordinator which of its keys transactions use. Since protocol version 32.
 	KindUses uint8 = 94
 )
