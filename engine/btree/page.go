@@ -225,15 +225,24 @@ func (p *page) spare(size int) int {
 	return max(0, min(spare, maxBytes-p.live-size, (maxEntries-1-len(p.slots))*size))
 }
 
-// remove deletes entry i.
-func (p *page) remove(i int) {
-	p.removeSlot(i)
-	if cap(p.data) > 2*maxBytes && p.live < cap(p.data)/2 {
+// trim frees the bytes of removed and replaced entries once they are a third of the buffer. i is where the latest one
+// was. A page that shrinks at an end is probably being emptied, so it waits for seven eighths.
+func (p *page) trim(i int) {
+	tolerated := p.live / 2
+	if i == 0 || i == len(p.slots) {
+		tolerated = max(tolerated, min(7*p.live, maxBytes))
+	}
+	if len(p.data)-p.live > max(tolerated, minTrimmed) {
+		p.slots = slices.Clone(p.slots)
 		p.compact(0)
 	}
 }
 
-func (p *page) removeSlot(i int) {
+// minTrimmed is the least number of bytes that are worth a new buffer.
+const minTrimmed = 512
+
+// remove deletes entry i, but keeps its bytes.
+func (p *page) remove(i int) {
 	_, _, size := p.entry(i)
 	p.live -= size
 	p.slots = append(p.slots[:i], p.slots[i+1:]...)

@@ -127,7 +127,7 @@ func (p *page) applyTail() bool {
 		key, _, size := parseEntry(encoded)
 		i, found := p.search(key)
 		if found {
-			p.removeSlot(i)
+			p.remove(i)
 		}
 		if op == tailSet {
 			p.insertSlot(i, key, at+1, size)

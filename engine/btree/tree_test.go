@@ -197,6 +197,30 @@ func TestPagesAreDense(t *testing.T) {
 	}
 }
 
+func TestPagesShrinkWithTheirEntries(t *testing.T) {
+	const entries = 20_000
+	for name, shrink := range map[string]func(tree *Tree, i int){
+		"shorter values": func(tree *Tree, i int) { tree.Set(coldKey(i), make([]byte, 100)) },
+		"fewer entries": func(tree *Tree, i int) {
+			if i < entries*6/10 {
+				tree.Delete(coldKey(i))
+			}
+		},
+	} {
+		tree := New()
+		for i := range entries {
+			tree.Set(coldKey(i), make([]byte, 300))
+		}
+		_, before := measure(tree.root)
+		for i := range entries {
+			shrink(tree, i)
+		}
+		if _, after := measure(tree.root); after > before*55/100 || after != tree.grown {
+			t.Errorf("%s: %d of %d bytes remain, and %d are accounted for", name, after, before, tree.grown)
+		}
+	}
+}
+
 func FuzzDecodePage(f *testing.F) {
 	tree := New()
 	for i := range 200 {

@@ -28,11 +28,13 @@ func (t *Tree) set(key string, value []byte, way *position) {
 	for ; ; way = nil {
 		path, p, i, found := t.ownPath(buf[:0], key, way)
 		if found {
-			t.removeEntry(path, p, i)
+			p.remove(i)
+			addCount(path, -1)
 		}
 		if p.fits(size) {
 			t.grown -= p.size()
 			p.insert(i, key, value)
+			p.trim(i)
 			t.grown += p.size()
 			addCount(path, 1)
 			if p.tail != nil {
@@ -57,7 +59,11 @@ func (t *Tree) delete(key string, way *position) {
 	if !found {
 		return
 	}
-	t.removeEntry(path, p, i)
+	t.grown -= p.size()
+	p.remove(i)
+	p.trim(i)
+	t.grown += p.size()
+	addCount(path, -1)
 	if p.tail != nil {
 		t.extendTail(p, change{op: tailDelete, key: key})
 	}
@@ -71,13 +77,6 @@ func (t *Tree) delete(key string, way *position) {
 }
 
 func underfull(entries, live int) bool { return entries < maxEntries/4 && live < maxBytes/4 }
-
-func (t *Tree) removeEntry(path []level, p *page, i int) {
-	t.grown -= p.size()
-	p.remove(i)
-	t.grown += p.size()
-	addCount(path, -1)
-}
 
 func addCount(path []level, n int64) {
 	for _, l := range path {
@@ -239,6 +238,7 @@ func (t *Tree) unlink(path []level) {
 	t.grown -= parent.size()
 	parent.children = slices.Delete(parent.children, parent.at, parent.at+1)
 	parent.remove(max(parent.at-1, 0))
+	parent.trim(parent.at)
 	t.grown += parent.size()
 
 	for root := path[0].page; len(root.children) == 1; {
