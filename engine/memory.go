@@ -1,12 +1,23 @@
 package engine
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/kindredkv/kindred/internal/defrag"
+)
 
 // SetCacheBytes sets how many bytes of data a store on disk keeps in memory.
 func (s *Store) SetCacheBytes(n int64) { s.db.SetCacheBytes(n) }
 
 // DataInMemory returns the bytes of data in memory. It is cheap.
 func (s *Store) DataInMemory() int64 { return s.db.Resident() }
+
+// Defragment runs a defrag.Pass over the data in memory, and returns how many buffers it has moved.
+func (s *Store) Defragment(budget int64) int {
+	moved := defrag.Run(budget, s.db.Defragment)
+	s.defragmented.Add(uint64(moved))
+	return moved
+}
 
 const unbounded = 1 << 62
 

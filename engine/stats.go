@@ -27,6 +27,8 @@ type Stats struct {
 	DirtyRows int
 	// SiblingsDropped counts the versions that writes dropped because of MaxSiblings.
 	SiblingsDropped uint64
+	// Defragmented counts the buffers that Defragment has moved.
+	Defragmented uint64
 	// LastSync is when the WAL was last synced, or zero if it never was.
 	LastSync time.Time
 	// Pebble's statistics, for diagnosing a slow disk.
@@ -52,6 +54,7 @@ func (s *Store) Stats() Stats {
 		DirtyRows:         s.db.Unsaved(),
 		LongestCommit:     d.LongestCommit,
 		SiblingsDropped:   s.base.SiblingsDropped.Load(),
+		Defragmented:      s.defragmented.Load(),
 		LastSync:          d.LastSync,
 		Flushes:           d.Flushes,
 		Compactions:       d.Compactions,

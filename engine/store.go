@@ -25,9 +25,10 @@ type Store struct {
 	shards    *apply.Shards
 	views     *apply.Views
 
-	verifying   sync.Mutex   // serializes Verify
-	memoryBound atomic.Int64 // of a store in memory
-	pressure    chan struct{}
+	verifying    sync.Mutex   // serializes Verify
+	memoryBound  atomic.Int64 // of a store in memory
+	pressure     chan struct{}
+	defragmented atomic.Uint64
 }
 
 // Open opens or creates the store in o.Dir. It fails if another process uses the directory.

@@ -38,18 +38,18 @@ func outsideHeap(c *config.Config) int64 {
 // heap manages the runtime's memory limit and returns unused memory to the OS.
 type heap struct {
 	limit   atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
+	wasted  atomic.Int64 // unusual gaps that could not be closed
 	set     int64        // the limit last passed to the runtime
 	floor   int64        // see heapStats.floor
 	percent int          // the GC percentage last passed to the runtime
 	stop    chan struct{}
-	last    heapStats // at the last idle check
-	freed   uint64    // total allocation when memory was last returned
 }
 
 // heapStats are Go runtime statistics. Sizes are in bytes.
 type heapStats struct {
 	live      int64  // in use at the end of the last collection
 	used      int64  // obtained from the OS and not released
+	gaps      int64  // the part of that which is free, but only for objects of a certain size
 	allocated uint64 // cumulative, since process start
 	cycles    uint64 // collections that the runtime has started by itself
 }
@@ -58,12 +58,12 @@ func readHeap() heapStats {
 	samples := []gometrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/heap/allocs:bytes"},
-		{Name: "/gc/cycles/automatic:gc-cycles"},
+		{Name: "/gc/cycles/automatic:gc-cycles"}, {Name: "/memory/classes/heap/unused:bytes"},
 	}
 	gometrics.Read(samples)
 	return heapStats{
 		live: int64(samples[0].Value.Uint64()), used: int64(samples[1].Value.Uint64() - samples[2].Value.Uint64()),
-		allocated: samples[3].Value.Uint64(), cycles: samples[4].Value.Uint64(),
+		allocated: samples[3].Value.Uint64(), cycles: samples[4].Value.Uint64(), gaps: int64(samples[5].Value.Uint64()),
 	}
 }
 
@@ -71,8 +71,9 @@ func readHeap() heapStats {
 func manageHeap(store *engine.Store, c *config.Config, fit func(other int64)) *heap {
 	h := &heap{stop: make(chan struct{})}
 	h.bound(c)
-	go h.run()
+	go h.limitLoop()
 	go h.followData(store, fit)
+	go h.compactLoop(store)
 	return h
 }
 
@@ -85,36 +86,37 @@ func (h *heap) bound(c *config.Config) {
 
 func (h *heap) close() { close(h.stop) }
 
+// sleep reports false if the heap was closed meanwhile.
+func (h *heap) sleep(d time.Duration) bool {
+	select {
+	case <-h.stop:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
 const (
 	heapInterval = 500 * time.Millisecond
-	// An idle process, which allocates less than idleBytes in an interval, returns at least minIdleFree at a time.
-	idleBytes, minIdleFree = 1 << 20, 8 << 20
 	// worthFreeing is the least loss of data after which memory is returned even under load.
 	worthFreeing = 32 << 20
 )
 
-func (h *heap) run() {
-	ticker := time.NewTicker(heapInterval)
-	defer ticker.Stop()
-	for {
+// limitLoop adjusts the runtime's memory limit.
+func (h *heap) limitLoop() {
+	for before := (heapStats{}); ; {
 		now := readHeap()
 		if limit := h.limit.Load(); limit > 0 {
-			h.floor = now.floor(h.last, h.floor)
+			h.floor = now.floor(before, h.floor)
 			limit = max(limitFor(limit, now.live), h.floor)
 			if limit != h.set {
 				debug.SetMemoryLimit(limit)
 				h.set = limit
 			}
 		}
-		if now.idle(h.last) && now.allocated-h.freed > uint64(max(minIdleFree, now.live/16)) {
-			debug.FreeOSMemory()
-			h.freed = now.allocated
-		}
-		h.last = now
-		select {
-		case <-h.stop:
+		before = now
+		if !h.sleep(heapInterval) {
 			return
-		case <-ticker.C:
 		}
 	}
 }
@@ -140,12 +142,6 @@ func (f heapStats) floor(before heapStats, floor int64) int64 {
 		floor -= step / 2
 	}
 	return max(0, min(floor, f.used+2*step))
-}
-
-// idle reports whether the process holds much unused memory and has allocated little since before. The runtime retains
-// the headroom of the collector, and reconsiders only at a collection.
-func (f heapStats) idle(before heapStats) bool {
-	return f.used-f.live > minIdleFree && f.allocated-before.allocated < idleBytes
 }
 
 // minHeadroom is the least garbage that accumulates between two collections.

@@ -12,19 +12,12 @@ const shrinkInterval = 100 * time.Millisecond
 // followData paces the collector and sizes the cache. It also returns memory when the store has lost most of its data,
 // as by FLUSHALL. The runtime would keep that until the next collection, which is far off in an idle process.
 func (h *heap) followData(store *engine.Store, fit func(other int64)) {
-	ticker := time.NewTicker(shrinkInterval)
-	defer ticker.Stop()
 	var s shrinking
 	var rest remainder
-	for {
-		select {
-		case <-h.stop:
-			return
-		case <-ticker.C:
-		}
+	for h.sleep(shrinkInterval) {
 		live, data := readHeap().live, store.DataInMemory()
 		h.pace(live, data)
-		fit(rest.observe(live, data))
+		fit(rest.observe(live, data) + h.wasted.Load())
 		if s.observe(data) {
 			debug.FreeOSMemory()
 		}

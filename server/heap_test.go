@@ -126,3 +126,25 @@ func TestTheHeapOfAFullCacheFitsMaxmemory(t *testing.T) {
 		}
 	}
 }
+
+func TestWhenTheHeapIsCompacted(t *testing.T) {
+	for _, c := range []struct {
+		name                string
+		used, gaps, residue int64 // MiB, besides 320 that are live, under a limit of 400
+		allocated           uint64
+		idle, want          bool
+	}{
+		{"garbage after a load", 350, 0, 0, 100, true, true},
+		{"garbage during a load", 350, 0, 0, 100, false, false},
+		{"gaps that the load fills again", 360, 30, 0, 100, false, false},
+		{"more gaps than that", 395, 70, 0, 100, false, true},
+		{"gaps above the limit", 410, 30, 0, 100, false, true},
+		{"gaps while idle", 350, 30, 0, 0, true, true},
+		{"gaps that cannot be closed", 410, 80, 75, 0, true, false},
+	} {
+		now := heapStats{live: 320 << 20, used: c.used << 20, gaps: c.gaps << 20, allocated: c.allocated << 20}
+		if got := (&compaction{residue: c.residue << 20}).observe(now, c.idle, 400<<20); got != c.want {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+}

@@ -56,7 +56,8 @@ var layers = []string{
 	"engine/causal",
 
 	"internal/lua",
-	"internal/glob internal/mem internal/mutant internal/testkit internal/throttle internal/tlsstream internal/wire",
+	"internal/defrag internal/glob internal/mem internal/mutant internal/testkit internal/throttle " +
+		"internal/tlsstream internal/wire",
 }
 
 // pure code does no I/O, reads no clock and starts no goroutine; what it may import shows it. A key is a pattern of
@@ -74,7 +75,8 @@ var pure = map[string][]string{
 	"cluster/ring/*":          {"engine/object", "engine/causal"},
 	"cluster/ring/quorum*":    {},
 
-	"engine/btree/*":        {"internal/mem"},
+	"engine/btree/*":        {"internal/defrag", "internal/mem"},
+	"internal/defrag/*":     {},
 	"engine/causal/*":       {"internal/mem", "internal/wire"},
 	"engine/kind/*":         {"engine/object", "engine/causal", "internal/mem", "internal/wire"},
 	"engine/kind/hll*":      {},

@@ -275,9 +275,10 @@ func infoStats(w *infoWriter) {
 	w.field("tracking_total_keys", tracked.Keys)
 	w.field("tracking_total_items", tracked.Items)
 	w.field("tracking_total_prefixes", tracked.Prefixes)
+	w.field("active_defrag_hits", w.h.Store().Defragmented)
 	w.zeros("latest_fork_usec", "total_forks",
 		"migrate_cached_sockets", "slave_expires_tracked_keys", "unexpected_error_replies",
-		"active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
+		"active_defrag_misses", "active_defrag_key_hits",
 		"active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time",
 		"io_threaded_reads_processed",
 		"io_threaded_writes_processed")

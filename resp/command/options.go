@@ -286,6 +286,8 @@ type StoreFacts struct {
 	// DiskBytes is the store's size on disk, CacheBytes that of its records and pages in memory, and HeldBytes that of
 	// an in-memory store.
 	DiskBytes, CacheBytes, HeldBytes int64
+	// Defragmented counts the buffers that defragmentation has moved.
+	Defragmented uint64
 	// DiskFree is the free disk space. DiskShort says that it is too low for writes, and DiskRefused counts the writes
 	// rejected for that reason.
 	DiskFree    int64
