@@ -7,6 +7,8 @@ package disk
 // A segment has zeroSteps. Zeros are written once one of them has needed zeroAfterSyncs.
 const zeroSteps, zeroAfterSyncs = 64, 8
 
+var zeros [maxSegmentBytes / zeroSteps]byte
+
 // zeroAhead extends the active segment if that pays. It is called before each sync, with syncMu held.
 func (l *Log) zeroAhead() error {
 	size := l.segmentBytes / zeroSteps
@@ -24,7 +26,7 @@ func (l *Log) zeroAhead() error {
 	if err := l.err(); err != nil || s.zeros > 0 {
 		return err
 	}
-	_, err := s.file.WriteAt(make([]byte, size), s.size)
+	_, err := s.file.WriteAt(zeros[:size], s.size)
 	s.zeros = size
 	l.fileBytes.Add(size)
 	return l.disk.outcome(err)
