@@ -17,6 +17,8 @@ type (
 	SyncMark = storage.SyncMark
 	// Lineage describes a store's progress, by which peers detect a restore from an older copy.
 	Lineage = storage.Lineage
+	// Compactions describes the full compactions of a store.
+	Compactions = storage.Compactions
 )
 
 // The sync policies; see package disk.
@@ -63,6 +65,9 @@ func (s *Store) Synced(m SyncMark) bool { return s.db.Synced(m) }
 
 // DiskNearlyFull reports whether writes that add data must be refused with ErrDiskFull.
 func (s *Store) DiskNearlyFull() bool { return s.db.NearlyFull() }
+
+// Compact starts to free the disk space of deleted and overwritten data.
+func (s *Store) Compact() { s.db.Compact() }
 
 // Lineage returns the store's current lineage.
 func (s *Store) Lineage() Lineage { return s.db.Lineage() }

@@ -29,6 +29,8 @@ type Stats struct {
 	SiblingsDropped uint64
 	// Defragmented counts the buffers that Defragment has moved.
 	Defragmented uint64
+	// FullCompactions are those of Compact, and those after the data has shrunk.
+	FullCompactions Compactions
 	// LastSync is when the WAL was last synced, or zero if it never was.
 	LastSync time.Time
 	// Pebble's statistics, for diagnosing a slow disk.
@@ -55,6 +57,7 @@ func (s *Store) Stats() Stats {
 		LongestCommit:     d.LongestCommit,
 		SiblingsDropped:   s.base.SiblingsDropped.Load(),
 		Defragmented:      s.defragmented.Load(),
+		FullCompactions:   s.db.Compactions(),
 		LastSync:          d.LastSync,
 		Flushes:           d.Flushes,
 		Compactions:       d.Compactions,

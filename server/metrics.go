@@ -35,7 +35,7 @@ func (n *Node) storeFacts() command.StoreFacts {
 		DiskFree:  stats.DiskFree, DiskShort: stats.DiskShort, DiskRefused: stats.DiskRefused,
 		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit, DirtyRows: stats.DirtyRows,
 		Policy: c.MaxMemoryPolicy, AppendFsync: string(c.AppendFsync), LastSync: stats.LastSync,
-		Changes: stats.Changes, Defragmented: stats.Defragmented,
+		Changes: stats.Changes, Defragmented: stats.Defragmented, Compactions: stats.FullCompactions,
 	}
 }
 

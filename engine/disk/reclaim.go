@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"time"
 
@@ -10,8 +11,9 @@ import (
 
 const (
 	spaceCheckInterval = time.Second
-	// reclaimParts is the number of key ranges that reclaim compacts one by one, since each first takes more space.
-	reclaimParts = 64
+	// Compact works on at least compactParts key ranges one by one, since each first takes more space, and delays other
+	// compactions. A range has up to maxPartBounds.
+	compactParts, maxPartBounds = 64, 16
 	// reclaimRetry is the pause after a failed reclaim.
 	reclaimRetry = 10 * time.Second
 )
@@ -26,7 +28,7 @@ func (d *Disk) spaceLoop() {
 			continue
 		}
 		removed := d.space.removed.Swap(0)
-		if err := d.reclaim(); err != nil && d.ctx.Err() == nil {
+		if err := d.Compact(d.ctx, d.NearlyFull); err != nil && d.ctx.Err() == nil {
 			d.options.Logger.Warn("the space of deleted keys could not be reclaimed yet", "error", err.Error())
 			d.NoteRemoved(removed)
 			retryAt = time.Now().Add(reclaimRetry)
@@ -34,15 +36,15 @@ func (d *Disk) spaceLoop() {
 	}
 }
 
-// reclaim compacts until the disk is no longer nearly full, or all rows have been compacted.
-func (d *Disk) reclaim() error {
+// Compact compacts all rows into the lowest level, for as long as that is wanted.
+func (d *Disk) Compact(ctx context.Context, wanted func() bool) error {
 	bounds, err := d.tableBounds()
 	if err != nil {
 		return err
 	}
-	step := len(bounds)/reclaimParts + 1
-	for i := 0; i < len(bounds)-1 && d.NearlyFull(); i += step {
-		if err := d.db.Compact(d.ctx, bounds[i], bounds[min(i+step, len(bounds)-1)], false); err != nil {
+	step := min(len(bounds)/compactParts+1, maxPartBounds)
+	for i := 0; i < len(bounds)-1 && wanted(); i += step {
+		if err := d.db.Compact(ctx, bounds[i], bounds[min(i+step, len(bounds)-1)], false); err != nil {
 			return err
 		}
 		d.space.check()

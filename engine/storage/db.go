@@ -10,6 +10,7 @@
 package storage
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -48,21 +49,23 @@ type DB struct {
 	meta        metadata
 	identity    identity
 	checkpoints checkpointer
+	compactor   compactor
 	replay      *replayQueue // nil except during recovery
 
 	cacheBytes atomic.Int64
-	maintain   chan struct{} // eviction or warming may have work
-	written    chan struct{} // something was committed
-	stop       chan struct{}
+	maintain   chan struct{}   // eviction or warming may have work
+	written    chan struct{}   // something was committed
+	stop       context.Context // done once the store is closing
+	cancel     context.CancelFunc
 	running    sync.WaitGroup
 }
 
 // Open opens or creates the storage in o.Dir, and calls load with it. A disk failure up to the end of load makes Open
 // fail; a later one calls o.Fatal.
 func Open(o Options, load func(*DB) error) (*DB, error) {
-	db := &DB{
-		options: o, stop: make(chan struct{}), maintain: make(chan struct{}, 1), written: make(chan struct{}, 1),
-	}
+	db := &DB{options: o, maintain: make(chan struct{}, 1), written: make(chan struct{}, 1)}
+	db.stop, db.cancel = context.WithCancel(context.Background())
+	db.compactor.due = make(chan struct{}, 1)
 	db.cacheBytes.Store(o.CacheBytes)
 	db.sequence.Store(1)
 	db.meta.entries = map[string]*[]byte{}
@@ -87,6 +90,7 @@ func Open(o Options, load func(*DB) error) (*DB, error) {
 	db.checkpoints.background.Store(true)
 	db.running.Go(db.checkpointLoop)
 	db.running.Go(db.maintainLoop)
+	db.running.Go(db.compactLoop)
 	db.running.Go(db.tickLoop)
 	signal(db.maintain)
 	if db.log.End() > db.checkpoints.position()+idleBytes {
@@ -97,7 +101,7 @@ func Open(o Options, load func(*DB) error) (*DB, error) {
 
 // Close writes a checkpoint, so that the next start has nothing to replay. Nothing may use the DB afterwards.
 func (db *DB) Close() error {
-	close(db.stop)
+	db.cancel()
 	db.running.Wait()
 	if db.InMemory() {
 		return nil
@@ -194,7 +198,7 @@ func (db *DB) Unsaved() (n int) {
 // stopping reports whether background work is to end.
 func (db *DB) stopping() bool {
 	select {
-	case <-db.stop:
+	case <-db.stop.Done():
 		return true
 	default:
 		return db.Failed()
@@ -205,7 +209,7 @@ func (db *DB) stopping() bool {
 func await[T any](db *DB, c <-chan T) bool {
 	select {
 	case <-c:
-	case <-db.stop:
+	case <-db.stop.Done():
 	}
 	return !db.stopping()
 }

@@ -161,7 +161,7 @@ func (db *DB) checkpointLoop() {
 	defer c.announceEnd()
 	for !db.stopping() {
 		select {
-		case <-db.stop:
+		case <-db.stop.Done():
 		case <-c.due:
 			_ = db.Checkpoint() // an error other than ErrNoSpace fails the store
 		case <-c.lagging:
@@ -197,6 +197,7 @@ func (db *DB) tickLoop() {
 	c := &db.checkpoints
 	for await(db, db.written) {
 		for idle := 0; idle < idleSeconds || c.starved.Load() || c.garbage.Load(); {
+			db.compactIfShrunk()
 			sequence, lookups := db.Sequence(), db.lookups()
 			if !await(db, time.After(time.Second)) {
 				return

@@ -222,12 +222,9 @@ func infoPersistence(w *infoWriter) {
 		"current_cow_size_age", "current_fork_perc", "current_save_keys_processed", "current_save_keys_total")
 	writeSaves(&w.h.Saves, w)
 	w.field("aof_enabled", flag(!store.InMemory))
-	w.zeros("aof_rewrite_in_progress", "aof_rewrite_scheduled", "aof_rewrites", "aof_rewrites_consecutive_failures",
-		"aof_last_cow_size",
-		"module_fork_in_progress", "module_fork_last_cow_size")
-	w.field("aof_last_rewrite_time_sec", -1)
-	w.field("aof_current_rewrite_time_sec", -1)
-	w.field("aof_last_bgrewrite_status", "ok")
+	writeRewrites(store.Compactions, w)
+	w.zeros("aof_rewrites_consecutive_failures", "aof_last_cow_size", "module_fork_in_progress",
+		"module_fork_last_cow_size")
 	status := "ok"
 	if store.DiskShort {
 		status = "err"

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
@@ -38,8 +39,8 @@ func saveSpecs() []command.Spec {
 		}),
 		row(command.Spec{
 			Name: "bgrewriteaof", Arity: 1, Complexity: "O(1)",
-			Summary: "Does nothing: a node compacts its files continuously.",
-			Local:   func(r *command.Request) { r.Reply.SimpleString("Background append only file rewriting started") },
+			Summary: "Compacts this node's files in the background, which frees the space of deleted data.",
+			Local:   bgRewrite,
 		}),
 		{
 			Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,
@@ -80,6 +81,34 @@ func bgSave(r *command.Request) {
 	if beginSave(r, func(error) {}) {
 		r.Reply.SimpleString("Background saving started")
 	}
+}
+
+// BGREWRITEAOF
+func bgRewrite(r *command.Request) {
+	if compact := r.Handler.Compact; compact != nil {
+		compact()
+	}
+	r.Reply.SimpleString("Background append only file rewriting started")
+}
+
+// writeRewrites writes the INFO fields of BGREWRITEAOF.
+func writeRewrites(c engine.Compactions, w *infoWriter) {
+	running, current, last, status := !c.Began.IsZero(), -1, -1, "ok"
+	if running {
+		current = int(time.Since(c.Began).Seconds())
+	}
+	if c.Took > 0 {
+		last = int(c.Took.Seconds())
+	}
+	if c.Failed {
+		status = "err"
+	}
+	w.field("aof_rewrite_in_progress", flag(running))
+	w.field("aof_rewrite_scheduled", flag(c.Scheduled))
+	w.field("aof_rewrites", c.Count)
+	w.field("aof_last_rewrite_time_sec", last)
+	w.field("aof_current_rewrite_time_sec", current)
+	w.field("aof_last_bgrewrite_status", status)
 }
 
 // beginSave starts writing a file. On failure it writes the error reply.

@@ -253,6 +253,8 @@ type Options struct {
 	Usage *keyspace.UsageTracker
 	// Store returns the store's statistics, for INFO.
 	Store func() StoreFacts
+	// Compact, if set, starts a full compaction of the store.
+	Compact func()
 	// Replicas serves Redis replicas. It may be set later, before the first command; nil disables them.
 	Replicas Replicas
 	// Follower follows a Redis. It may be set before the first command; nil: there is none.
@@ -298,6 +300,8 @@ type StoreFacts struct {
 	LongestCommit   time.Duration
 	// Changes counts the writes that have changed a key of this node since it started.
 	Changes uint64
+	// Compactions are shown as rewrites of the append-only file.
+	Compactions engine.Compactions
 	// DirtyRows is how many keys the store has yet to write to its tables.
 	DirtyRows int
 	// MaxMemory and Policy are the directives.
