@@ -145,56 +145,6 @@ func (c *checkpoint) write() error {
 	return c.commit()
 }
 
-// writeTrees saves and deletes trees. On a nearly full disk the deletions are ingested first, which takes no space.
-func (c *checkpoint) writeTrees() error {
-	var dropped []*tree
-	if c.db.NearlyFull() {
-		c.lock(c.db.allLatches())
-		dropped = slices.DeleteFunc(slices.Clone(c.trees), func(t *tree) bool { return !t.dropped })
-		c.trees = append(dropped, slices.DeleteFunc(c.trees, func(t *tree) bool { return t.dropped })...)
-		c.unlock(c.db.allLatches())
-	}
-	for _, t := range c.trees {
-		c.writeTree(t)
-		c.treesDone++
-		ingest := c.ingestIfLarge
-		if c.treesDone == len(dropped) {
-			ingest = c.commit
-		}
-		if err := ingest(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *checkpoint) writeTree(t *tree) {
-	p := c.lockTree(t)
-	t.dirty = false
-	var version *btree.Checkpoint
-	deletes := t.dropped && t.stored
-	switch {
-	case deletes && t.Pinned():
-		deletes = false
-		c.touchTree(t)
-		c.manifest.dropped = append(c.manifest.dropped, treeRef{t.slot(), t.id})
-	case !t.dropped && t.Dirty():
-		version, t.stored = t.Checkpoint(), true
-	}
-	p.Unlock()
-
-	if deletes {
-		c.ingest.DeleteRange(c.pageRow(nil, t.id, 0), c.pageRow(nil, t.id, math.MaxUint64))
-	}
-	if version != nil {
-		c.takenTrees = append(c.takenTrees, takenTree{t, version})
-		c.archivePages(version)
-		version.Write(
-			func(id btree.PageID, page []byte) { c.put(c.pageRow(c.row[:0], t.id, id), page) },
-			func(id btree.PageID, tail []byte) { c.ingest.Extend(c.pageRow(c.row[:0], t.id, id), tail) })
-	}
-}
-
 func (c *checkpoint) writeGroup(g *dirtyGroup) {
 	c.takenGroups = append(c.takenGroups, g)
 	p, buf := c.partition(SlotOf(g.id)), &c.chunk
