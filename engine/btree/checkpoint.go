@@ -97,3 +97,15 @@ func (f *File) EndCheckpoint(c *Checkpoint, saved bool) {
 	c.tree.Unpin()
 	f.forgetUnpinned()
 }
+
+// LastStored returns an id above which no page is on disk. It may read the root, needs no lock, and works after Drop.
+func (f *File) LastStored() PageID {
+	if !f.rootRead.Load() {
+		buf := rowBuffers.Get().(*rowBuffer)
+		defer rowBuffers.Put(buf)
+		if _, err := f.read(buf[:0], f.pool.Read, rootID, nil); err != nil {
+			f.unreadable(rootID, err)
+		}
+	}
+	return PageID(f.lastStored.Load())
+}

@@ -64,6 +64,7 @@ type File struct {
 
 	// lastID is the latest id given to a page, and no page above lastStored is on disk. The root's row records it.
 	lastID, lastStored atomic.Uint64
+	rootRead           atomic.Bool
 
 	taken   uint64   // the version of the latest checkpoint
 	old     []*Tree  // earlier versions that may be pinned

@@ -93,6 +93,7 @@ func (f *File) read(buf []byte, from Source, id PageID, unsaved []byte) (*page, 
 	case err != nil:
 		return nil, err
 	case b == nil && id == rootID:
+		f.rootRead.Store(true)
 		return &page{}, nil
 	case b == nil:
 		return nil, ErrCorrupt
@@ -100,6 +101,7 @@ func (f *File) read(buf []byte, from Source, id PageID, unsaved []byte) (*page, 
 		last := binary.LittleEndian.Uint64(b)
 		f.lastStored.CompareAndSwap(0, last)
 		f.lastID.CompareAndSwap(0, last)
+		f.rootRead.Store(true)
 		b = b[8:]
 	}
 	return decodePage(append(b, unsaved...))

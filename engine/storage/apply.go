@@ -221,6 +221,7 @@ func (d *dataset) applyLifecycle(op byte, t *tree) {
 		t.Drop()
 		t.dropped = true
 		d.closeTree(t)
+		d.pool.Dirtied.Leaves.Add(treeBytes) // it stays in dirtyTrees
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/engine/btree"
 )
 
-// writeTrees saves and deletes trees. On a nearly full disk the deletions are ingested first, which takes no space.
+// writeTrees saves and deletes trees. On a nearly full disk the deletions are ingested first, since they are small.
 func (c *checkpoint) writeTrees() error {
 	var dropped []*tree
 	if c.db.NearlyFull() {
@@ -16,7 +16,10 @@ func (c *checkpoint) writeTrees() error {
 		c.trees = append(dropped, slices.DeleteFunc(c.trees, func(t *tree) bool { return t.dropped })...)
 		c.unlock(c.db.allLatches())
 	}
-	for _, t := range c.trees {
+	for i, t := range c.trees {
+		if i%rootsTogether == 0 {
+			c.readDroppedRoots(c.trees[i:min(i+rootsTogether, len(c.trees))])
+		}
 		c.writeTree(t)
 		c.treesDone++
 		ingest := c.ingestIfLarge
@@ -46,7 +49,7 @@ func (c *checkpoint) writeTree(t *tree) {
 	p.Unlock()
 
 	if deletes {
-		c.ingest.DeleteRange(c.pageRow(nil, t.id, 0), c.pageRow(nil, t.id, math.MaxUint64))
+		c.deleteTree(t)
 	}
 	if version != nil {
 		c.takenTrees = append(c.takenTrees, takenTree{t, version})
@@ -55,4 +58,29 @@ func (c *checkpoint) writeTree(t *tree) {
 			func(id btree.PageID, page []byte) { c.put(c.pageRow(c.row[:0], t.id, id), page) },
 			func(id btree.PageID, tail []byte) { c.ingest.Extend(c.pageRow(c.row[:0], t.id, id), tail) })
 	}
+}
+
+// minRangePages is the number of pages from which a tree is deleted by a range tombstone. Every read from a table loads
+// all of its range tombstones, so there must be few.
+const minRangePages = 256
+
+func (c *checkpoint) deleteTree(t *tree) {
+	last := t.LastStored()
+	if last >= minRangePages {
+		c.ingest.DeleteRange(c.pageRow(nil, t.id, 0), c.pageRow(nil, t.id, math.MaxUint64))
+		return
+	}
+	for id := range last + 1 {
+		c.put(c.pageRow(c.row[:0], t.id, id), nil)
+	}
+}
+
+const rootsTogether = 256
+
+// readDroppedRoots lets the reads of deleteTree overlap.
+func (c *checkpoint) readDroppedRoots(trees []*tree) {
+	c.lock(c.db.allLatches())
+	trees = slices.DeleteFunc(slices.Clone(trees), func(t *tree) bool { return !t.dropped || !t.stored })
+	c.unlock(c.db.allLatches())
+	c.db.disk.Overlap(len(trees), func(i int) { trees[i].LastStored() })
 }
