@@ -10,19 +10,20 @@ import (
 
 const (
 	compactInterval = 250 * time.Millisecond
-	// An idle process, which allocates less than idleBytes in an interval, returns at least minIdleFree at a time.
-	idleBytes, minIdleFree = 512 << 10, 8 << 20
-	// minGaps is the least memory that is worth defragmenting.
-	minGaps = 2 << 20
+	// An idle process, which allocates less than idleBytes in two intervals, returns at least minIdleFree at a time.
+	idleBytes, minIdleFree = 1 << 20, 8 << 20
+	// minGaps is the least memory that is worth defragmenting. Short-lived objects leave about busyGaps more.
+	minGaps, busyGaps = 2 << 20, 6 << 20
 )
 
 // compactLoop returns unused memory to the OS. By itself the runtime retains the headroom of the collector until the
 // next collection, and gaps for good.
 func (h *heap) compactLoop(store *engine.Store) {
 	var c compaction
-	for before := readHeap(); h.sleep(compactInterval); {
+	var allocated [2]uint64 // at the latest samples
+	for h.sleep(compactInterval) {
 		now := readHeap()
-		if idle := now.allocated-before.allocated < idleBytes; c.observe(now, idle, h.limit.Load()) {
+		if idle := now.allocated-allocated[0] < idleBytes; c.observe(now, idle, h.limit.Load()) {
 			collect := runtime.GC
 			if idle {
 				collect = debug.FreeOSMemory
@@ -31,8 +32,8 @@ func (h *heap) compactLoop(store *engine.Store) {
 			now = readHeap()
 			c = compaction{allocated: now.allocated, residue: now.gaps}
 		}
-		h.wasted.Store(max(0, c.residue-now.usualGaps()))
-		before = now
+		h.wasted.Store(max(0, c.residue-now.usualGaps()-busyGaps))
+		allocated = [2]uint64{allocated[1], now.allocated}
 	}
 }
 
@@ -67,8 +68,10 @@ func (c *compaction) observe(now heapStats, idle bool, limit int64) bool {
 	switch gaps := now.gaps - c.residue; {
 	case idle && now.used-now.live > minIdleFree && now.allocated-c.allocated > uint64(max(minIdleFree, now.live/16)):
 		return true
-	case idle, limit > 0 && now.used > limitFor(limit, now.live):
+	case idle:
 		return gaps > now.usualGaps()
+	case limit > 0 && now.used > limitFor(limit, now.live):
+		return gaps > max(now.usualGaps(), minGaps+busyGaps)
 	default:
 		return gaps > 2*max(minHeadroom, now.live/12)
 	}
