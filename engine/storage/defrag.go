@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/internal/defrag"
 )
 
-// defragStep is how many records or leaves a pass visits under one hold of the latch.
+// defragStep is about how many records or leaves a pass visits under one hold of the latch.
 const defragStep = 128
 
 // Defragment shows a pass the buffers that are not in slabs: unpacked records, and pages.
@@ -34,7 +34,7 @@ func (p *partition) defragment(pass *defrag.Pass) {
 		pause(1)
 	}
 	for id, t := range p.trees {
-		for rank := t.Defragment(pass, 0, defragStep/8); rank > 0; rank = t.Defragment(pass, rank, defragStep) {
+		for rank := t.Defragment(pass, 0, 1); rank > 0; rank = t.Defragment(pass, rank, defragStep) {
 			if pause(defragStep); p.trees[id] != t {
 				break
 			}
