@@ -73,7 +73,7 @@ func manageHeap(store *engine.Store, c *config.Config, fit func(other int64)) *h
 	h.bound(c)
 	go h.limitLoop()
 	go h.followData(store, fit)
-	go h.compactLoop(store)
+	go h.releaseLoop(store)
 	return h
 }
 

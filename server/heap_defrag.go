@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	compactInterval = 250 * time.Millisecond
+	releaseInterval = 250 * time.Millisecond
 	// An idle process, which allocates less than idleBytes in two intervals, returns at least minIdleFree at a time.
 	idleBytes, minIdleFree = 1 << 20, 8 << 20
 	// minGaps is the least memory that is worth defragmenting. Short-lived objects leave about busyGaps more.
 	minGaps, busyGaps = 2 << 20, 6 << 20
 )
 
-// compactLoop returns unused memory to the OS. By itself the runtime retains the headroom of the collector until the
+// releaseLoop returns unused memory to the OS. By itself the runtime retains the headroom of the collector until the
 // next collection, and gaps for good.
-func (h *heap) compactLoop(store *engine.Store) {
-	var c compaction
+func (h *heap) releaseLoop(store *engine.Store) {
+	var c heapRelease
 	var allocated [2]uint64 // at the latest samples
-	for h.sleep(compactInterval) {
+	for h.sleep(releaseInterval) {
 		now := readHeap()
 		if idle := now.allocated-allocated[0] < idleBytes; c.observe(now, idle, h.limit.Load()) {
 			collect := runtime.GC
@@ -30,7 +30,7 @@ func (h *heap) compactLoop(store *engine.Store) {
 			}
 			h.defragment(store, collect)
 			now = readHeap()
-			c = compaction{allocated: now.allocated, residue: now.gaps}
+			c = heapRelease{allocated: now.allocated, residue: now.gaps}
 		}
 		h.wasted.Store(max(0, c.residue-now.usualGaps()-busyGaps))
 		allocated = [2]uint64{allocated[1], now.allocated}
@@ -55,15 +55,15 @@ func (h *heap) defragment(store *engine.Store, collect func()) {
 
 func (f heapStats) usualGaps() int64 { return max(minGaps, f.live/32) }
 
-// compaction is the state that the latest one has left.
-type compaction struct {
+// heapRelease is the state of the heap when memory was last returned.
+type heapRelease struct {
 	allocated uint64
 	residue   int64 // the gaps that it could not close, and that have not been filled since
 }
 
-// observe takes a sample and reports whether another compaction is due. A busy heap has gaps of up to its headroom, and
+// observe takes a sample and reports whether to return memory again. A busy heap has gaps of up to its headroom, and
 // fills them before the next collection, so within its limit it may have twice that.
-func (c *compaction) observe(now heapStats, idle bool, limit int64) bool {
+func (c *heapRelease) observe(now heapStats, idle bool, limit int64) bool {
 	c.residue = min(c.residue, now.gaps)
 	switch gaps := now.gaps - c.residue; {
 	case idle && now.used-now.live > minIdleFree && now.allocated-c.allocated > uint64(max(minIdleFree, now.live/16)):

@@ -127,7 +127,7 @@ func TestTheHeapOfAFullCacheFitsMaxmemory(t *testing.T) {
 	}
 }
 
-func TestWhenTheHeapIsCompacted(t *testing.T) {
+func TestWhenMemoryIsReturned(t *testing.T) {
 	for _, c := range []struct {
 		name                string
 		used, gaps, residue int64 // MiB, besides 320 that are live, under a limit of 400
@@ -143,7 +143,7 @@ func TestWhenTheHeapIsCompacted(t *testing.T) {
 		{"gaps that cannot be closed", 410, 80, 75, 0, true, false},
 	} {
 		now := heapStats{live: 320 << 20, used: c.used << 20, gaps: c.gaps << 20, allocated: c.allocated << 20}
-		if got := (&compaction{residue: c.residue << 20}).observe(now, c.idle, 400<<20); got != c.want {
+		if got := (&heapRelease{residue: c.residue << 20}).observe(now, c.idle, 400<<20); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
