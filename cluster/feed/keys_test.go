@@ -207,7 +207,7 @@ func TestNothingStaysStale(t *testing.T) {
 				}
 				s.Follow(false)
 			}
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // fake time
 			synctest.Wait()
 			if w.observed[0] || w.observed[1] || w.observed[2] {
 				t.Errorf("seed %d: stores are observed for nobody: %v", seed, w.observed)
@@ -221,13 +221,13 @@ func TestFollowersKeepUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newKeysHarness(1, 3)
 		w.nodes[0].Follow(true)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		for i := range 3 * keptChanges {
 			if w.change(1, fmt.Sprint(i)); i%1000 == 0 {
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) // fake time
 			}
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		synctest.Wait()
 		if w.lost != 0 || len(w.stale[0]) > 0 {
 			t.Errorf("lost track %d times, %d changes were not told", w.lost, len(w.stale[0]))
@@ -235,19 +235,19 @@ func TestFollowersKeepUp(t *testing.T) {
 		for i := range 3 * keptChanges {
 			w.change(1, fmt.Sprint(i))
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		synctest.Wait()
 		if w.lost != 1 || len(w.stale[0]) > 0 {
 			t.Errorf("lost track %d times, %d changes were not told", w.lost, len(w.stale[0]))
 		}
 		w.observers[2](nil, true)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		synctest.Wait()
 		if w.lost != 2 {
 			t.Errorf("lost track %d times when a store was emptied", w.lost)
 		}
 		w.nodes[0].Follow(false)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 	})
 }
 
