@@ -29,7 +29,7 @@ type Stats struct {
 	SiblingsDropped uint64
 	// Defragmented counts the buffers that Defragment has moved.
 	Defragmented uint64
-	// FullCompactions are those of Compact, and those after the data has shrunk.
+	// FullCompactions are those of Compact, and those that the store starts by itself.
 	FullCompactions Compactions
 	// LastSync is when the WAL was last synced, or zero if it never was.
 	LastSync time.Time

@@ -55,6 +55,7 @@ type Disk struct {
 	reads        reads
 	tempFiles    atomic.Uint64 // the number of the last temporary file
 	ingestions   atomic.Int64
+	turn         chan struct{} // see compactPart
 
 	failed     atomic.Bool
 	pebbleOpen atomic.Bool // db has been opened

@@ -115,6 +115,7 @@ func (in *Ingest) Commit() error {
 			return err
 		}
 	}
+	defer d.takeTurn()()
 	if err := d.outcome(d.db.Ingest(context.Background(), in.paths)); err != nil {
 		return err
 	}

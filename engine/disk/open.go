@@ -13,7 +13,7 @@ const cleanupTimeout = time.Second
 // Open opens or creates the store in o.Dir, and calls load to read the caller's state. A failure until load returns
 // makes Open fail instead of calling Fatal. load runs on its own goroutine, which Pebble may end on a fatal error.
 func Open(o Options, load func(*Disk) error) (*Disk, error) {
-	d := &Disk{options: o, openResult: make(chan error, 1)}
+	d := &Disk{options: o, turn: make(chan struct{}, 1), openResult: make(chan error, 1)}
 	d.options.FS = descriptorFS{o.FS, d.opened.Load, o.Logger}
 	d.guarded = d.guard(d.options.FS)
 	if err := d.open(load); err != nil {

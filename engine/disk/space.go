@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // space tracks the free space of the store's disk, and sets two parts of it aside:
@@ -26,8 +27,7 @@ type space struct {
 	starved     atomic.Bool   // a compaction has just failed for lack of space
 	transient   atomic.Int64  // output of compactions whose inputs still exist
 	refused     atomic.Uint64 // writes, since Open
-	removed     atomic.Int64  // approximate bytes deleted since the disk became nearly full
-	shortfall   atomic.Int64  // bytes to free until it no longer is
+	spare       atomic.Int64  // see Space
 
 	mu       sync.Mutex // guards reserved, and serializes checks
 	reserved int        // the number of reserve files
@@ -90,7 +90,7 @@ func (s *space) check() {
 	if s.nearlyFull.Load() {
 		needed += headroom / 4 // hysteresis
 	}
-	s.shortfall.Store(needed - spare)
+	s.spare.Store(spare - needed)
 	s.untilCheck.Store(min(max(spare-headroom, headroom/4), headroom) / 2) // other programs write too
 	s.setNearlyFull(spare < needed)
 	for ; spare >= needed && s.reserved < reserveFiles; s.reserved++ {
@@ -104,7 +104,6 @@ func (s *space) check() {
 func (s *space) setNearlyFull(now bool) {
 	switch was := s.nearlyFull.Swap(now); {
 	case now && !was:
-		s.removed.Store(0)
 		s.logger.Error("the disk is nearly full: writes that add data are refused, deletes are accepted",
 			"dir", s.dir, "free", s.free.Load(), "needed", s.headroom())
 	case was && !now:
@@ -159,13 +158,17 @@ func (d *Disk) CheckSpace() { d.space.check() }
 // Headroom returns the free space below which the disk is nearly full, or 0 if the size of the disk is unknown.
 func (d *Disk) Headroom() int64 { return d.space.headroom() }
 
+// Space is Headroom, and the bytes that may be written before the disk is nearly full. Those are negative while it is.
+type Space struct{ Headroom, Spare int64 }
+
+// Space returns the result of the latest check.
+func (d *Disk) Space() Space { return Space{d.Headroom(), d.space.spare.Load()} }
+
 // NoteRefused counts a write that was refused because the disk is nearly full.
 func (d *Disk) NoteRefused() { d.space.refused.Add(1) }
 
-// NoteRemoved reports the approximate size of rows whose deletions have been ingested. A nearly full store compacts
-// once that is enough to end the shortage.
-func (d *Disk) NoteRemoved(bytes int64) {
-	if d.space.removed.Add(bytes) > math.MaxInt64/2 {
-		d.space.removed.Store(math.MaxInt64 / 2)
+func (d *Disk) spaceLoop() {
+	for d.sleep(time.Second) {
+		d.space.check()
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
@@ -67,14 +66,11 @@ func (db *DB) Checkpoint() error {
 		return nil
 	}
 	db.closeArchives(false)
-	removed := all.removed.Swap(0)
 	c := db.beginCheckpoint()
 	err := c.write()
-	db.disk.NoteRemoved(removed) // even a part of the deletions may make room for the rest
 	all.starved.Store(errors.Is(err, disk.ErrNoSpace))
 	if err != nil {
 		c.abort()
-		all.removed.Add(removed)
 		if !all.starved.Load() {
 			db.Fail(fmt.Errorf("checkpoint: %w", err))
 		}
@@ -254,7 +250,6 @@ func (c *checkpoint) deleteGenerations() error {
 			}
 		}
 		all.oldest = oldest
-		c.db.disk.NoteRemoved(math.MaxInt32 << 20)
 	}
 	c.manifest.oldest = all.oldest
 	return nil

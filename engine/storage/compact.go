@@ -2,6 +2,7 @@ package storage
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,8 +22,8 @@ type Compactions struct {
 }
 
 type compactor struct {
-	due  chan struct{}
-	peak int64 // of the data in memory, since it last caused a compaction; belongs to tickLoop
+	due   chan struct{}
+	paced atomic.Uint64 // the position in the log up to which writers have paused; 0 unless a compaction runs
 
 	mu sync.Mutex // guards Compactions
 	Compactions
@@ -51,34 +52,54 @@ func (db *DB) Compactions() Compactions {
 }
 
 func (db *DB) compactLoop() {
-	for c := &db.compactor; await(db, c.due); {
-		err := db.Checkpoint()
-		if err == nil {
-			err = db.disk.Compact(db.stop, func() bool { return !db.Failed() })
+	policy := compactionPolicy{minGain: db.options.CheckpointBytes / 4}
+	for !db.stopping() {
+		select {
+		case <-db.stop.Done():
+		case <-db.compactor.due:
+			took := db.compact()
+			policy.ended(time.Now(), took)
+		case now := <-time.After(time.Second):
+			if db.Failed() {
+				return
+			}
+			if reason := policy.due(now, db.disk.Usage(), db.Resident()); reason != "" {
+				db.options.Logger.Debug("compacting the store", "reason", reason)
+				db.Compact()
+			}
 		}
-		if err != nil && !db.stopping() {
-			db.options.Logger.Warn("the store could not be compacted", "error", err.Error())
-		}
-		c.mu.Lock()
-		c.Began, c.Took, c.Failed = time.Time{}, time.Since(c.Began), err != nil
-		if c.Scheduled {
-			c.begin()
-		}
-		c.mu.Unlock()
 	}
 }
 
-// maxRewritten is how many bytes a compaction may rewrite for each that the data has lost.
-const maxRewritten = 16
+func (db *DB) compact() (took time.Duration) {
+	c := &db.compactor
+	c.paced.Store(uint64(db.log.End()))
+	defer c.paced.Store(0)
+	err := db.checkpointIfSpace()
+	if err == nil {
+		err = db.disk.Compact(db.stop, gapAfter)
+	}
+	if err != nil && !db.stopping() {
+		db.options.Logger.Warn("the store could not be compacted", "error", err.Error())
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Began, c.Took, c.Failed = time.Time{}, time.Since(c.Began), err != nil
+	if c.Scheduled {
+		c.begin()
+	}
+	return c.Took
+}
 
-// compactIfShrunk starts a compaction once the data in memory has halved, by at least a quarter of a full log.
-func (db *DB) compactIfShrunk() {
-	c, data := &db.compactor, db.Resident()
-	c.peak = max(c.peak, data)
-	if lost := c.peak - data; lost >= max(data, db.options.CheckpointBytes/4) {
-		c.peak = data
-		if db.disk.Stats().Bytes <= maxRewritten*lost {
-			db.Compact()
-		}
+// paceWriter keeps writers from filling the disk faster than a running compaction frees it.
+func (db *DB) paceWriter() {
+	paced := &db.compactor.paced
+	from := paced.Load()
+	if from == 0 {
+		return
+	}
+	to := uint64(db.log.End())
+	if pause := spacePause(int64(to-from), db.disk.Space()); pause > 0 && paced.CompareAndSwap(from, to) {
+		await(db, time.After(pause))
 	}
 }

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"testing/synctest"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 func TestCompactionsFreeTheSpaceOfDeletedKeys(t *testing.T) {
@@ -45,4 +48,59 @@ func TestCompactionsFreeTheSpaceOfDeletedKeys(t *testing.T) {
 		put(20, 70, nil)
 		want("after most", 2, 70)
 	})
+}
+
+// A compaction deletes whatever has the key of a gap.
+func TestNoRowIsInAGap(t *testing.T) {
+	g, rows := generation(7), [][]byte{[]byte(metadataRow), []byte(manifestRow)}
+	rows = append(rows, g.pageRow(nil, 1, 0), g.pageRow(nil, 1, math.MaxUint64), g.summaryRow(nil, Groups-1))
+	for _, key := range []Key{{}, {Group: Groups - 1, Hash: math.MaxUint64}, Objects.Key(object.Key{Name: "name"})} {
+		rows = append(rows, g.recordRow(nil, &key))
+	}
+	for _, row := range rows {
+		for _, bound := range [][]byte{row, row[:min(len(row), prefixLen)], gapAfter(row)} {
+			gap := gapAfter(bound)
+			_, err := decodeKey(string(gap[prefixLen:]))
+			if bytes.Compare(gap, bound) <= 0 || len(gap) == len(row) || (gap[0] == tagRecord && err == nil) {
+				t.Errorf("the gap after %x is %x", bound, gap)
+			}
+		}
+	}
+}
+
+// On a nearly full disk a compaction splits tables. That must change neither the store, nor a snapshot, nor what is
+// recovered when the power fails in between.
+func TestSplittingTablesLosesNothing(t *testing.T) { withModels(t, checkSplits) }
+
+func checkSplits(t *testing.T, scattered bool) {
+	m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 2)), lastTree: IndexTree, scattered: scattered}
+	m.want = content{}
+	fs := disktest.NewCrashable()
+	for round := range testkit.Rounds(6, 100) {
+		m.db = open(t, fs, 2)
+		check := func(what string, from Scanner, want fingerprint) {
+			if _, got := read(t, from); got != want {
+				t.Fatalf("round %d: %s has changed", round, what)
+			}
+		}
+		check("the recovered store", m.db, m.sum)
+		snapshot, before := m.db.Snapshot(nil), m.sum
+		for i := range 200 {
+			if m.commit(); i%40 == 39 {
+				must(t, m.db.Checkpoint())
+			}
+		}
+		disktest.SetUsage(fs, 64<<10, 4<<10)
+		m.db.disk.CheckSpace()
+		var crashes []*disktest.Mem
+		must(t, m.db.disk.Compact(t.Context(), func(key []byte) []byte {
+			crashes = append(crashes, disktest.Crash(fs, 50, m.rng))
+			return gapAfter(key)
+		}))
+		check("the store", m.db, m.sum)
+		check("the snapshot", snapshot, before)
+		snapshot.Close()
+		must(t, m.db.Close())
+		fs = crashes[m.rng.IntN(len(crashes))]
+	}
 }

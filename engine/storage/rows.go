@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 
@@ -56,6 +57,18 @@ func decodeKey(s string) (Key, error) {
 	}
 	key := object.Key{DB: s[8], Name: s[9:]}
 	return Key{Key: key, Hash: object.HashOf(key), Group: Group(s[0])<<8 | Group(s[1])}, nil
+}
+
+// gapAfter returns a key shortly after another that no row can have: it is too short for a record, or too long for
+// any other row.
+func gapAfter(key []byte) []byte {
+	const beforeDB, pageLen = prefixLen + 8, prefixLen + 16
+	gap := append(bytes.Clone(key), make([]byte, pageLen)...)
+	if key[0] != tagRecord {
+		return gap
+	}
+	binary.BigEndian.PutUint64(gap[prefixLen:], binary.BigEndian.Uint64(gap[prefixLen:])+1)
+	return gap[:beforeDB]
 }
 
 func (d *dataset) pagesIn(rows disk.Reader) btree.Source {

@@ -18,7 +18,6 @@ type checkpointer struct {
 	background atomic.Bool   // checkpointLoop runs
 	starved    atomic.Bool   // the last checkpoint found no disk space
 	garbage    atomic.Bool   // the last checkpoint left rows that readers still needed
-	removed    atomic.Int64  // see NoteRemoved
 
 	// The log's position and btree.Pool.Dirtied at the start of the last complete checkpoint.
 	logged  atomic.Uint64
@@ -94,9 +93,6 @@ func (d *dataset) hasReaders() bool {
 	return len(d.snapshots)+d.sealed > 0
 }
 
-// NoteRemoved reports that a commit has deleted about so many bytes while the disk is nearly full.
-func (db *DB) NoteRemoved(bytes int64) { db.checkpoints.removed.Add(bytes) }
-
 const (
 	// dirtyShare limits unsaved data, which cannot be evicted, to a share of the cache, but not below minDirty.
 	dirtyShare, minDirty = 4, 1 << 20
@@ -132,6 +128,7 @@ func (db *DB) Throttle() {
 	c := &db.checkpoints
 	signal(db.written)
 	db.admit()
+	db.paceWriter()
 	if db.lag() < 1 || c.starved.Load() {
 		return
 	}
@@ -197,7 +194,6 @@ func (db *DB) tickLoop() {
 	c := &db.checkpoints
 	for await(db, db.written) {
 		for idle := 0; idle < idleSeconds || c.starved.Load() || c.garbage.Load(); {
-			db.compactIfShrunk()
 			sequence, lookups := db.Sequence(), db.lookups()
 			if !await(db, time.After(time.Second)) {
 				return

@@ -120,10 +120,6 @@ func (access *Access) put(e *entry) (value []byte) {
 // encode is put, and also sets the entry's Change.
 func (access *Access) encode(e *entry) {
 	base, value := access.base, access.put(e)
-	if base.DB.NearlyFull() {
-		base.DB.NoteRemoved(max(0, content(e.Object)-content(e.result)))
-	}
-
 	c, o, backlog := &e.change, e.result, base.KeepsBacklog.Load()
 	c.Key = e.Key.Key
 	switch {

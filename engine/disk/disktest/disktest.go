@@ -75,8 +75,11 @@ func Crash(m *Mem, percent int, rng *rand.Rand) *Mem {
 }
 
 // SetFree makes the disk report a size of 1 GiB and the given free space.
-func SetFree(m *Mem, free uint64) {
-	m.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: free, UsedBytes: 1<<30 - free})
+func SetFree(m *Mem, free uint64) { SetUsage(m, 1<<30, free) }
+
+// SetUsage is SetFree for any size.
+func SetUsage(m *Mem, total, free uint64) {
+	m.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: total, AvailBytes: free, UsedBytes: total - free})
 }
 
 // OpenFile opens a file for reading and writing.
