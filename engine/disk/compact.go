@@ -38,53 +38,55 @@ const maxPartBytes = 64 << 20
 // Compact compacts all rows into the lowest level, one key range at a time. gapAfter returns a key shortly after its
 // argument that no row can ever have.
 func (d *Disk) Compact(ctx context.Context, gapAfter func(key []byte) []byte) error {
-	levels, err := d.db.SSTables()
-	if err != nil {
-		return err
-	}
-	size, first := int64(maxPartBytes), gapAfter([]byte{0})
-	if d.Headroom() > 0 {
-		size = min(size, d.space.free.Load()/8)
-	}
-	for _, last := range partEnds(levels, size) {
-		end := gapAfter(last)
-		if bytes.Compare(first, end) >= 0 {
-			continue
+	for first := gapAfter([]byte{0}); !d.Failed(); {
+		levels, err := d.db.SSTables()
+		if err != nil {
+			return err
 		}
+		size := uint64(maxPartBytes)
+		if d.Headroom() > 0 {
+			size = min(size, uint64(d.space.free.Load())/8)
+		}
+		last := partEnd(levels, first, size)
+		if last == nil {
+			return nil
+		}
+		end := gapAfter(last)
 		if err := d.compactPart(ctx, first, end); err != nil {
 			return err
 		}
 		first = end
 	}
-	return nil
+	return ErrFailed
 }
 
-// partEnds returns the last keys of ranges that have up to about twice size bytes, and cover all tables. They end with
-// a table of the lowest level if possible, which would otherwise be rewritten twice.
-func partEnds(levels [][]pebble.SSTableInfo, size int64) (ends [][]byte) {
+// partEnd returns the last key of a range of about size bytes, or nil if no table ends after first. It ends within a
+// table of the lowest level only if that is small for the range, since the file of a split table stays until all of it
+// has been rewritten.
+func partEnd(levels [][]pebble.SSTableInfo, first []byte, size uint64) (last []byte) {
 	byEnd := func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Largest.UserKey, b.Largest.UserKey) }
-	tables, sum := slices.Concat(levels...), int64(0)
+	tables := slices.DeleteFunc(slices.Concat(levels...), func(t pebble.SSTableInfo) bool {
+		return bytes.Compare(t.Largest.UserKey, first) <= 0
+	})
 	slices.SortFunc(tables, byEnd)
-	for i, table := range tables {
-		sum += int64(table.Size)
-		_, lowest := slices.BinarySearchFunc(levels[len(levels)-1], table, byEnd)
-		if (lowest && sum >= size) || sum >= 2*size || i == len(tables)-1 {
-			ends, sum = append(ends, table.Largest.UserKey), 0
+	lowest, sum := levels[len(levels)-1], uint64(0)
+	for _, table := range tables {
+		last, sum = table.Largest.UserKey, sum+table.Size
+		i, isEnd := slices.BinarySearchFunc(lowest, table, byEnd)
+		if sum >= size && (isEnd || i == len(lowest) || sum >= size+4*lowest[i].Size) {
+			break
 		}
 	}
-	return ends
+	return last
 }
 
 // compactPart compacts the rows between two gaps.
 //
 // Pebble adds every table of level 0 that is connected to the range by overlaps, which is usually all of them. If that
 // may not fit, the tables are first split at the gaps, which copies no rows. Ingestions then take turns with the parts,
-// so that they neither connect the tables again nor use up the space.
+// or they would connect the tables again.
 func (d *Disk) compactPart(ctx context.Context, first, end []byte) error {
-	if d.Failed() {
-		return ErrFailed
-	}
-	if d.Headroom() > 0 && d.db.Metrics().Levels[0].TablesSize+d.Headroom() > d.space.spare.Load() {
+	if d.Headroom() > 0 && d.db.Metrics().Levels[0].TablesSize+baseLevelBytes > d.space.free.Load()/2 {
 		defer d.takeTurn()()
 		for _, gap := range [][]byte{first, end} {
 			if err := d.Drop(gap, append(bytes.Clone(gap), 0)); err != nil {

@@ -90,6 +90,9 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 	if headroom := d.Headroom(); headroom > 0 && headroom < maxHeadroom {
 		o.L0CompactionThreshold = max(2, int(level0Threshold*headroom/maxHeadroom))
 		o.LBaseMaxBytes = max(headroom/4, 4<<20)
+		for i := range o.TargetFileSizes {
+			o.TargetFileSizes[i] = min(2<<20<<i, max(headroom/16, 1<<20))
+		}
 	}
 	return o
 }

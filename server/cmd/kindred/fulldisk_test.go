@@ -173,13 +173,13 @@ func TestDeletingMakesRoom(t *testing.T) {
 	await(t, "there is room again", func() bool { return c.do("SET", "new", "value") == "OK" })
 }
 
-// The data takes about half of the disk, and is overwritten until old versions would have filled the rest.
+// The data takes three fifths of the disk, and is overwritten until old versions would have filled the rest.
 func TestOverwritesDoNotFillTheDisk(t *testing.T) {
-	const keys, size = 2400, 64 << 10
+	const keys, size = 2900, 64 << 10
 	c := serve(t, filepath.Join(smallDisk(t, 300), "data"), "--maxmemory", "64mb").client()
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, size)
 	_, _ = random.Read(value)
-	for round := range 3 {
+	for round := range 2 {
 		for _, key := range rand.New(random).Perm(keys) {
 			await(t, "the node has room", func() bool {
 				return c.do("SET", strconv.Itoa(key), fmt.Sprint(round, key, string(value))) == "OK"
@@ -187,7 +187,7 @@ func TestOverwritesDoNotFillTheDisk(t *testing.T) {
 		}
 	}
 	for key := range keys {
-		if c.do("GET", strconv.Itoa(key)) != fmt.Sprint(2, key, string(value)) {
+		if c.do("GET", strconv.Itoa(key)) != fmt.Sprint(1, key, string(value)) {
 			t.Fatalf("key %d is not as it was acknowledged", key)
 		}
 	}
