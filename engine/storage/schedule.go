@@ -175,39 +175,3 @@ func (db *DB) checkpointIfSpace() error {
 	}
 	return nil
 }
-
-// A store saves its log after idleSeconds without a write, since each checkpoint adds a table that overlaps all others.
-// A log of idleBytes is saved after one second, unless idleLookups show that readers need the processors.
-const idleBytes, idleSeconds, idleLookups = 1 << 20, 10, 1000
-
-func (db *DB) lookups() (n uint64) {
-	for _, p := range db.data.Load().partitions {
-		p.Lock()
-		n += p.table.lookups
-		p.Unlock()
-	}
-	return n
-}
-
-// tickLoop runs once a second from a write until the store is idle and saved.
-func (db *DB) tickLoop() {
-	c := &db.checkpoints
-	for await(db, db.written) {
-		for idle := 0; idle < idleSeconds || c.starved.Load() || c.garbage.Load(); {
-			sequence, lookups := db.Sequence(), db.lookups()
-			if !await(db, time.After(time.Second)) {
-				return
-			}
-			idle++
-			if sequence != db.Sequence() {
-				idle = 0
-				_ = db.Clock().Extend() // an error fails the store
-			}
-			start := c.position()
-			early := db.log.End()-start >= idleBytes && db.lookups()-lookups < idleLookups
-			if idle > 0 && (early || idle%idleSeconds == 0) || c.starved.Load() || db.NearlyFull() {
-				signal(c.due)
-			}
-		}
-	}
-}

@@ -61,3 +61,26 @@ func TestManyEntriesStartACheckpoint(t *testing.T) {
 		}
 	})
 }
+
+func TestRareWritesCauseFewCheckpoints(t *testing.T) {
+	for pause, want := range map[time.Duration]int64{15 * time.Second: smallBurst + 4, 3 * time.Second: 4} {
+		synctest.Test(t, func(t *testing.T) {
+			db := open(t, disktest.New(), 1, func(o *Options) { o.CacheBytes, o.CheckpointBytes = 64<<20, 64<<20 })
+			defer func() { must(t, db.Close()) }()
+			key, b, before := Objects.Key(object.Key{Name: "k"}), db.NewBatch(), db.disk.Usage().Ingestions
+			for range (4*smallInterval + time.Minute) / pause {
+				b.Put(&key, make([]byte, 10), 0, 0)
+				must(t, b.Commit())
+				db.Throttle()
+				time.Sleep(pause) // fake time
+			}
+			if got := db.disk.Usage().Ingestions - before; got != want {
+				t.Errorf("a write every %v: %d checkpoints, want %d", pause, got, want)
+			}
+			time.Sleep(smallInterval)
+			if db.Unsaved() > 0 {
+				t.Errorf("a write every %v: the last one is never saved", pause)
+			}
+		})
+	}
+}
