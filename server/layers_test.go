@@ -25,7 +25,7 @@ var layers = []string{
 	"server/cmd/kindred",
 	"server/demo",
 	"server server/cli",
-	"server/archive server/config server/console",
+	"server/archive server/config server/console server/heap",
 
 	"resp/redis resp/replication",
 	"resp/admin resp/pipeline",

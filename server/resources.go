@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/server/config"
+	"github.com/kindredkv/kindred/server/heap"
 )
 
 // shards returns the number of store shards. More than one per two CPUs would compete with the connections they serve.
@@ -54,7 +55,7 @@ func dataBytes(c *config.Config) int64 {
 func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
 
 // readHeadroom returns the collector's additional headroom on disk, where each read leaves a block as garbage.
-func readHeadroom(c *config.Config) int64 { return min(c.MaxMemory/4, minHeadroom) }
+func readHeadroom(c *config.Config) int64 { return min(c.MaxMemory/4, heap.MinHeadroom) }
 
 // cacheBytes returns how much data a store on disk keeps in memory.
 func cacheBytes(c *config.Config) int64 {
@@ -75,6 +76,30 @@ func cacheBeside(c *config.Config, other int64) int64 {
 		excess -= blockCacheBytes(c) / 8 * 9 // the allocator rounds blocks up
 	}
 	return cacheBytes(c) - min(max(excess, 0), cacheBytes(c)/2)
+}
+
+const (
+	// heapOverhead is what the heap may take on top of maxmemory and a sixteenth of it.
+	heapOverhead = 12 << 20
+	// heapShare is the percentage of the machine's memory that the heap may use when maxmemory is not set.
+	heapShare = 70
+)
+
+// heapLimit returns the soft memory limit for the Go runtime, or 0 if unknown.
+func heapLimit(c *config.Config) int64 {
+	if c.MaxMemory > 0 {
+		return c.MaxMemory + c.MaxMemory/16 + heapOverhead - outsideHeap(c)
+	}
+	return totalMemory() / 100 * heapShare
+}
+
+// outsideHeap returns the part of maxmemory that Go's runtime cannot count: blocks from malloc, its fragmentation and
+// the larger program.
+func outsideHeap(c *config.Config) int64 {
+	if blocksOnHeap || c.Dir == "" {
+		return 0
+	}
+	return blockCacheBytes(c) + readHeadroom(c)
 }
 
 // backlogBytes returns repl-backlog-size. Its default is lowered to fit a small maxmemory.

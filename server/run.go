@@ -10,6 +10,7 @@ import (
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/server/config"
+	"github.com/kindredkv/kindred/server/heap"
 )
 
 // process holds the process-wide state, which outlives a restart of the node.
@@ -76,14 +77,14 @@ func (p *process) run() (again bool, err error) {
 		return false, err
 	}
 	c := &p.loaded.Config
-	memory := manageHeap(n.store, c, n.fitBeside)
-	defer memory.close()
+	memory := heap.Manage(n.store, heapLimit(c), n.fitBeside)
+	defer memory.Close()
 	spare := spareProcessor{}
 	defer spare.set(false)
 	spare.set(syncsVotes(c))
 	n.live.Subscribe(func(change config.Change) {
 		p.level.Set(change.Config.LogLevel.Level())
-		memory.bound(change.Config)
+		memory.SetLimit(heapLimit(change.Config))
 		spare.set(syncsVotes(change.Config))
 	})
 	if c.Console && c.HTTPPort() != 0 {
