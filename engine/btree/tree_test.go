@@ -197,6 +197,17 @@ func TestPagesAreDense(t *testing.T) {
 	}
 }
 
+func TestShortSequencesAreDense(t *testing.T) {
+	const size = 2 + 10 + 20 + 4
+	tree := New()
+	for entries := int64(1); entries < 5000; entries++ {
+		tree.Set(fmt.Sprintf("%010d", entries), make([]byte, 20))
+		if _, bytes := measure(tree.root); entries > maxEntries && bytes > entries*size*13/10 {
+			t.Fatalf("%d entries of %d bytes take %d", entries, size, bytes)
+		}
+	}
+}
+
 func TestPagesShrinkWithTheirEntries(t *testing.T) {
 	const entries = 20_000
 	for name, shrink := range map[string]func(tree *Tree, i int){

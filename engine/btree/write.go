@@ -141,6 +141,9 @@ func (t *Tree) newID() PageID {
 	return PageID(t.file.lastID.Add(1))
 }
 
+// A leaf that continues a sequence starts with room for at most one in spareShare of the tree's entries.
+const spareShare = 16
+
 // splitLeaf splits a leaf that has no room for a key at index i. Usually it is halved. An entry that continues a
 // sequence at either end starts an empty leaf instead, which leaves the pages of lists and streams full. So does a
 // large entry, after a split at its position.
@@ -155,7 +158,8 @@ func (t *Tree) splitLeaf(path []level, p *page, i int, key string, size int) {
 	p.inserted = 0
 	old, empty := *p, &page{}
 	if sequential && p.live <= maxBytes {
-		empty.slots, empty.data = make([]slot, 0, n), mem.Uninitialized(p.live)
+		room := int(min(int64(n), t.Len()/spareShare))
+		empty.slots, empty.data = make([]slot, 0, room), mem.Uninitialized(p.live*room/n)
 	}
 	switch at {
 	case 0:
