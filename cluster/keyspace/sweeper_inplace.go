@@ -78,7 +78,7 @@ func (f *forgetFunc) each(store *engine.Store, keys []object.Key, flush *engine.
 	for _, key := range keys {
 		in.Prefetch().Add(key)
 	}
-	in.Begin(true)
+	in.Begin(true, 0)
 	for i, key := range keys {
 		f.key = key
 		if ran := in.Run(1, f, true, flush); !ran {

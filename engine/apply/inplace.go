@@ -85,6 +85,9 @@ type Flush struct {
 	done   func()
 }
 
+// Invalidates reports whether client-side caches wait for the flush.
+func (f *Flush) Invalidates() bool { return f.commit.Observed() }
+
 // Flush makes durable what commands have read and written in place, and returns true. But if the store is held and
 // done is not nil, it may return false, and call done after one flush for all who have waited for the release.
 func (all *Shards) Flush(f *Flush, done func()) bool {

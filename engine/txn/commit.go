@@ -94,9 +94,12 @@ func (e *entry) visible() bool {
 
 // Absorb moves another group's commits, which were made in place, into g.
 func (g *GroupCommit) Absorb(o *GroupCommit) {
-	g.wrote, g.changes = g.wrote || o.wrote, g.changes+o.changes
-	o.wrote, o.changes = false, 0
+	g.wrote, g.changes, g.observed = g.wrote || o.wrote, g.changes+o.changes, append(g.observed, o.observed...)
+	o.wrote, o.changes, o.observed = false, 0, reuse(o.observed)
 }
+
+// Observed reports whether Flush has keys to report to the Observer.
+func (g *GroupCommit) Observed() bool { return len(g.observed) > 0 }
 
 // Flush makes the group's commits durable, publishes them, and empties it. Unless they were made in place, the caller
 // must still hold their shards. After an error the commits are in doubt.

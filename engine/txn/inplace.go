@@ -2,8 +2,10 @@ package txn
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/internal/mem"
@@ -18,9 +20,11 @@ import (
 type InPlace struct {
 	access   Access
 	store    record.InPlace
-	entries  []entry          // of the current function's keys, and beyond them of earlier ones
-	open     bool             // the only entry is a collection in a tree, and is valid for the next function
-	device   bool             // storage.DB.UsesDevice at Begin
+	entries  []entry  // of the current function's keys, and beyond them of earlier ones
+	stale    []*entry // those that put reports to client-side caches
+	open     bool     // the only entry is a collection in a tree, and is valid for the next function
+	device   bool     // storage.DB.UsesDevice at Begin
+	origin   uint64
 	absences []*atomic.Uint32 // to be incremented by Unlatch
 }
 
@@ -34,10 +38,10 @@ func NewInPlace(base *Base) *InPlace {
 	return p
 }
 
-// AllowsInPlace reports whether nobody needs more of a write than its result. A store that syncs each commit
+// AllowsInPlace reports whether nobody needs more of a write than its key. A store that syncs each commit
 // prefers tasks: they stay invisible until their group commits, so no reader has to sync for them.
 func (b *Base) AllowsInPlace() bool {
-	return b.Standalone() && !b.KeepsBacklog.Load() && !b.ChangeLog.On() && !b.Observer.On() && !b.Committing.Held() &&
+	return b.Standalone() && !b.KeepsBacklog.Load() && !b.ChangeLog.On() && !b.Committing.Held() &&
 		!b.DB.SyncsEach() && !b.DB.NearlyFull() && !b.DB.Failed()
 }
 
@@ -48,8 +52,10 @@ func (p *InPlace) Prefetch() *Prefetch { return &p.access.ahead }
 func (p *InPlace) Next(n int) []storage.Key { return p.access.ahead.keys[p.access.ahead.next:][:n] }
 
 // Begin starts a run of functions, which share one reading of the clock. writes says whether any of them may write.
-func (p *InPlace) Begin(writes bool) {
+// origin is as in Observed.By.
+func (p *InPlace) Begin(writes bool, origin uint64) {
 	access := &p.access
+	p.origin = origin
 	access.state = state{standalone: true, opts: Options{Now: access.base.Now().UnixMilli()}}
 	db, ahead := access.base.DB, &access.ahead
 	if keys := ahead.keys; slices.ContainsFunc(keys, func(k storage.Key) bool { return k.Hash != keys[0].Hash }) {
@@ -168,6 +174,7 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 			continue
 		case p.open && !p.observed(e) && p.store.Fold(&e.Stored, e.edit):
 			g.wrote, g.changes = true, g.changes+e.edit.Changes()
+			p.invalidate(e, g)
 			return true
 		default:
 			e.result = access.pruned(e.Key.Key, access.resultOf(e.edit))
@@ -184,14 +191,16 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
 	access, changes := &p.access, 0
 	p.store.Save()
-	p.open = false
+	p.open, p.stale = false, p.stale[:0]
 
 	// The old objects are in the table's memory, which Acquire and Commit invalidate. If the function is declined
 	// after all, the counters only cause needless retries of WATCH.
 	for _, e := range entries {
 		access.put(e)
-		n, _ := e.changes()
-		changes += n
+		n, watched := e.changes()
+		if changes += n; watched {
+			p.stale = append(p.stale, e)
+		}
 		if counter := access.base.absences.counter(e, access.opts.Now); counter != nil {
 			p.absences = append(p.absences, counter)
 			mem.Prefetch(counter)
@@ -203,14 +212,25 @@ func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
 	}
 	p.store.Commit()
 	g.wrote, g.changes = true, g.changes+changes
+	for _, e := range p.stale {
+		p.invalidate(e, g)
+	}
 	return true
 }
 
-// observed reports whether somebody must be told of a change to a key. Whoever begins to observe it later reads it
-// afterwards, and so waits for the latch.
+// observed reports whether a change to a key must be published while its shard is held. Whoever begins to observe it
+// later reads it afterwards, and so waits for the latch.
 func (p *InPlace) observed(e *entry) bool {
 	base := p.access.base
-	return base.Watched.Has(e.Key.Key) || base.Observer.On() || base.ChangeLog.On()
+	return base.Watched.Has(e.Key.Key) || base.ChangeLog.On()
+}
+
+// invalidate has the group's flush report a key to client-side caches. No other store does, so it needs no digest.
+func (p *InPlace) invalidate(e *entry, g *GroupCommit) {
+	if p.access.base.Observer.On() {
+		key := object.Key{DB: e.Key.DB, Name: strings.Clone(e.Key.Name)} // it is part of the client's input
+		g.observed = append(g.observed, Observed{Key: key, By: p.origin})
+	}
 }
 
 // Unlatch publishes the changes so far, and releases the latches.

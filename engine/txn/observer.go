@@ -11,7 +11,8 @@ import (
 // Observed is a key that has changed in the store.
 type Observed struct {
 	Key object.Key
-	// Digest is the digest of the key's state, equal on stores that have the same writes. It is 0 for a hint.
+	// Digest is the digest of the key's state, equal on stores that have the same writes. It is 0 for a hint,
+	// and for a change in place.
 	Digest causal.Digest
 	// By is the Origin of the task that changed it.
 	By uint64
@@ -20,7 +21,7 @@ type Observed struct {
 // Observer reports every changed key to a callback, while it is enabled. It is safe for concurrent use.
 type Observer struct {
 	on       atomic.Bool
-	mu       sync.RWMutex // guards tell
+	mu       sync.RWMutex // guards callback
 	callback func(changed []Observed, all bool)
 }
 

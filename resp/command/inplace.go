@@ -87,8 +87,8 @@ func (r *Run) Flush(done func()) bool { return r.store.Flush(&r.flush, done) }
 // Failed reports whether the latest Flush has left the results in doubt.
 func (r *Run) Failed() bool { return r.flush.Err != nil }
 
-// HasEvents reports whether keyspace events wait for PublishEvents. Later events of their slots wait too.
-func (r *Run) HasEvents() bool { return len(r.events) > 0 }
+// HasEvents reports whether keyspace events or invalidations wait for Flush. Later events of their slots wait too.
+func (r *Run) HasEvents() bool { return len(r.events) > 0 || r.flush.Invalidates() }
 
 // PublishEvents publishes the keyspace events of all runs so far, after Flush.
 func (r *Run) PublishEvents() {
@@ -124,7 +124,8 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	c, db := &r.call, h.Cluster.Databases().Stored(s.DB)
 	c.Call = Call{DB: db, Reply: s.Out, Settings: settings, Handler: h, Command: &c.command}
 	c.command.AtFirstPrimary = true
-	r.begin(in, db)
+	r.declare(in, db)
+	in.Begin(r.writes, h.Author(s))
 	var counted lookups
 	for ; ran < len(r.pending); ran++ {
 		p := &r.pending[ran]
@@ -146,8 +147,8 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	return ran
 }
 
-// begin declares the keys and elements of the commands.
-func (r *Run) begin(in *engine.InPlace, db uint8) {
+// declare lists the keys and elements of the commands.
+func (r *Run) declare(in *engine.InPlace, db uint8) {
 	r.writes = false
 	for i := range r.pending {
 		p := &r.pending[i]
@@ -159,7 +160,6 @@ func (r *Run) begin(in *engine.InPlace, db uint8) {
 			in.Prefetch().AddElement(p.Args[at], p.Args[at-1])
 		}
 	}
-	in.Begin(r.writes)
 }
 
 // inPlaceCall is the current command of a Run, as an engine.Func.

@@ -40,6 +40,9 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		return
 	}
 	p.h.Accept(p.s, spec, args)
+	if p.s.Tracker != nil {
+		p.owner.TrackReads(p.s, spec, args)
+	}
 	if p.mayRunInPlace(spec, args, choice) {
 		if room := p.inPlace.Add(spec, args); !room {
 			p.runInPlace()
@@ -47,9 +50,6 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		return
 	}
 	p.runInPlace()
-	if p.s.Tracker != nil {
-		p.owner.TrackReads(p.s, spec, args)
-	}
 	switch {
 	case p.s.Multi && !spec.RunsInMulti():
 		replyStart := p.beginReply()

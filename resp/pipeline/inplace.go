@@ -22,7 +22,7 @@ func (p *pipeline) mayRunInPlace(spec *command.Spec, args [][]byte, choice ring.
 		return false
 	}
 	running := p.inPlace.Len() > 0 // then the session has not changed since the run began
-	fits := running || (p.h.Cluster.Standalone() && !s.Multi && s.Tracker == nil && !s.Replay && !s.NoTouch &&
+	fits := running || (p.h.Cluster.Standalone() && !s.Multi && !s.Replay && !s.NoTouch &&
 		choice == s.Quorum && len(s.Out.Buf) <= writeSize)
 	_, last, _ := spec.Keys(args)
 	return fits && !p.h.Cluster.IsSerial(choice, args[1:last+1])

@@ -3,12 +3,21 @@ package redis
 import (
 	"maps"
 	"testing"
+
+	"github.com/kindredkv/kindred/engine/disk/disktest"
 )
 
 // A write invalidates a key exactly when it does in Redis: never if it changes nothing, and once for a transaction or
 // script. Client 1 has read the key, and client 3 tracks all keys.
 func TestInvalidationsAgreeWithRedis(t *testing.T) {
-	theirs, ours := talkersAtBoth(t)
+	t.Run("tasks", func(t *testing.T) { compareInvalidations(t, newNode(t)) })
+	for _, l := range []layout{inRecords, inTrees} {
+		t.Run("in place in "+l.name, func(t *testing.T) { compareInvalidations(t, standaloneOn(t, disktest.New(), l)) })
+	}
+}
+
+func compareInvalidations(t *testing.T, n *node) {
+	theirs, ours := talkersBeside(t, n)
 	for _, line := range []string{"1: hello 3", "1: client tracking on", "3: hello 3", "3: client tracking on bcast"} {
 		theirs.say(line)
 		ours.say(line)

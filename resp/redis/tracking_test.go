@@ -10,11 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // talkersAtBoth are clients of Redis, and of a handler.
-func talkersAtBoth(t *testing.T) (theirs, ours *talkers) {
+func talkersAtBoth(t *testing.T) (theirs, ours *talkers) { return talkersBeside(t, newNode(t)) }
+
+func talkersBeside(t *testing.T, n *node) (theirs, ours *talkers) {
 	redis := startRedis(t)
 	theirs = &talkers{t: t, clients: map[string]*talker{}, dial: func() net.Conn {
 		conn, err := net.Dial("unix", redis.conn.RemoteAddr().String())
@@ -23,7 +26,7 @@ func talkersAtBoth(t *testing.T) (theirs, ours *talkers) {
 		}
 		return conn
 	}}
-	server := serve(t, newNode(t))
+	server := serve(t, n)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -122,6 +125,11 @@ func TestTrackingAgreesWithRedis(t *testing.T) {
 			`1: multi; eval 'return redis.call("get", KEYS[1])' 1 a; get b; exec`,
 			"1: get c", "2: set a 1", "2: set b 1", "2: set c 1",
 		},
+		"collections": {
+			"1: hello 3", "1: client tracking on", "2: rpush l a b c d e f", "2: sadd s a b c d", "1: llen l; scard s",
+			"2: lpop l; lpop l", "2: sadd s a", "2: srem s x", "2: srem s a", "1: llen l", "1: rpush l g",
+			"1: client tracking on noloop", "1: llen l", "1: rpush l h", "1: llen l", "2: lpop l; lrange l 0 0",
+		},
 		"errors": {
 			"1: client tracking", "1: client tracking maybe", "1: client tracking on prefix a",
 			"1: client tracking on nope", "1: client tracking off nope", "1: client tracking on bcast optout",
@@ -130,21 +138,41 @@ func TestTrackingAgreesWithRedis(t *testing.T) {
 			"1: get a", "2: set a 1", "1: client trackinginfo",
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			theirs, ours := talkersAtBoth(t)
-			id := regexp.MustCompile(`:(\d+)`).FindStringSubmatch(theirs.say("3: client id"))[1]
-			for !strings.Contains(ours.say("3: client id"), ":"+id+`\r`) { // the others are numbered alike
-				_ = ours.clients["3"].Close()
-				delete(ours.clients, "3")
-			}
-			for _, line := range lines {
-				line = strings.ReplaceAll(line, "ID", id)
-				want, got := heard(theirs.say(line)), heard(ours.say(line))
-				if !strings.Contains(line, "hello") && !maps.Equal(got, want) { // the reply names version and client
-					t.Errorf("%s\nours:   %q\ntheirs: %q", line, got, want)
-				}
-			}
-		})
+		t.Run(name, func(t *testing.T) { compareTracking(t, newNode(t), lines) })
+		for _, l := range []layout{inRecords, inTrees} {
+			t.Run(name+" in place in "+l.name, func(t *testing.T) {
+				compareTracking(t, standaloneOn(t, disktest.New(), l), lines)
+			})
+		}
+	}
+}
+
+func TestTrackingClientsRunInPlace(t *testing.T) {
+	n := standaloneOn(t, disktest.New(), inRecords)
+	_, ours := talkersBeside(t, n)
+	ours.say("1: hello 3; client tracking on")
+	ours.say("1: get a")
+	if got := ours.say("2: set a 1"); !strings.Contains(got, "invalidate") {
+		t.Errorf("no invalidation in %s", got)
+	}
+	if tasks := n.cluster.takeTasks(); len(tasks) > 0 {
+		t.Errorf("these were tasks: %q", tasks)
+	}
+}
+
+func compareTracking(t *testing.T, n *node, lines []string) {
+	theirs, ours := talkersBeside(t, n)
+	id := regexp.MustCompile(`:(\d+)`).FindStringSubmatch(theirs.say("3: client id"))[1]
+	for !strings.Contains(ours.say("3: client id"), ":"+id+`\r`) { // the others are numbered alike
+		_ = ours.clients["3"].Close()
+		delete(ours.clients, "3")
+	}
+	for _, line := range lines {
+		line = strings.ReplaceAll(line, "ID", id)
+		want, got := heard(theirs.say(line)), heard(ours.say(line))
+		if !strings.Contains(line, "hello") && !maps.Equal(got, want) { // the reply names version and client
+			t.Errorf("%s\nours:   %q\ntheirs: %q", line, got, want)
+		}
 	}
 }
 
