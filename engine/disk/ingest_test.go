@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -236,5 +237,26 @@ func TestAscendingIngestionsAreCompacted(t *testing.T) {
 		if got := value(t, d, string(rowKey(nil, i))); got != "new" {
 			t.Errorf("row %d is %q", i, got)
 		}
+	}
+}
+
+func TestTheManifestDoesNotGrowWithAge(t *testing.T) {
+	fs, key := vfs.NewMem(), bytes.Repeat([]byte{0x80}, 4<<10)
+	d := open(t, testOptions(t, fs))
+	for range 4 * manifestBytes / len(key) {
+		in := d.NewIngest()
+		in.Set(key, nil)
+		check(t, in.Commit())
+	}
+	closeDisk(t, d)
+	for name, content := range files(t, fs, "MANIFEST") {
+		if len(content) > 2*manifestBytes {
+			t.Errorf("%s has %d bytes", name, len(content))
+		}
+	}
+	d = open(t, testOptions(t, fs))
+	defer closeDisk(t, d)
+	if got := keys(t, d); len(got) != 1 {
+		t.Errorf("%d rows", len(got))
 	}
 }

@@ -23,6 +23,9 @@ const (
 	level0Threshold = 16
 	// maxSublevels is the depth of level 0 at which ingestions wait for compactions.
 	maxSublevels = 32
+	// manifestBytes is when Pebble's log of table changes is rewritten, provided that it is mostly obsolete. Opening
+	// replays it, in about six times its size of memory. The default is 128 MiB.
+	manifestBytes = 256 << 10
 
 	baseLevelBytes         = 256 << 20
 	defaultBlockCacheBytes = 32 << 20
@@ -58,6 +61,7 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 		L0CompactionThreshold: level0Threshold,
 		L0StopWritesThreshold: math.MaxInt32, // see maxSublevels
 		LBaseMaxBytes:         baseLevelBytes,
+		MaxManifestFileSize:   manifestBytes,
 		BytesPerSync:          1 << 20,
 		FormatMajorVersion:    pebble.FormatNewest,
 		MaxOpenFiles:          d.options.OpenFiles,
