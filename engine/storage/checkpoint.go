@@ -91,9 +91,12 @@ func (db *DB) Checkpoint() error {
 func (db *DB) beginCheckpoint() *checkpoint {
 	d := db.lockBetweenCommits(db.allLatches())
 	defer d.unlock(db.allLatches())
-	c := &checkpoint{dataset: d, snapshots: slices.Clone(d.snapshots)}
+	c := &checkpoint{dataset: d, snapshots: slices.Clone(d.snapshots), ingest: db.disk.NewIngest()}
 	c.dirtied.Set(&d.pool.Dirtied)
-	c.manifest = manifest{generation: d.generation, position: db.log.End()}
+	c.manifest.generation = d.generation
+	if db.replay == nil {
+		c.manifest.position = db.log.End()
+	}
 	for _, p := range d.partitions {
 		c.groups = slices.Grow(c.groups, len(p.dirtyGroups))
 		summaries := mem.Uninitialized(len(p.dirtyGroups) * usualSummary)
@@ -117,12 +120,25 @@ const usualSummary = 136
 
 // write writes the rows in the order of their keys.
 func (c *checkpoint) write() error {
-	slices.SortFunc(c.trees, func(a, b *tree) int { return cmp.Compare(a.id, b.id) })
-	slices.SortFunc(c.groups, func(a, b dirtyGroup) int { return cmp.Compare(a.id, b.id) })
-	c.ingest = c.db.disk.NewIngest()
 	if err := c.deleteGenerations(); err != nil {
 		return err
 	}
+	if err := c.writeData(); err != nil {
+		return err
+	}
+	for _, g := range c.groups {
+		c.row = c.summaryRow(c.row[:0], g.id)
+		c.ingest.Set(c.row, g.summary)
+	}
+	c.ingest.Set([]byte(metadataRow), c.db.meta.encode())
+	c.ingest.Set([]byte(manifestRow), c.manifest.encode())
+	return c.commit()
+}
+
+// writeData writes the pages and records.
+func (c *checkpoint) writeData() error {
+	slices.SortFunc(c.trees, func(a, b *tree) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(c.groups, func(a, b dirtyGroup) int { return cmp.Compare(a.id, b.id) })
 	if err := c.writeTrees(); err != nil {
 		return err
 	}
@@ -132,13 +148,7 @@ func (c *checkpoint) write() error {
 			return err
 		}
 	}
-	for _, g := range c.groups {
-		c.row = c.summaryRow(c.row[:0], g.id)
-		c.ingest.Set(c.row, g.summary)
-	}
-	c.ingest.Set([]byte(metadataRow), c.db.meta.encode())
-	c.ingest.Set([]byte(manifestRow), c.manifest.encode())
-	return c.commit()
+	return nil
 }
 
 func (c *checkpoint) writeGroup(g *dirtyGroup) {

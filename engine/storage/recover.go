@@ -67,7 +67,10 @@ func (db *DB) recover() error {
 	}
 	db.replay = &replayQueue{db: db}
 	db.log, err = db.disk.OpenLog(m.position, func(ops []byte) error {
-		return cmp.Or(db.apply(ops, nil, 1), db.replay.flushPuts())
+		if err := cmp.Or(db.apply(ops, nil, 1), db.replay.flushPuts()); err != nil {
+			return err
+		}
+		return db.replay.spillIfFull()
 	})
 	if err != nil {
 		return err

@@ -20,6 +20,9 @@ type replayQueue struct {
 	changes  []queuedChange
 	lookups  []btree.Lookup
 	bytes    []byte // the keys and values
+
+	spilled    bool
+	afterSpill int64 // the memory that the latest spill has left in use
 }
 
 type queuedPut struct {
@@ -37,8 +40,12 @@ func (q *replayQueue) flushPuts() error {
 		}
 		key, value := &q.keys[i], put.value
 		if put.isPatch {
+			base, err := q.baseOf(put.data, key)
+			if err != nil {
+				return err
+			}
 			var ok bool
-			if q.last, ok = wire.ApplyPatch(q.last[:0], put.data.logged(key), value); !ok {
+			if q.last, ok = wire.ApplyPatch(q.last[:0], base, value); !ok {
 				return errMalformed
 			}
 			value = q.last
