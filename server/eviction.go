@@ -93,6 +93,7 @@ func (n *Node) needsBackpressure() bool {
 type sizing struct {
 	sync.Mutex
 	config  *config.Config
+	total   int64 // see totalMemory
 	yielded int64
 }
 
@@ -103,6 +104,8 @@ func (n *Node) fitBeside(other int64) {
 	defer s.Unlock()
 	if s.config.MaxMemory > 0 {
 		n.store.SetCacheBytes(cacheBeside(s.config, other))
+	} else if s.total > 0 {
+		n.store.SetCacheBytes(defaultCacheBeside(s.total, other))
 	}
 	b := n.bound.Load()
 	s.yielded = b.yield(s.yielded, other, n.store.FreeMemory())
@@ -113,7 +116,7 @@ func (n *Node) fitBeside(other int64) {
 func (n *Node) applyBound(c *config.Config) {
 	n.sizing.Lock()
 	defer n.sizing.Unlock()
-	n.sizing.config = c
+	n.sizing.config, n.sizing.total = c, totalMemory()
 	b := boundOf(c)
 	before := n.bound.Swap(&b)
 	if before == nil || before.bytes != b.bytes || before.eviction != b.eviction {

@@ -78,6 +78,12 @@ func cacheBeside(c *config.Config, other int64) int64 {
 	return cacheBytes(c) - min(max(excess, 0), cacheBytes(c)/2)
 }
 
+// defaultCacheBeside is cacheBeside without maxmemory. The live heap is kept to three quarters of its limit.
+func defaultCacheBeside(total, other int64) int64 {
+	full := total / cacheShare
+	return max(full/2, min(full, total/100*heapShare/4*3-other))
+}
+
 const (
 	// heapOverhead is what the heap may take on top of maxmemory and a sixteenth of it.
 	heapOverhead = 12 << 20

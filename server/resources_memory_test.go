@@ -75,3 +75,11 @@ func TestTheHeapOfAFullCacheFitsMaxmemory(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDefaultCacheYieldsToOtherMemory(t *testing.T) {
+	for other, want := range map[int64]int64{50: 400, 300: 330, 900: 200} {
+		if got := defaultCacheBeside(1200, other); got != want {
+			t.Errorf("beside %d of 1200: %d, want %d", other, got, want)
+		}
+	}
+}

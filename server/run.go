@@ -68,6 +68,8 @@ func (p *process) run() (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	memory := heap.Manage(heapLimit(&p.loaded.Config))
+	defer memory.Close()
 	n, err := Start(p.signals.stop, p.loaded, seams, p.log, p.version)
 	if errors.Is(err, errStopped) {
 		p.log.Info("stopped while it was starting")
@@ -77,8 +79,7 @@ func (p *process) run() (again bool, err error) {
 		return false, err
 	}
 	c := &p.loaded.Config
-	memory := heap.Manage(n.store, heapLimit(c), n.fitBeside)
-	defer memory.Close()
+	memory.Follow(n.store, n.fitBeside)
 	spare := spareProcessor{}
 	defer spare.set(false)
 	spare.set(syncsVotes(c))

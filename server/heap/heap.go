@@ -18,7 +18,10 @@ type Store interface {
 
 // Manager manages the heap. A process has at most one.
 type Manager struct {
-	store  Store
+	store     Store
+	fit       func(other int64)
+	following atomic.Bool // both are set
+
 	limit  atomic.Int64 // 0 with GOMEMLIMIT or if unknown
 	wasted atomic.Int64 // unusual gaps that could not be closed
 	ctx    context.Context
@@ -28,14 +31,20 @@ type Manager struct {
 // tick is the time between two samples.
 const tick = 100 * time.Millisecond
 
-// Manage starts a Manager. It keeps telling fit how many bytes of the heap are not the store's.
-func Manage(store Store, limit int64, fit func(other int64)) *Manager {
-	m := &Manager{store: store}
+// Manage starts a Manager. That should precede opening the store, which may replay, convert or import much data.
+func Manage(limit int64) *Manager {
+	m := &Manager{}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.SetLimit(limit)
-	go m.tuneLoop(fit)
-	go m.releaseLoop()
+	go m.tuneLoop()
 	return m
+}
+
+// Follow names the store, once. The Manager keeps telling fit how many bytes of the heap are not the store's.
+func (m *Manager) Follow(store Store, fit func(other int64)) {
+	m.store, m.fit = store, fit
+	m.following.Store(true)
+	go m.releaseLoop()
 }
 
 // SetLimit sets the soft limit in bytes, unless GOMEMLIMIT is set. 0 means unknown.

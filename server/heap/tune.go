@@ -18,16 +18,19 @@ type tuner struct {
 }
 
 // tuneLoop sets the runtime's limit and pace, and reports the memory that is not data. It never waits for a collection.
-func (m *Manager) tuneLoop(fit func(other int64)) {
+func (m *Manager) tuneLoop() {
 	var t tuner
 	var rest remainder
 	for i := 0; throttle.Sleep(m.ctx, tick) == nil; i++ {
-		now, data := readStats(), m.store.DataInMemory()
+		now := readStats()
 		if limit := m.limit.Load(); limit > 0 && i%limitTicks == 0 {
 			t.bound(limit, now)
 		}
-		t.pace(now.live, data)
-		fit(rest.observe(now.live, data) + m.wasted.Load())
+		if m.following.Load() {
+			data := m.store.DataInMemory()
+			t.pace(now.live, data)
+			m.fit(rest.observe(now.live, data) + m.wasted.Load())
+		}
 	}
 }
 
