@@ -15,7 +15,9 @@ type Usage struct {
 	// Tables is the size of all levels. Upper omits the lowest, whose rows it may have replaced.
 	Tables, Upper int64
 	// Deleted is Pebble's estimate of the rows that tombstones hide.
-	Deleted    int64
+	Deleted int64
+	// Released is what compactions have kept for snapshots, once all are closed. It is 1 if an earlier run may have.
+	Released   int64
 	Ingestions int64
 }
 
@@ -25,6 +27,9 @@ func (d *Disk) Usage() Usage {
 	u := Usage{
 		Deleted: int64(m.Table.Garbage.PointDeletionsBytesEstimate + m.Table.Garbage.RangeDeletionsBytesEstimate),
 		Space:   d.Space(), Ingestions: d.ingestions.Load(),
+	}
+	if m.Snapshots.Count == 0 {
+		u.Released = 1 + int64(m.Snapshots.PinnedSize) - d.reclaimed.Load()
 	}
 	for i := range m.Levels {
 		u.Upper, u.Tables = u.Tables, u.Tables+m.Levels[i].TablesSize
@@ -38,6 +43,7 @@ const maxPartBytes = 64 << 20
 // Compact compacts all rows into the lowest level, one key range at a time. gapAfter returns a key shortly after its
 // argument that no row can ever have.
 func (d *Disk) Compact(ctx context.Context, gapAfter func(key []byte) []byte) error {
+	released := d.Usage().Released
 	for first := gapAfter([]byte{0}); !d.Failed(); {
 		levels, err := d.db.SSTables()
 		if err != nil {
@@ -49,10 +55,14 @@ func (d *Disk) Compact(ctx context.Context, gapAfter func(key []byte) []byte) er
 		}
 		last := partEnd(levels, first, size)
 		if last == nil {
+			d.reclaimed.Add(released)
 			return nil
 		}
 		end := gapAfter(last)
-		if err := d.compactPart(ctx, first, end); err != nil {
+		if err = d.compactPart(ctx, first, end); err == nil && released > 0 {
+			err = d.dropReleased(ctx, first, end)
+		}
+		if err != nil {
 			return err
 		}
 		first = end
@@ -95,6 +105,23 @@ func (d *Disk) compactPart(ctx context.Context, first, end []byte) error {
 		}
 	}
 	defer d.space.check()
+	return d.db.Compact(ctx, first, end, false)
+}
+
+// dropReleased rewrites a range of the lowest level if it has versions that were kept for snapshots. Pebble does that
+// only under a table of a higher level, so one is made that deletes the two gaps.
+func (d *Disk) dropReleased(ctx context.Context, first, end []byte) error {
+	levels, err := d.db.SSTables(pebble.WithKeyRangeFilter(first, end), pebble.WithProperties())
+	kept := func(t pebble.SSTableInfo) bool { return t.Properties.SnapshotPinnedKeys > 0 }
+	if err != nil || !slices.ContainsFunc(levels[len(levels)-1], kept) {
+		return err
+	}
+	in := d.NewIngest()
+	in.Delete(first)
+	in.Delete(end)
+	if err := in.Commit(); err != nil {
+		return err
+	}
 	return d.db.Compact(ctx, first, end, false)
 }
 

@@ -56,6 +56,7 @@ type Disk struct {
 	tempFiles    atomic.Uint64 // the number of the last temporary file
 	ingestions   atomic.Int64
 	turn         chan struct{} // see compactPart
+	reclaimed    atomic.Int64  // the sum of Usage.Released before each Compact
 
 	failed     atomic.Bool
 	pebbleOpen atomic.Bool // db has been opened

@@ -36,8 +36,8 @@ func (p *compactionPolicy) due(now time.Time, u disk.Usage, data int64) (reason 
 		}
 	}
 
-	switch obsolete := u.Upper + u.Deleted; {
-	case u.Upper == 0:
+	switch obsolete := u.Upper + u.Deleted + u.Released; {
+	case u.Upper+u.Released == 0:
 	case u.Headroom > 0 && obsolete > max(u.Spare, -u.Spare, u.Headroom/8):
 		return "disk space is short"
 	case now.Before(p.restAt):

@@ -104,3 +104,45 @@ func checkSplits(t *testing.T, scattered bool) {
 		fs = crashes[m.rng.IntN(len(crashes))]
 	}
 }
+
+func TestAFullDiskFreesWhatASnapshotHasKept(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) { checkReleased(t, restarts) })
+	}
+}
+
+func checkReleased(t *testing.T, restarts bool) {
+	const keys, size = 100, 50 << 10
+	fs, value := disktest.New(), make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value[1:])
+	disktest.SetFree(fs, 100<<20)
+	db := open(t, fs, 1)
+	write := func() {
+		for i := range keys {
+			key, b := Objects.Key(object.Key{Name: fmt.Sprint(i)}), db.NewBatch()
+			b.Put(&key, value, 0, 0)
+			must(t, b.Commit())
+		}
+		must(t, db.Checkpoint())
+	}
+	want := func(copies int64) {
+		t.Helper()
+		time.Sleep(time.Minute) // fake time
+		before := db.Compactions().Count
+		time.Sleep(time.Minute)
+		if u := db.disk.Usage(); u.Tables/(keys*size) != copies || db.Compactions().Count != before {
+			t.Errorf("restart %v: want %d copies and no further compaction: %+v", restarts, copies, u)
+		}
+	}
+	write()
+	snapshot := db.disk.Snapshot()
+	write()
+	want(2)
+	must(t, snapshot.Close())
+	if restarts {
+		must(t, db.Close())
+		db = open(t, fs, 1)
+	}
+	want(1)
+	must(t, db.Close())
+}
