@@ -63,6 +63,7 @@ type fakeCluster struct {
 	// waiting is made when the first client waits.
 	waiting   func() *blocking.Service
 	databases atomic.Pointer[metadata.Databases]
+	swapIn    atomic.Int32 // calls of Databases until 0 and 1 are swapped
 	channels  *pubsub.Service
 	order     *pubsub.EventOrder
 	feed      *feed.KeyFeed
@@ -263,7 +264,12 @@ func (c *fakeCluster) slots(scope keyspace.Scope, slot object.Slot) *engine.Slot
 	return set
 }
 
-func (c *fakeCluster) Databases() *metadata.Databases { return c.databases.Load() }
+func (c *fakeCluster) Databases() *metadata.Databases {
+	if c.swapIn.Load() > 0 && c.swapIn.Add(-1) == 0 {
+		c.databases.Store(c.databases.Load().Swap(0, 1))
+	}
+	return c.databases.Load()
+}
 
 func (c *fakeCluster) SwapDatabases(_ context.Context, a, b uint8) error {
 	c.databases.Store(c.Databases().Swap(a, b))

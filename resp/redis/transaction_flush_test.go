@@ -162,3 +162,26 @@ func TestFlushDoesNotSplitTransaction(t *testing.T) {
 		}
 	}
 }
+
+// Whenever another client's SWAPDB takes effect, all commands of a transaction use the same database.
+func TestASwapDoesNotDivideATransaction(t *testing.T) {
+	for _, lines := range [][]string{
+		{"multi", "incr a", "incr b", "incr a", "exec"},
+		{"multi", "incr a", "incr {a}b", "incr a", "exec"},
+		{`eval 'redis.call("incr", "a") redis.call("incr", "b") redis.call("incr", "a")' 2 a b`},
+	} {
+		for at := int32(1); ; at++ {
+			n := newNode(t)
+			n.cluster.swapIn.Store(at)
+			n.run(n.session(), lines...)
+			if swapped := n.cluster.swapIn.Swap(0) <= 0; !swapped {
+				break
+			}
+			const all, none = "+OK\r\n$1\r\n2\r\n:1\r\n", "+OK\r\n$-1\r\n:0\r\n"
+			got := n.run(n.session(), "select 0", "get a", "exists b {a}b", "select 1", "get a", "exists b {a}b")
+			if got != all+none && got != none+all {
+				t.Errorf("%q, swapped at lookup %d: %q", lines, at, got)
+			}
+		}
+	}
+}
