@@ -73,8 +73,7 @@ func TestNoRowIsInAGap(t *testing.T) {
 func TestSplittingTablesLosesNothing(t *testing.T) { withModels(t, checkSplits) }
 
 func checkSplits(t *testing.T, scattered bool) {
-	m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 2)), lastTree: IndexTree, scattered: scattered}
-	m.want = content{}
+	m := newModel(t, 2, scattered)
 	fs := disktest.NewCrashable()
 	for round := range testkit.Rounds(6, 100) {
 		m.db = open(t, fs, 2)

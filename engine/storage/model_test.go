@@ -101,6 +101,11 @@ type model struct {
 	run       int  // how many more commits change only the same tree
 }
 
+func newModel(t *testing.T, stream uint64, scattered bool) *model {
+	rng := rand.New(rand.NewPCG(testkit.Seed, stream))
+	return &model{t: t, rng: rng, want: content{}, lastTree: IndexTree, scattered: scattered}
+}
+
 func (m *model) set(key, entry, value string) {
 	if m.want[key] == nil {
 		m.want[key] = map[string]string{}
@@ -278,7 +283,7 @@ func withModels(t *testing.T, check func(t *testing.T, scattered bool)) {
 }
 
 func checkRecovery(t *testing.T, scattered bool) {
-	m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 0)), lastTree: IndexTree, scattered: scattered}
+	m := newModel(t, 0, scattered)
 	fs, allowed := disktest.NewCrashable(), map[fingerprint]bool{0: true}
 	for round := range testkit.Rounds(40, 1000) {
 		var left atomic.Int32
@@ -319,8 +324,8 @@ func TestSnapshotsDoNotChange(t *testing.T) { withModels(t, checkSnapshots) }
 
 func checkSnapshots(t *testing.T, scattered bool) {
 	for _, fs := range []disk.FS{nil, disktest.New()} {
-		m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 1)), want: content{}, lastTree: IndexTree}
-		m.db, m.scattered = open(t, fs, 2), scattered
+		m := newModel(t, 1, scattered)
+		m.db = open(t, fs, 2)
 		for round := range testkit.Rounds(20, 500) {
 			snapshot, want := m.db.Snapshot(nil), m.sum
 			check := func() {

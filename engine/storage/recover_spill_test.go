@@ -15,18 +15,10 @@ import (
 func TestRecoveryWithLessMemory(t *testing.T) { withModels(t, checkSpills) }
 
 func checkSpills(t *testing.T, scattered bool) {
-	m := &model{t: t, rng: rand.New(rand.NewPCG(testkit.Seed, 3)), lastTree: IndexTree, scattered: scattered}
-	m.want = content{}
+	m := newModel(t, 3, scattered)
 	fs := disktest.NewCrashable()
 	for round := range testkit.Rounds(2, 100) {
-		m.db = open(t, fs, 2, func(o *Options) { o.CacheBytes, o.CheckpointBytes = 1<<30, 1<<30 })
-		for range 400 {
-			m.commit()
-			must(t, m.db.Sync())
-		}
-		fs = disktest.Crash(fs, 0, nil)
-		must(t, m.db.Close())
-
+		fs = m.crashWithLongLog(fs)
 		for range 2 {
 			db, crashed := recoverAndCrash(t, fs, m.rng)
 			c, got := read(t, db)
@@ -38,6 +30,28 @@ func checkSpills(t *testing.T, scattered bool) {
 			fs = crashed
 		}
 	}
+}
+
+func (m *model) crashWithLongLog(fs *disktest.Mem) *disktest.Mem {
+	m.db = open(m.t, fs, 2, func(o *Options) { o.CacheBytes, o.CheckpointBytes = 1<<30, 1<<30 })
+	for range 400 {
+		m.commit()
+		must(m.t, m.db.Sync())
+	}
+	fs = disktest.Crash(fs, 0, nil)
+	must(m.t, m.db.Close())
+	return fs
+}
+
+func TestRecoveryWithoutSpaceToSpill(t *testing.T) {
+	m := newModel(t, 4, false)
+	fs := m.crashWithLongLog(disktest.NewCrashable())
+	disktest.SetUsage(fs, 64<<10, 0)
+	db := open(t, fs, 2)
+	if _, got := read(t, db); got != m.sum {
+		t.Error("the store has changed")
+	}
+	must(t, db.Close())
 }
 
 // recoverAndCrash opens a store, and also returns its disk as of a random write during that.

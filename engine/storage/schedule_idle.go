@@ -11,8 +11,8 @@ import (
 const idleBytes, idleSeconds, idleLookups = 1 << 20, 10, 1000
 
 // However little a checkpoint saves, its table overlaps all others, and every eighth has Pebble rewrite a whole level.
-// So below smallLag there is on average one in each smallInterval. A store that is never idle gets that one too, since
-// a short log may have deleted much.
+// Checkpoints below smallLag are therefore rate-limited to one per smallInterval. That is also the longest time for
+// which a write goes without one, since a short log may have deleted much.
 const smallLag, smallBurst, smallInterval = 0.25, 8, 30 * time.Minute
 
 // tickLoop runs once a second from a write until the store is idle and saved.
@@ -20,13 +20,13 @@ func (db *DB) tickLoop() {
 	c, small := &db.checkpoints, rate.NewLimiter(rate.Every(smallInterval), smallBurst)
 	for await(db, db.written) {
 		saved, savedAt := c.position(), time.Now()
-		for idle, owed := 0, true; owed || idle < idleSeconds || c.starved.Load() || c.garbage.Load(); {
+		for idle, pending := 0, true; pending || idle < idleSeconds || c.starved.Load() || c.garbage.Load(); {
 			sequence, lookups := db.Sequence(), db.lookups()
 			if !await(db, time.After(time.Second)) {
 				return
 			}
 			if idle++; sequence != db.Sequence() {
-				idle, owed = 0, true
+				idle, pending = 0, true
 				_ = db.Clock().Extend() // an error fails the store
 			}
 			if at := c.position(); at != saved {
@@ -35,10 +35,10 @@ func (db *DB) tickLoop() {
 			unsaved := db.log.End() - saved
 			early := idle > 0 && unsaved >= idleBytes && db.lookups()-lookups < idleLookups
 			late := idle > 0 && idle%idleSeconds == 0
-			wanted := owed && (early || late || time.Since(savedAt) >= smallInterval)
+			wanted := pending && (early || late || time.Since(savedAt) >= smallInterval)
 			needed := c.starved.Load() || db.NearlyFull() || (late && c.garbage.Load())
 			if needed || (wanted && (unsaved == 0 || db.lag() >= smallLag || small.Allow())) {
-				owed, savedAt = false, time.Now()
+				pending, savedAt = false, time.Now()
 				signal(c.due)
 			}
 		}
