@@ -118,7 +118,7 @@ func TestCommandsAreShownOnce(t *testing.T) {
 				case n < 800:
 					w.run(rng.IntN(3), numbers)
 				case n < 990 || !breaks:
-					time.Sleep(time.Duration(rng.IntN(3000)) * time.Microsecond)
+					time.Sleep(time.Duration(rng.IntN(3000)) * time.Microsecond) // fake time
 				default:
 					peer := 1 + rng.IntN(2)
 					w.mu.Lock()
@@ -134,7 +134,7 @@ func TestCommandsAreShownOnce(t *testing.T) {
 					}
 				}
 			}
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // fake time
 			synctest.Wait()
 			if !breaks && (w.gaps > 0 || fmt.Sprint(w.seen[0]) != fmt.Sprint(numbers)) {
 				t.Errorf("seed %d: %v were run and %v seen, with %d gaps", seed, numbers, w.seen[0], w.gaps)
@@ -143,7 +143,7 @@ func TestCommandsAreShownOnce(t *testing.T) {
 				t.Errorf("seed %d: seen %v", seed, w.seen)
 			}
 			w.nodes[0].Follow(false, false)
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // fake time
 			for i, s := range w.nodes {
 				if s.Wanted() {
 					t.Errorf("seed %d: node %d tells of its commands, and nobody wants to know", seed, i)
@@ -182,6 +182,6 @@ func TestLinesAreBounded(t *testing.T) {
 		if whole != maxMonitorBacklog/len(line) {
 			t.Errorf("%d commands are kept, want %d", whole, maxMonitorBacklog/len(line))
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 	})
 }

@@ -170,7 +170,7 @@ func (w *harness) Up(id string) bool {
 func (w *harness) CallBy(id string, kind uint8, _ uint64, payload []byte, _ time.Duration, done func(transport.Reply)) {
 	payload = append([]byte(nil), payload...)
 	go func() {
-		time.Sleep(get(w, &w.takes))
+		time.Sleep(get(w, &w.takes)) // fake time
 		to := ring.NodeID(id)
 		if !w.Up(id) {
 			done(transport.Reply{Err: transport.ErrLost})

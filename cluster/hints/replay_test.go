@@ -19,13 +19,13 @@ func TestHintsReachTheirOwnerWhenItIsBack(t *testing.T) {
 		for i, key := range keys {
 			w.keep(key, fmt.Sprint(i), w.ids[0])
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		if w.left() != 1000 || w.messages(w.ids[0]) != 0 {
 			t.Fatalf("while the owner is away: %d hints left, %d messages", w.left(), w.messages(w.ids[0]))
 		}
 		w.arrive(w.ids[0])
 		w.r.Returned(w.ids[0])
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		for i, key := range keys {
 			if got := w.value(w.ids[0], key); got != fmt.Sprint(i) {
 				t.Fatalf("%s is %q", key.Name, got)
