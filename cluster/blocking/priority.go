@@ -3,6 +3,8 @@ package blocking
 import (
 	"slices"
 	"time"
+
+	"github.com/kindredkv/kindred/cluster/ring"
 )
 
 // A client takes from the first of its keys that has elements. Offers for different keys arrive in any order, even
@@ -26,22 +28,37 @@ type attemptBatch struct {
 	earlier int
 }
 
-// try makes the attempts of a batch. It first checks the waiters' earlier keys, starting at index.
-func (s *Service) try(t *attemptBatch, index int) {
-	var checks []*Attempt
-	var indexes []int
-	for i, a := range t.chosen[:t.ready] {
-		if index < a.Key && !t.queue.key.shared() && a.Waiter.deferrals < maxDeferrals {
-			checks, indexes = append(checks, &Attempt{Waiter: a.Waiter, Key: index, Check: true}), append(indexes, i)
+// checksFrom returns the checks of the waiters' earlier keys from index on, in order. Waiters share those of a key.
+func (t *attemptBatch) checksFrom(index int) (checks []*Attempt) {
+	type read struct {
+		Key
+		ring.Quorum
+	}
+	seen := map[read]bool{}
+	for _, a := range t.chosen[:t.ready] {
+		w := a.Waiter
+		if t.queue.key.shared() || w.deferrals >= maxDeferrals {
+			continue
+		}
+		for i := index; i < min(a.Key, index+maxChecks); i++ {
+			if r := (read{w.Keys[i], w.Quorum}); !seen[r] {
+				seen[r], checks = true, append(checks, &Attempt{Waiter: w, Key: i, Check: true})
+			}
 		}
 	}
-	switch {
+	return checks
+}
+
+// try makes the attempts of a batch. It first checks the waiters' earlier keys, starting at index.
+func (s *Service) try(t *attemptBatch, index int) {
+	switch checks := t.checksFrom(index); {
 	case len(checks) > 0:
 		s.check(checks, func() {
 			if i := slices.IndexFunc(checks, func(a *Attempt) bool { return a.Found > 0 }); i >= 0 {
-				t.ready, t.earlier = indexes[i], index
+				t.ready = slices.IndexFunc(t.chosen, func(a *Attempt) bool { return a.Waiter == checks[i].Waiter })
+				t.earlier = checks[i].Key
 			}
-			s.try(t, index+1)
+			s.try(t, index+maxChecks)
 		})
 	case t.ready > 0:
 		t.chosen[0].Waiter.Client.Try(t.chosen[:t.ready], func() { s.batchDone(t) })

@@ -3,7 +3,6 @@ package blocking
 import (
 	"container/list"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -40,7 +39,7 @@ type Attempt struct {
 // Client is the caller's side of a Waiter.
 type Client interface {
 	// Try makes attempts, in order, for this client and others of the same implementation. It calls done once, when all
-	// have an outcome, possibly before it returns.
+	// have an outcome, possibly before it returns. If several checks of a client fail, the first gives its reply.
 	Try(attempts []*Attempt, done func())
 	// Waiting is called once, when the first attempts have found nothing and the client blocks. Its timeout and other
 	// means of cancellation should start here.
@@ -63,7 +62,7 @@ type Waiter struct {
 
 	began   time.Time
 	entries []queueEntry
-	// busy means that an attempt is in flight. There is one at a time, or a client could take twice.
+	// busy means that an attempt is in flight. Only checks overlap, or a client could take twice.
 	busy       bool
 	leaving    bool     // it leaves as soon as it is not busy
 	arrivingAt *queue   // the queue whose batch a new client awaits before trying its next key; else nil
@@ -101,42 +100,46 @@ func (s *Service) Wait(w *Waiter) {
 	s.arrive(w, 0)
 }
 
-// arrive makes a new client's attempts one at a time, starting at key i. If a key has elements and other clients are
-// ahead, it waits for a batch of that queue instead of moving on, because it must not take from a later key while an
-// earlier one has elements for it. It also does so at every key but its first, since a batch checks the earlier keys
-// again.
+// maxChecks bounds the keys of one client that are checked together.
+const maxChecks = 64
+
+// arrive makes a new client's attempts, starting at key i. If a key has elements and other clients are ahead, it waits
+// for a batch of that queue instead of moving on, because it must not take from a later key while an earlier one has
+// elements for it. It also does so at every key but its first, since a batch checks the earlier keys again.
 func (s *Service) arrive(w *Waiter, i int) {
-	for ; i < len(w.Keys); i++ {
-		s.mu.Lock()
-		q := s.queues[w.Keys[i]]
-		a := &Attempt{Waiter: w, Key: i, First: true, Check: !q.key.shared() && (i > 0 || q.first() != w)}
-		s.mu.Unlock()
-		next := i + 1
-		if q.key.shared() {
-			next = len(w.Keys) // one attempt covers all keys
-		}
-		var done atomic.Bool // set by the callback or the loop, whichever is first; the other continues
-		w.Client.Try([]*Attempt{a}, func() {
-			if done.CompareAndSwap(false, true) {
+	if i >= len(w.Keys) {
+		s.block(w)
+		return
+	}
+	attempts, next := s.firstAttempts(w, i)
+	w.Client.Try(attempts, func() {
+		for _, a := range attempts {
+			if decided := s.arrived(a); decided {
 				return
 			}
-			if !s.arrived(q, a) {
-				s.arrive(w, next)
-			}
-		})
-		if done.CompareAndSwap(false, true) {
-			return
 		}
-		if s.arrived(q, a) {
-			return
-		}
-		i = next - 1
+		s.arrive(w, next)
+	})
+}
+
+// firstAttempts returns a new client's attempts from key i on, and the first key that they do not cover.
+func (s *Service) firstAttempts(w *Waiter, i int) (attempts []*Attempt, next int) {
+	if w.Keys[0].shared() { // one attempt covers all keys
+		return []*Attempt{{Waiter: w, First: true}}, len(w.Keys)
 	}
-	s.block(w)
+	if i == 0 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return []*Attempt{{Waiter: w, First: true, Check: s.queues[w.Keys[0]].first() != w}}, 1
+	}
+	for next = min(i+maxChecks, len(w.Keys)); i < next; i++ {
+		attempts = append(attempts, &Attempt{Waiter: w, Key: i, First: true, Check: true})
+	}
+	return attempts, next
 }
 
 // arrived handles the outcome of a new client's attempt. It returns false if the client should try its next key.
-func (s *Service) arrived(q *queue, a *Attempt) bool {
+func (s *Service) arrived(a *Attempt) bool {
 	w := a.Waiter
 	switch {
 	case a.Outcome == Completed:
@@ -145,6 +148,7 @@ func (s *Service) arrived(q *queue, a *Attempt) bool {
 		s.unlock()
 	case a.Check && a.Found > 0:
 		s.mu.Lock()
+		q := s.queues[w.Keys[a.Key]]
 		w.arrivingAt, w.keyIndex = q, a.Key
 		q.arrivals = append(q.arrivals, w)
 		q.credit = max(q.credit, min(a.Found, unlimited))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -31,7 +32,7 @@ type blocked struct {
 	waiter blocking.Waiter
 	began  time.Time
 
-	command cluster.Command // the attempt in flight
+	command cluster.Command // the latest attempt that could take something
 	reply   []byte          // the client's reply, from the final attempt
 	took    []byte          // that attempt's raw reply, if it popped something
 	key     int             // index in waiter.Keys of the key it popped from
@@ -186,7 +187,7 @@ func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 			done()
 		}
 	}
-	commands := make([]*cluster.Command, 0, len(attempts))
+	commands, sent := make([]*cluster.Command, 0, len(attempts)), make([]*blocking.Attempt, 0, len(attempts))
 	for _, a := range attempts {
 		c := a.Waiter.Client.(*blocked)
 		if !a.First && h.IsPaused(c.spec) {
@@ -198,16 +199,12 @@ func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 			c.attemptInTxn(a, spec, args, ended)
 			continue
 		}
-		c.prepare(args)
-		c.command.Silent = a.Check // an empty key is not a keyspace miss
-		commands = append(commands, &c.command)
+		commands, sent = append(commands, c.prepare(args, a.Check)), append(sent, a)
 	}
 	ran := func() {
-		for _, a := range attempts {
-			if c := a.Waiter.Client.(*blocked); c.command.Args != nil {
-				c.recordOutcome(a, c.command.Reply, c.command.Err)
-				c.command.Args = nil
-			}
+		for i, a := range slices.Backward(sent) {
+			a.Waiter.Client.(*blocked).recordOutcome(a, commands[i].Reply, commands[i].Err)
+			commands[i].Args = nil
 		}
 		ended()
 	}
@@ -234,14 +231,19 @@ func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 	return b.spec.Block.Attempt(b.args, &w, key)
 }
 
-// prepare sets up b.command to run args.
-func (b *blocked) prepare(args [][]byte) {
-	spec := b.p.h.Table().Find(args)
+// prepare returns the command of an attempt.
+func (b *blocked) prepare(args [][]byte, check bool) *cluster.Command {
+	c, spec := &b.command, b.p.h.Table().Find(args)
+	if check {
+		c = &cluster.Command{}
+	}
 	first, _, _ := spec.Keys(args)
-	command.Prepare(&b.command, spec, args, object.SlotOf(args[first]))
-	b.command.DB = b.p.h.Cluster.Databases().Stored(b.waiter.Keys[0].DB)
-	b.command.Proto, b.command.Quorum = b.p.s.Out.Proto, b.waiter.Quorum
-	b.command.Mode |= spec.NoTouchMode(b.p.s.NoTouch)
+	command.Prepare(c, spec, args, object.SlotOf(args[first]))
+	c.DB = b.p.h.Cluster.Databases().Stored(b.waiter.Keys[0].DB)
+	c.Proto, c.Quorum = b.p.s.Out.Proto, b.waiter.Quorum
+	c.Mode |= spec.NoTouchMode(b.p.s.NoTouch)
+	c.Silent = check // an empty key is not a keyspace miss
+	return c
 }
 
 // attemptInTxn runs an attempt that needs a transaction, such as one on keys of several slots.

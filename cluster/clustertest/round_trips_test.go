@@ -1,0 +1,56 @@
+package clustertest
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+const roundTrip = time.Millisecond
+
+// withDistantNodes runs a test on three nodes that are roundTrip apart, and whose slots have leaders.
+func withDistantNodes(t *testing.T, test func(*testing.T, *clients)) {
+	withCoordinators(t, 3, func(t *testing.T, c *clients) {
+		c.slowLinks(roundTrip / 2)
+		time.Sleep(12 * time.Second) // fake time, after which a plain SET need not read first
+		c.repeat(0, 50, "<incr warm#;>")
+		test(t, c)
+	})
+}
+
+var repeatedPart = regexp.MustCompile(`<.*?>`)
+
+// repeat sends a pipeline in which each <part> occurs n times, with # counting them.
+func (c *clients) repeat(node, n int, pattern string) (replies string, rounds int) {
+	line := repeatedPart.ReplaceAllStringFunc(pattern, func(part string) (all string) {
+		for i := range n {
+			all += strings.ReplaceAll(part[1:len(part)-1], "#", itoa(i))
+		}
+		return all
+	})
+	began := time.Now()
+	replies = strings.Join(c.pipeline(node, commandsOf(strings.TrimSuffix(line, ";"))), " ")
+	return replies, int(time.Since(began) / roundTrip)
+}
+
+func TestBlockingPopsCheckTheirKeysTogether(t *testing.T) {
+	for _, row := range []struct {
+		fill, pop, want string
+		keys, rounds    int
+	}{
+		{"lpush z x", "brpop< q#> z 1", "z x", 40, 8},
+		{"lpush z x", "brpop< q#> z 1", "z x", 150, 16},
+		{"zadd z 1 x", "bzpopmin< q#> z 1", "z x 1", 40, 8},
+		{"lpush q7 x;set q8 1;lpush q9 y", "brpop< q#> 1", "q7 x", 40, 8},
+		{"set q8 1;lpush q9 y", "brpop< q#> 1", "(error) WRONGTYPE", 40, 4},
+		{"ping", "brpop< q#> 0.001", "(nil)", 40, 4},
+	} {
+		withDistantNodes(t, func(t *testing.T, c *clients) {
+			c.repeat(1, 0, row.fill)
+			if got, rounds := c.repeat(0, row.keys, row.pop); !strings.HasPrefix(got, row.want) || rounds > row.rounds {
+				t.Errorf("%+v: %q in %d round trips", row, got, rounds)
+			}
+		})
+	}
+}
