@@ -37,7 +37,7 @@ func (t *attemptBatch) checksFrom(index int) (checks []*Attempt) {
 	seen := map[read]bool{}
 	for _, a := range t.chosen[:t.ready] {
 		w := a.Waiter
-		if t.queue.key.shared() || w.deferrals >= maxDeferrals {
+		if w.deferrals >= maxDeferrals {
 			continue
 		}
 		for i := index; i < min(a.Key, index+maxChecks); i++ {

@@ -21,8 +21,8 @@ func (k Key) shared() bool { return k.Kind == object.Stream }
 
 // queue holds this node's clients that wait for one key. It is guarded by Service.mu.
 //
-// One batch of attempts runs at a time. For a shared type, all waiters attempt, in order. Otherwise only those at the
-// head do: once one gets nothing, the key is empty and the others need not try.
+// One batch of attempts runs at a time. For a shared type, see readers. Otherwise only the waiters at the head
+// attempt: once one gets nothing, the key is empty and the others need not try.
 type queue struct {
 	key     Key
 	waiters list.List // of *Waiter, oldest first
@@ -30,7 +30,7 @@ type queue struct {
 	credit   int                 // how many more elements may be taken
 	running  bool                // a batch is running, or is paused until its first waiter is free
 	again    bool                // elements may have arrived since the batch began
-	next     *list.Element       // for a shared type, the next waiter to attempt in this round
+	readers  readers             // for a shared type
 	refused  []ring.Quorum       // quorums that cannot be met now
 	took     int                 // how many clients were served in this round
 	offers   []func(offerResult) // callbacks of the offers that this round responds to
@@ -54,27 +54,10 @@ func (q *queue) first() *Waiter {
 	return nil
 }
 
-// remove removes a waiter.
-func (q *queue) remove(e *list.Element) {
-	if q.next == e {
-		q.next = e.Next()
-	}
-	q.waiters.Remove(e)
-}
-
 // choose returns the next batch of attempts. It returns none if the round is over, or is paused until a waiter is free.
 func (q *queue) choose() (chosen []*Attempt) {
 	if q.key.shared() {
-		for q.next != nil && len(chosen) < maxBatch {
-			w := q.next.Value.(*Waiter)
-			q.next = q.next.Next()
-			if w.busy {
-				w.retry = append(w.retry, q)
-				continue
-			}
-			chosen = append(chosen, &Attempt{Waiter: w, Key: w.keyOf(q)})
-		}
-		return chosen
+		return q.chooseReaders()
 	}
 	credit := q.credit
 	for e := q.waiters.Front(); e != nil && credit > 0 && len(chosen) < maxBatch; e = e.Next() {
@@ -140,6 +123,6 @@ type offerResult struct {
 func (q *queue) end(s state) (offers []func(offerResult), a offerResult) {
 	a = offerResult{q.took, s}
 	offers = q.offers
-	q.offers, q.refused, q.credit, q.took = nil, nil, 0, 0
+	q.offers, q.refused, q.credit, q.took, q.readers = nil, nil, 0, 0, readers{}
 	return offers, a
 }

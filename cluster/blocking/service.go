@@ -135,9 +135,6 @@ func (s *Service) advance(q *queue) {
 		q.again = true
 		return
 	}
-	if q.key.shared() && q.again {
-		q.again, q.next = false, q.waiters.Front()
-	}
 	chosen := q.choose()
 	switch {
 	case q.running: // paused by choose
@@ -169,6 +166,9 @@ func (s *Service) batchDone(t *attemptBatch) {
 	q.running = false
 	empty := false
 	for _, a := range t.chosen[:t.ready] {
+		if a.Outcome != Nothing {
+			q.readers.passOn(a.Waiter)
+		}
 		switch a.Outcome {
 		case Completed:
 			q.took++
@@ -198,7 +198,7 @@ func (s *Service) endRound(q *queue) {
 	if q.running {
 		return // a waiter that left has started the next batch
 	}
-	if q.again && !q.key.shared() {
+	if q.again {
 		q.again, q.refused = false, nil
 		q.credit = max(q.credit, 1)
 		s.advance(q)

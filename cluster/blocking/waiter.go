@@ -23,7 +23,7 @@ const (
 // Attempt is one attempt to take something for a client.
 type Attempt struct {
 	Waiter *Waiter
-	// Key is the index in Waiter.Keys of the key to take from.
+	// Key is the index in Waiter.Keys of the key to take from. An attempt on a shared type covers all keys.
 	Key int
 	// First means that the client has not blocked yet, so an error becomes its reply. Check means that other clients or
 	// keys have priority: the attempt must take nothing, and must set Found.
@@ -57,6 +57,8 @@ type Waiter struct {
 	Quorum ring.Quorum
 	// Wants is the maximum number of elements it takes; 0 means one.
 	Wants int
+	// Group, unless empty, is equal for the waiters of a shared type that compete for the same entries.
+	Group string
 
 	// The fields below are guarded by Service.mu.
 
@@ -69,7 +71,7 @@ type Waiter struct {
 	keyIndex   int      // the index of that queue's key
 	ended      bool     // it has been removed from all queues
 	parked     []*queue // queues that are paused for this waiter
-	retry      []*queue // queues of shared types to attempt once the waiter is free
+	retry      bool     // a key of a shared type has changed while it was busy
 
 	deferrals int // how often it gave way to an earlier key; changed only while it is busy
 }
@@ -124,7 +126,7 @@ func (s *Service) arrive(w *Waiter, i int) {
 
 // firstAttempts returns a new client's attempts from key i on, and the first key that they do not cover.
 func (s *Service) firstAttempts(w *Waiter, i int) (attempts []*Attempt, next int) {
-	if w.Keys[0].shared() { // one attempt covers all keys
+	if w.Keys[0].shared() {
 		return []*Attempt{{Waiter: w, First: true}}, len(w.Keys)
 	}
 	if i == 0 {
@@ -233,7 +235,7 @@ func (s *Service) notifyLeft(w *Waiter) {
 func (s *Service) end(w *Waiter, left bool) {
 	w.ended, w.busy, w.arrivingAt = true, false, nil
 	for _, p := range w.entries {
-		p.queue.remove(p.element)
+		p.queue.waiters.Remove(p.element)
 		s.drop(p.queue)
 	}
 	s.later(func() { w.Client.Done(left) })
@@ -267,14 +269,14 @@ func (s *Service) free(w *Waiter) {
 // resumeQueues resumes the queues that were waiting for w to be free. mu must be held.
 func (s *Service) resumeQueues(w *Waiter) {
 	parked, retry := w.parked, w.retry
-	w.parked, w.retry = nil, nil
+	w.parked, w.retry = nil, false
 	for _, q := range parked {
 		q.running = false
 		s.advance(q)
 	}
-	if !w.ended && len(retry) > 0 {
+	if !w.ended && retry {
 		w.busy = true
-		a := &Attempt{Waiter: w, Key: w.keyOf(retry[0])} // one attempt covers all keys
+		a := &Attempt{Waiter: w}
 		s.later(func() { w.Client.Try([]*Attempt{a}, func() { s.retried(a) }) })
 	}
 }

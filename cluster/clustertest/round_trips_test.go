@@ -19,6 +19,10 @@ func withDistantNodes(t *testing.T, test func(*testing.T, *clients)) {
 	})
 }
 
+func flat(replies []string) string {
+	return strings.Join(strings.Fields(strings.Join(replies, " ")), " ")
+}
+
 var repeatedPart = regexp.MustCompile(`<.*?>`)
 
 // repeat sends a pipeline in which each <part> occurs n times, with # counting them.
@@ -30,7 +34,7 @@ func (c *clients) repeat(node, n int, pattern string) (replies string, rounds in
 		return all
 	})
 	began := time.Now()
-	replies = strings.Join(c.pipeline(node, commandsOf(strings.TrimSuffix(line, ";"))), " ")
+	replies = flat(c.pipeline(node, commandsOf(strings.TrimSuffix(line, ";"))))
 	return replies, int(time.Since(began) / roundTrip)
 }
 

@@ -80,40 +80,38 @@ func (r *Request) EndWait() {
 	r.Session.EndWait()
 }
 
-// Await blocks a command with MayWait and the Blocking flag until try returns true, which means that try has replied.
-// It calls try once at the start, and again whenever one of the keys changes. The keys must be of a type that one
-// client's read does not take away from others, such as streams.
-//
-// Calls of try never overlap, and none follows the return of Await. Among clients with inOrder, they are made in
-// arrival order. If the wait ends otherwise, such as by a timeout above 0, Await replies itself.
-//
-// In a transaction it does not block: if the first attempt fails, the reply is null.
-func (r *Request) Await(kind object.Kind, keys [][]byte, timeout time.Duration, inOrder bool, try func() bool) {
-	r.AwaitOrPoll(kind, keys, timeout, 0, inOrder, try)
+// Awaited says what a command waits for in Await.
+type Awaited struct {
+	// Streams are the keys.
+	Streams [][]byte
+	// Group is as in blocking.Waiter. Its clients are served in arrival order.
+	Group string
+	// Timeout ends the wait, and Poll repeats the attempt for results that only depend on time. 0 means never.
+	Timeout, Poll time.Duration
 }
 
-// AwaitOrPoll is Await that also calls try every poll, unless that is 0, for results that only depend on time.
-func (r *Request) AwaitOrPoll(
-	kind object.Kind, keys [][]byte, timeout, poll time.Duration, inOrder bool, try func() bool,
-) {
+// Await blocks a command with MayWait and the Blocking flag until try has replied and returns Completed.
+// It calls try once at the start, and again when one of the streams changes. Calls of try never overlap, and none
+// follows the return of Await. If the wait ends otherwise, Await replies itself.
+//
+// In a transaction it does not block: if the first attempt fails, the reply is null.
+func (r *Request) Await(what Awaited, try func() blocking.Outcome) {
 	if r.Txn != nil {
-		if !try() {
+		if try() != blocking.Completed {
 			r.Reply.NullArray()
 		}
 		return
 	}
-	if len(keys) > MaxWaitKeys {
+	if len(what.Streams) > MaxWaitKeys {
 		r.Fail(ErrManyKeys)
 		return
 	}
-	a := &awaiting{
-		h: r.Handler, r: r, timeout: timeout, inOrder: inOrder, tries: make(chan func(served bool), 1),
-		done: make(chan bool, 1),
-	}
-	a.waiter = blocking.Waiter{Client: a, Quorum: r.Quorum}
-	for _, key := range keys {
+	a := &awaiting{h: r.Handler, r: r, timeout: what.Timeout}
+	a.tries, a.done = make(chan func(blocking.Outcome), 1), make(chan bool, 1)
+	a.waiter = blocking.Waiter{Client: a, Quorum: r.Quorum, Group: what.Group}
+	for _, key := range what.Streams {
 		a.waiter.Keys = append(a.waiter.Keys,
-			blocking.Key{Key: object.Key{DB: r.Session.DB, Name: string(key)}, Kind: kind})
+			blocking.Key{Key: object.Key{DB: r.Session.DB, Name: string(key)}, Kind: object.Stream})
 	}
 	a.began = r.Handler.Now()
 	r.Handler.Cluster.Wait(&a.waiter)
@@ -123,33 +121,39 @@ func (r *Request) AwaitOrPoll(
 		case result := <-a.tries:
 			result(a.attempt(try, a.first))
 		case <-polls:
-			if a.attempt(try, false) {
+			if a.attempt(try, false) == blocking.Completed {
 				r.Handler.Cluster.Leave(&a.waiter)
 			}
 		case left := <-a.done:
-			a.finish(left && !a.replied)
+			a.finish(left && a.outcome != blocking.Completed)
 			return
 		}
-		if poll > 0 {
-			polls = time.After(poll)
+		if a.outcome == blocking.Unavailable {
+			polls = time.After(unavailableRetry)
+		} else if what.Poll > 0 {
+			polls = time.After(what.Poll)
 		}
 	}
 }
 
-// attempt calls try unless the client is already served or is paused, and reports whether it is served.
-func (a *awaiting) attempt(try func() bool, first bool) bool {
-	if a.replied {
-		return true
+// unavailableRetry is when an attempt is repeated that could not read. No further change may come to prompt it.
+const unavailableRetry = 250 * time.Millisecond
+
+// attempt calls try unless the client is already served or is paused.
+func (a *awaiting) attempt(try func() blocking.Outcome, first bool) blocking.Outcome {
+	if a.outcome == blocking.Completed {
+		return a.outcome
 	}
 	r := a.r
 	r.Databases = r.Handler.Cluster.Databases()
 	if r.Session.Tracker != nil {
 		r.Handler.Tracker.ReadsWithin(r.Session, r.spec, r.Args)
 	}
+	a.outcome = blocking.Unavailable
 	if first || !r.Handler.IsPaused(r.spec) {
-		a.replied = try()
+		a.outcome = try()
 	}
-	return a.replied
+	return a.outcome
 }
 
 // awaiting is a client blocked in Await, on its own goroutine.
@@ -158,11 +162,10 @@ type awaiting struct {
 	r       *Request // valid until Await returns; then it may be reused
 	waiter  blocking.Waiter
 	timeout time.Duration
-	inOrder bool
-	first   bool // the current attempt is the one before blocking
-	replied bool // an attempt has replied
+	first   bool             // the current attempt is the one before blocking
+	outcome blocking.Outcome // of the latest attempt
 	began   time.Time
-	tries   chan func(served bool) // the pending attempt, if any
+	tries   chan func(blocking.Outcome) // the pending attempt, if any
 	done    chan bool
 
 	waits        bool
@@ -175,39 +178,16 @@ type awaiting struct {
 
 // Try implements blocking.Client.
 func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
-	t := &attemptGroup{done: done}
-	t.open.Store(1)
-	var ordered []*blocking.Attempt
+	var ended atomic.Int32
 	for _, attempt := range attempts {
 		c := attempt.Waiter.Client.(*awaiting)
 		c.first = attempt.First
-		t.open.Add(1)
-		if c.inOrder {
-			ordered = append(ordered, attempt)
-			continue
-		}
-		c.tries <- func(served bool) {
-			if served {
-				attempt.Outcome = blocking.Completed
+		c.tries <- func(outcome blocking.Outcome) {
+			attempt.Outcome = outcome
+			if n := ended.Add(1); int(n) == len(attempts) {
+				done()
 			}
-			t.ended()
 		}
-	}
-	t.inOrder(ordered)
-	t.ended()
-}
-
-// inOrder runs attempts sequentially.
-func (t *attemptGroup) inOrder(attempts []*blocking.Attempt) {
-	if len(attempts) == 0 {
-		return
-	}
-	attempts[0].Waiter.Client.(*awaiting).tries <- func(served bool) {
-		if served {
-			attempts[0].Outcome = blocking.Completed
-		}
-		t.inOrder(attempts[1:])
-		t.ended()
 	}
 }
 
@@ -260,18 +240,6 @@ func (a *awaiting) finish(left bool) {
 		a.r.Fail(ErrUnblocked)
 	default:
 		a.r.Reply.NullArray()
-	}
-}
-
-// attemptGroup calls done when all of its attempts have ended.
-type attemptGroup struct {
-	open atomic.Int32
-	done func()
-}
-
-func (t *attemptGroup) ended() {
-	if t.open.Add(-1) == 0 {
-		t.done()
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // A client can disconnect just as it is served, when its request already belongs to the next command.
 func TestBlockedClientGoneWhenServed(t *testing.T) {
 	h := New(Options{Table: NewTable(nil), Cluster: nobodyWaits{}, Now: time.Now})
-	a := &awaiting{h: h, r: &Request{}, tries: make(chan func(bool), 1), done: make(chan bool, 1)}
+	a := &awaiting{h: h, r: &Request{}, done: make(chan bool, 1)}
 	a.waiter.Client = a
 	a.End(EndedByHangUp)
 }

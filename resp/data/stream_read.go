@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -199,29 +201,43 @@ func runStreams(r *command.Request, s *streamRead) {
 		}
 		return
 	}
-	waits := false
-	timeout, poll := time.Duration(s.block)*time.Millisecond, time.Duration(0)
-	if s.minIdle >= 0 {
-		poll = claimPollInterval(s.minIdle)
-	}
-	r.AwaitOrPoll(object.Stream, s.keys, timeout, poll, s.group != nil, func() bool {
+	attempts := 0
+	r.Await(s.awaited(), func() blocking.Outcome {
 		start := len(r.Reply.Buf)
-		replied := readStreams(r, s)
-		if replied && waits && s.isTransient(r.Reply.Buf[start:]) {
-			r.Reply.Buf = r.Reply.Buf[:start]
-			replied = false
+		attempts++
+		if replied := readStreams(r, s); !replied {
+			return blocking.Nothing
 		}
-		waits = true
-		return replied
+		outcome := s.outcomeOf(r.Reply.Buf[start:])
+		if attempts == 1 || outcome == blocking.Completed {
+			return blocking.Completed
+		}
+		r.Reply.Buf = r.Reply.Buf[:start]
+		return outcome
 	})
 }
 
-// isTransient reports whether a blocked client should ignore an error reply: the cluster is down, or a key has another
-// type, which may change before there is anything to read. The latter does not apply to a consumer, whose group is then
-// gone.
-func (s *streamRead) isTransient(reply []byte) bool {
-	return bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) ||
-		(s.group == nil && bytes.HasPrefix(reply, []byte("-WRONGTYPE")))
+func (s *streamRead) awaited() command.Awaited {
+	what := command.Awaited{Streams: s.keys, Timeout: time.Duration(s.block) * time.Millisecond}
+	if s.minIdle >= 0 {
+		what.Poll = claimPollInterval(s.minIdle)
+	}
+	if s.group != nil {
+		what.Group = strconv.FormatInt(s.minIdle, 10) + " " + string(s.group) // CLAIM finds other entries
+	}
+	return what
+}
+
+// outcomeOf says what a reply means for a client that is already blocked. A key of another type may change again before
+// there is anything to read, but a consumer's group is then gone.
+func (s *streamRead) outcomeOf(reply []byte) blocking.Outcome {
+	switch {
+	case bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")):
+		return blocking.Unavailable
+	case s.group == nil && bytes.HasPrefix(reply, []byte("-WRONGTYPE")):
+		return blocking.Nothing
+	}
+	return blocking.Completed
 }
 
 // prepareStreams inspects the keys before any is read, if needed: to resolve $ and +, and so that an error on one key
@@ -311,13 +327,18 @@ func readStreams(r *command.Request, s *streamRead) bool {
 	for i := range s.keys {
 		commands[i] = streamCommand(r, s, i)
 	}
-	if !r.ExecuteAll(commands) {
-		return true
-	}
+	r.Execute(commands...)
 	var some []int
+	delivered := false // entries have become pending, and would not be sent again
 	for i, c := range commands {
-		if !command.IsNull(c.Reply) {
-			some = append(some, i)
+		if !command.Failed(c) && !command.IsNull(c.Reply) {
+			some, delivered = append(some, i), delivered || string(s.from[i]) == ">"
+		}
+	}
+	for _, c := range commands {
+		if command.Failed(c) && (!delivered || !errors.Is(c.Err, cluster.ErrClusterDown)) {
+			command.SendReply(r.Reply, c)
+			return true
 		}
 	}
 	if len(some) == 0 {

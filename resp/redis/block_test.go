@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -424,14 +424,14 @@ func awaitSpec() command.Spec {
 			if !ok {
 				return
 			}
-			r.Await(object.Stream, r.Args[1:2], seconds, r.Session.DB == 0, func() bool {
+			r.Await(command.Awaited{Streams: r.Args[1:2], Group: "g", Timeout: seconds}, func() blocking.Outcome {
 				get := r.Command([]byte("get"), r.Args[1])
 				r.Execute(get)
 				if command.TookNothing(get.Reply) {
-					return false
+					return blocking.Nothing
 				}
 				r.Reply.Raw(get.Reply)
-				return true
+				return blocking.Completed
 			})
 		},
 	}
