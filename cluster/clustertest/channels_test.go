@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // listener records the numbered messages of one publisher.
@@ -156,4 +158,40 @@ func TestMessagesAmongFaults(t *testing.T) {
 			c.loseNothing(t)
 		})
 	}
+}
+
+func TestPipelinedMessagesShareRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *clients
+		l, config := &listener{t: t, last: -1}, DefaultConfig()
+		config.Nodes = 3
+		config.Deliveries.Deliver = func(_ *pubsub.Topic, m pubsub.Message) {
+			l.hear(m.Payload)
+			key := object.Key{Name: "k" + string(m.Payload)}
+			if o, _ := c.Nodes[c.preferred(key.Name)[0]].Store.Peek(key); o == nil {
+				t.Errorf("the message has overtaken the write of %s", key.Name)
+			}
+		}
+		c = newClients(t, config)
+		defer c.Close()
+		c.slowLinks(roundTrip / 2)
+		c.Nodes[1].Channels().Subscribe(&l.Subscriber, pubsub.Channel, "news")
+		time.Sleep(15 * time.Second) // fake time, after which a plain SET need not read first
+		const n = 100
+		for _, row := range []struct {
+			pipeline, each string
+			rounds         int
+		}{
+			{"<set k# v;publish news #;>", "OK (integer) 1 ", 4},
+			{"<publish news #;>", "(integer) 1 ", 2},
+			{"<publish news #;ping;publish other 1;get k#;>", "(integer) 1 PONG (integer) 0 v ", 4},
+			{"<client reply skip;publish news #;ping;>", "PONG ", 2},
+		} {
+			l.last, l.got = -1, 0
+			got, rounds := c.repeat(0, n, row.pipeline)
+			if got+" " != strings.Repeat(row.each, n) || l.got != n || rounds > row.rounds {
+				t.Errorf("%+v: %d messages in %d round trips: %s", row, l.got, rounds, got)
+			}
+		}
+	})
 }

@@ -1,10 +1,11 @@
 // Package pipeline runs the batches of commands that connections receive, and chooses how each command runs. Replies
 // are sent in command order. Start reading at Handler.Serve.
 //
-// A batch is cut into segments. A segment ends at a command that must wait for all earlier ones, and has four stages:
+// A batch is cut into segments. A segment ends at a command that must wait for all earlier ones, and has five stages:
 //
 //	gather       looks up and checks commands in order, collects the keyed ones, and runs the local ones.
 //	execute      runs the keyed commands in one call to the cluster: one round trip to the replicas.
+//	publish      sends the collected messages of PUBLISH.
 //	sendReplies  writes the replies in order.
 //	dispatch     runs the command that ended the segment.
 //

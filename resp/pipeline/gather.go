@@ -14,13 +14,13 @@ import (
 func (p *pipeline) gather() {
 	limit, open := p.segmentLimit(), true
 	for open && p.next < len(p.batch) && !p.s.Close && p.used+p.inPlace.Len() < limit &&
-		len(p.buffered) < maxBuffered && !p.paused() {
+		len(p.buffered) < maxBuffered && p.messages.bytes < maxMessageBytes && !p.paused() {
 		args := p.batch[p.next]
 		p.next++
 		p.muted = p.s.NextMuted()
 		p.gatherOne(args, p.s.Quorum)
 		if p.ended {
-			open = p.gatherRemote()
+			open = p.gatherMessage() || p.gatherRemote()
 		}
 	}
 	p.endInPlace()
@@ -73,7 +73,7 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		replyStart := p.beginReply()
 		spec.Local(&p.request)
 		p.endReply(spec, replyStart)
-	case p.used > 0 || p.inPlace.unflushed:
+	case len(p.items) > 0 || p.inPlace.unflushed:
 		p.setRequest(spec, args, choice)
 		p.ended = true
 	default:

@@ -173,7 +173,7 @@ func (p *pipeline) segmentPaused() bool {
 	if p.used == 0 {
 		return p.heldBy(mode, p.request.Args)
 	}
-	return mode == frontend.PauseAll ||
+	return mode == frontend.PauseAll || len(p.messages.list) > 0 ||
 		slices.ContainsFunc(p.commands[:p.used], func(c *cluster.Command) bool { return c.Mode&cluster.Write != 0 })
 }
 

@@ -18,7 +18,7 @@ type inPlace struct {
 // mayRunInPlace reports whether an accepted command can join the current run, or start one.
 func (p *pipeline) mayRunInPlace(spec *command.Spec, args [][]byte, choice ring.Quorum) bool {
 	s := p.s
-	if p.used > 0 || p.muted || !spec.MayRunInPlace(args) {
+	if len(p.items) > 0 || p.muted || !spec.MayRunInPlace(args) {
 		return false
 	}
 	running := p.inPlace.Len() > 0 // then the session has not changed since the run began

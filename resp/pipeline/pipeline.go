@@ -41,7 +41,7 @@ type pipeline struct {
 	commands []*cluster.Command // every command allocated so far, for reuse
 	used     int                // how many belong to the current segment
 	touched  int                // how many the batch has used
-	items    []item             // the segment's replies in order, from its first keyed command on
+	items    []item             // the segment's replies in order, from its first keyed command or message on
 	sent     int                // how many items have been written to the session
 	buffered []byte             // local replies that wait for earlier keyed ones
 	waited   bool               // the current segment has waited for eviction
@@ -49,7 +49,8 @@ type pipeline struct {
 	ticket    throttle.Ticket // for what is in flight
 	admission admission
 
-	remote []transaction.Remote // the segment's commands that are transactions in another region
+	remote   []transaction.Remote // the segment's commands that are transactions in another region
+	messages messages
 
 	request    command.Request // the current command, unless it is a plain keyed one
 	ended      bool            // request ends the segment and has not started yet
@@ -134,10 +135,13 @@ func (p *pipeline) execute() flow {
 // executed continues when the cluster has run the segment.
 func (p *pipeline) executed() { p.resumeAfter(p.finishSegment()) }
 
-// finishSegment sends the replies of the segment, and runs the command that ended it.
+// finishSegment sends the messages and replies of the segment, and runs the command that ended it.
 func (p *pipeline) finishSegment() flow {
 	p.checkFlush()
 	p.finishRemote()
+	if next := p.publish(); next == suspended {
+		return suspended
+	}
 	next := p.sendReplies()
 	if next == suspended || !p.ended {
 		return next

@@ -12,8 +12,9 @@ import (
 // item is the reply of one command of a segment.
 type item struct {
 	spec *command.Spec
-	// command is the keyed command that produces the reply. If it is nil, the reply is pipeline.buffered[start:end].
+	// The reply is that of command or message. Without a spec, it is pipeline.buffered[start:end].
 	command    *cluster.Command
+	message    *message
 	start, end int
 	silent     bool // the client wants no reply
 }
@@ -21,7 +22,7 @@ type item struct {
 // beginReply starts the reply of a local command and returns its offset. If replies of keyed commands must come first,
 // it redirects the session's output to p.buffered.
 func (p *pipeline) beginReply() (replyStart int) {
-	if p.used > 0 {
+	if len(p.items) > 0 {
 		p.s.Out.Buf, p.buffered = p.buffered, p.s.Out.Buf
 	}
 	return len(p.s.Out.Buf)
@@ -30,14 +31,14 @@ func (p *pipeline) beginReply() (replyStart int) {
 // endReply ends the reply that beginReply started. spec is nil if the command was rejected or only queued.
 func (p *pipeline) endReply(spec *command.Spec, replyStart int) {
 	p.replied(spec, replyStart)
-	if p.used == 0 {
+	if len(p.items) == 0 {
 		return
 	}
 	end := len(p.s.Out.Buf)
 	p.s.Out.Buf, p.buffered = p.buffered, p.s.Out.Buf
 	switch last := len(p.items) - 1; {
 	case end == replyStart:
-	case last >= 0 && p.items[last].command == nil:
+	case last >= 0 && p.items[last].spec == nil:
 		p.items[last].end = end
 	default:
 		p.items = append(p.items, item{start: replyStart, end: end})
@@ -104,6 +105,10 @@ func (p *pipeline) sendReplies() flow {
 	out := &p.s.Out
 	for ; p.sent < len(p.items); p.sent++ {
 		it := &p.items[p.sent]
+		if it.message != nil {
+			p.sendCount(it)
+			continue
+		}
 		if it.command == nil {
 			out.Buf = append(out.Buf, p.buffered[it.start:it.end]...)
 			continue
@@ -211,6 +216,6 @@ func (p *pipeline) abort() {
 	for _, c := range p.commands[:p.used] {
 		c.Drop()
 	}
-	p.items, p.ended = p.items[:p.sent], false
+	p.items, p.messages, p.ended = p.items[:p.sent], messages{}, false
 	p.s.Close = true
 }
