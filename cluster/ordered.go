@@ -131,7 +131,7 @@ func (n *Node) isOrderedTxn(s *Txn) bool {
 
 func (n *Node) runOrderedTxn(ctx context.Context, s *Txn, done func()) {
 	n.consensus.Ordered.RunTxn(s, func() {
-		if !errors.Is(s.Err, coordinator.ErrUnordered) {
+		if !errors.Is(s.Err, coordinator.ErrUnordered) || s.Splits {
 			done()
 		} else if n.HasSerialKey(s.Quorum, s.Keys) {
 			n.runSerialTxn(ctx, s, done)

@@ -58,3 +58,26 @@ func TestBlockingPopsCheckTheirKeysTogether(t *testing.T) {
 		})
 	}
 }
+
+func TestMixedPipelinesShareRoundTrips(t *testing.T) {
+	const n, incr = 32, "eval return(redis.call('incr',KEYS[1])) 1 k#"
+	for _, row := range []struct {
+		pipeline, each string
+		rounds         int
+	}{
+		{incr + ";get k#", "(integer) 1 1", 9},
+		{"multi;" + incr + ";exec", "OK QUEUED (integer) 1", 7},
+		{"multi;set k# v;sadd s #;exec;get k#", "OK QUEUED QUEUED OK (integer) 1 v", 9},
+		{"mset a# 1 b# 1;expire a# 9", "OK (integer) 1", 9},
+		{"set a# 1;rename a# b#", "OK OK", 9},
+		{"mget warm# b#;ttl warm#", "1 (nil) (integer) -1", 3},
+		{"xread streams s# 0", "(nil)", 1},
+	} {
+		withDistantNodes(t, func(t *testing.T, c *clients) {
+			got, rounds := c.repeat(0, n, "<"+row.pipeline+";>")
+			if got+" " != strings.Repeat(row.each+" ", n) || rounds > row.rounds {
+				t.Errorf("%+v: %q in %d round trips", row, got, rounds)
+			}
+		})
+	}
+}

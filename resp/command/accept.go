@@ -33,7 +33,7 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 		if errText := h.Authorize(s, spec, args, from); errText != "" {
 			return "NOPERM " + errText
 		}
-		if h.keepsToSlots(s) && spec.CrossesSlots(args) {
+		if h.KeepsToSlots(s) && spec.CrossesSlots(args) {
 			return ErrCrossSlot
 		}
 		if h.LacksReplicas(s) && h.public.Writes(args) {

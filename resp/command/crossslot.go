@@ -14,8 +14,8 @@ const (
 	errCallCrossSlot   = "ERR Script attempted to access a non local key in a cluster node"
 )
 
-// keepsToSlots reports whether a client's keys must be of one slot.
-func (h *Handler) keepsToSlots(s *frontend.Session) bool {
+// KeepsToSlots reports whether a client's keys must be of one slot.
+func (h *Handler) KeepsToSlots(s *frontend.Session) bool {
 	return s.Persona == frontend.Cluster && h.Settings().OneSlot
 }
 
@@ -45,7 +45,7 @@ func (s *Spec) CrossesSlots(args [][]byte) bool { return !new(sameSlot).admits(s
 
 // RefusesExecSlots reports whether EXEC must fail with CROSSSLOT.
 func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
-	return h.keepsToSlots(s) && !s.Transaction.Aborted && h.CrossSlots(s.Transaction.Commands)
+	return h.KeepsToSlots(s) && !s.Transaction.Aborted && h.CrossSlots(s.Transaction.Commands)
 }
 
 // CrossSlots reports whether valid commands together name keys of several slots.
@@ -69,7 +69,7 @@ type SlotRule struct {
 // SlotRule returns the rule for the request's script. Scripts without #!lua predate allow-cross-slot-keys, and do not
 // need that flag.
 func (r *Request) SlotRule(flags script.Flags) (s SlotRule) {
-	s.each = r.Handler.keepsToSlots(r.Session)
+	s.each = r.Handler.KeepsToSlots(r.Session)
 	if s.each {
 		s.all = flags&(script.Undeclared|script.AllowCrossSlot) == 0
 		s.slot.admits(r.spec, r.Args)

@@ -80,6 +80,18 @@ func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]
 	h.push(out)
 }
 
+// Untracked reports whether neither a client's current command nor the next has its reads recorded.
+func (h *Sessions) Untracked(s *frontend.Session) bool {
+	c := tracked(s)
+	if c == nil {
+		return true
+	}
+	t := &h.Caches
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return c.Broadcast || !t.table.Has(c) || (!c.Reads && !c.TracksReads())
+}
+
 // ReadsWithin is TrackReads for a command that runs inside another, or runs again after blocking.
 func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// A transaction takes along those that directly follow it: see transaction.Batch. The pipeline advances past them after
+// A transaction takes along requests that follow it: see transaction.Batch. The pipeline advances past them after
 // they have run, so any that do not are gathered later as usual.
 
 // runBatch runs the transaction that ended the segment, together with those that may join it.
@@ -19,14 +19,18 @@ func (p *pipeline) runBatch() flow {
 	} else if p.mayJoin() {
 		p.gatherBatch()
 	}
-	if len(p.shared.Requests) < 2 {
-		p.shared.Clear()
-		if p.s.Multi {
-			return p.exec()
-		}
+	if len(p.shared.Requests) > 1 {
+		return p.startBatch()
+	}
+	p.shared.Clear()
+	switch {
+	case p.s.Multi:
+		return p.exec()
+	case p.request.Spec().NeedsTransaction():
 		return p.transact()
 	}
-	return p.startBatch()
+	go p.wait()
+	return suspended
 }
 
 func (p *pipeline) startBatch() flow {
@@ -37,65 +41,115 @@ func (p *pipeline) startBatch() flow {
 	return p.batchRan(err)
 }
 
-// gatherBatch fills the batch while admission control has room, since wide transactions conflict more. Scripts are not
-// mixed with other commands, which MONITOR shows later, nor are MGET and its kind, which can also be split.
+// gatherBatch fills the batch while admission control has room, since wide transactions conflict more.
 func (p *pipeline) gatherBatch() {
 	r, rest := transaction.Batched{Request: p.request}, p.batch[p.next:]
-	if p.s.Multi {
-		if r.Queued = p.s.Transaction.Commands; !transaction.BatchesExec(p.h, p.s, r.Queued) {
-			return
-		}
+	if r.Kind = transaction.KindOf(r.Spec(), r.Args); p.s.Multi {
+		r.Queued = p.s.Transaction.Commands
+		r.Kind = transaction.KindOfExec(p.h, p.s, r.Queued)
 	}
-	for p.shared.Add(&r, &p.scratch.Names) && p.mayJoin() {
-		spec, sent := p.nextBatched(rest)
-		if spec == nil || spec.IsScript != r.Spec().IsScript || spec.ReadsEachKey() != r.Spec().ReadsEachKey() ||
-			!p.accepts(sent) || !p.ticket.Grow(costOfTransaction(sent)) {
-			return
+	if len(rest) >= longPipeline && r.Kind != transaction.SplitRead && !p.unlimited() {
+		p.setBatching(true)
+	}
+	mixes := p.mayMix()
+	if r.Kind <= transaction.Plain || !p.shared.Add(&r, &p.scratch.Names, mixes) {
+		return
+	}
+	p.shared.Keep()
+	for cost := 0; p.mayJoin(); {
+		sent := p.nextBatched(rest, &r)
+		if sent == nil || !p.shared.Add(&r, &p.scratch.Names, mixes) {
+			break
 		}
-		last := len(sent) - 1
-		r.Request, r.Queued, rest = p.h.NewRequest(p.s, spec, sent[last], p.s.Quorum), nil, rest[len(sent):]
-		if last > 0 {
-			r.Queued = sent[1:last]
+		rest, cost = rest[len(sent):], cost+costOfBatched(r.Kind, sent)
+		if !p.shared.Worthwhile() {
+			continue
 		}
+		if room := p.ticket.Grow(cost); !room {
+			break
+		}
+		p.shared.Keep()
+		cost = 0
+	}
+	tried := p.shared.Mixed()
+	if p.shared.Trim(); tried && !p.shared.Mixed() {
+		p.unmixed = len(p.batch) - len(rest) // a later start would find even less
 	}
 }
 
-// nextBatched returns the leading transaction of some commands if it may be batched: one command, or all from MULTI to
-// EXEC. spec is that of the last, or nil.
-func (p *pipeline) nextBatched(rest [][][]byte) (spec *command.Spec, sent [][][]byte) {
+// If manyPipelines have transactions and longPipeline more commands, they keep the cluster busy by themselves. Wider
+// transactions would only add conflicts.
+const manyPipelines, longPipeline = 12, 16
+
+// setBatching counts the pipeline as one of those, or not.
+func (p *pipeline) setBatching(batching bool) {
+	if batching && !p.batching {
+		p.owner.batching.Add(1)
+	} else if p.batching && !batching {
+		p.owner.batching.Add(-1)
+	}
+	p.batching = batching
+}
+
+// mayMix reports whether a batch may have several kinds of requests.
+func (p *pipeline) mayMix() bool {
+	h := p.h
+	busy := p.owner.batching.Load() > manyPipelines || p.segmentLimit() <= throttledSegment || h.Evicting()
+	// In these cases a plain command could behave differently in a transaction. MONITOR would show the scripts first.
+	visible := p.s.Replay || h.MemoryFull() || h.Cluster.Regions().Routes() || h.Cluster.Monitor().Wanted()
+	return p.next > p.unmixed && !busy && !visible
+}
+
+// pollsStreams reports whether the request is a read of streams that may begin a batch.
+func (p *pipeline) pollsStreams() bool {
+	return p.next < len(p.batch) && transaction.PollsStreams(p.request.Spec(), p.request.Args) &&
+		!p.h.Cluster.Regions().Routes()
+}
+
+// nextBatched sets r to the leading request of some commands, and returns it as it was sent: one command, or all from
+// MULTI to EXEC. It returns nil if that cannot be batched.
+func (p *pipeline) nextBatched(rest [][][]byte, r *transaction.Batched) (sent [][][]byte) {
 	if len(rest) == 0 {
-		return nil, nil
+		return nil
 	}
-	switch spec = p.h.Table().Find(rest[0]); {
-	case spec == nil:
-	case transaction.Batches(spec, rest[0]):
-		return spec, rest[:1]
-	case spec.FullName() == "multi":
+	spec, last := p.h.Table().Find(rest[0]), 0
+	r.Kind, r.Queued = transaction.KindOf(spec, rest[0]), nil
+	if spec != nil && spec.FullName() == "multi" {
 		isExec := func(args [][]byte) bool { return command.EqualFold(args[0], "exec") }
-		end := slices.IndexFunc(rest[:min(len(rest), transaction.MaxBatched+2)], isExec)
-		if end > 0 && transaction.BatchesExec(p.h, p.s, rest[1:end]) {
-			return p.h.Table().Find(rest[end]), rest[:end+1]
+		if last = slices.IndexFunc(rest[:min(len(rest), transaction.MaxBatched+2)], isExec); last > 0 {
+			spec, r.Queued = p.h.Table().Find(rest[last]), rest[1:last]
+			r.Kind = transaction.KindOfExec(p.h, p.s, r.Queued)
 		}
 	}
-	return nil, nil
+	if r.Kind == transaction.Unbatched || !p.accepts(rest[:last+1]) {
+		return nil
+	}
+	r.Request = p.h.NewRequest(p.s, spec, rest[last], p.s.Quorum)
+	return rest[:last+1]
 }
 
-// batchRan replies to requests that shared a transaction. If it failed without effect, or only one has fitted, the
-// others run one by one.
+// batchRan replies to requests that shared a transaction. If it failed without effect, or few have fitted, the others
+// run in smaller parts: first unmixed, and then one by one.
 func (p *pipeline) batchRan(err error) flow {
-	all, ran := p.shared.Requests, p.shared.Ran()
-	switch splits := p.request.Spec().ReadsEachKey(); {
-	case splits && err != nil:
+	all, ran, mixed := p.shared.Requests, p.shared.Ran(), p.shared.Mixed()
+	if mixed && (err != nil || ran < len(all)/4+1) {
+		p.unmixed = p.next + commandsOf(all[1:])
+	}
+	inDoubt := errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrIndeterminate)
+	switch splits := all[0].Kind == transaction.SplitRead; {
+	case inDoubt && !splits:
+		ran = len(all)
+	case err != nil && mixed:
+		p.shared.Clear()
+		return p.dispatchLocal()
+	case err != nil && splits:
 		p.shared.Clear()
 		return p.readOptimistically()
-	case splits:
-	case errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrIndeterminate):
-		ran = len(all)
 	case err != nil:
 		p.unbatched = len(all)
 		p.shared.Clear()
 		return p.runBatch()
-	case ran == 1:
+	case ran == 1 && !mixed && !splits:
 		p.unbatched = len(all) - 1
 	}
 	if p.s.Multi {
@@ -128,4 +182,14 @@ func (p *pipeline) skipBatched(queued [][][]byte) {
 		p.recorder.Meter(p.h.Table().Find(args), args, 0)
 	}
 	p.next++
+}
+
+// commandsOf returns how many commands the client has sent for some requests.
+func commandsOf(requests []transaction.Batched) (n int) {
+	for i := range requests {
+		if n++; requests[i].Queued != nil {
+			n += 1 + len(requests[i].Queued)
+		}
+	}
+	return n
 }

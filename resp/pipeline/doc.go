@@ -46,7 +46,7 @@
 //	validated read       a transaction that only reads  writers do not wait for readers     cluster, readValidated
 //	optimistic read      MGET, EXISTS if that cannot    bypasses nodes, copies no key       readOptimistically
 //	snapshot read        the same, standalone node      no split, no second round           readSnapshot
-//	batch                consecutive transactions       one round of locks, one commit      batch.go
+//	batch                neighboring transactions       one round of locks, one commit      batch.go
 //	at home              keys of another region         only that region stores them        home.go
 //	forwarded            a transaction on a full disk   this node cannot store the writes   forward
 //	slow script          a long-running script          holds no locks until its replay     script_slow.go

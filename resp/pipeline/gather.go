@@ -168,11 +168,10 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	return c
 }
 
-// mayJoin reports whether the next command may be batched with the one that ended the segment, provided that it is of
-// the same kind.
+// mayJoin reports whether the next command may be batched with the one that ended the segment.
 func (p *pipeline) mayJoin() bool {
 	return p.next < len(p.batch) && p.h.Clients.Paused() == frontend.NotPaused && p.request.Quorum == p.s.Quorum &&
-		p.large == 0 && p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&
+		p.large == 0 && p.owner.Untracked(p.s) && p.s.Replies() == frontend.ReplyOn &&
 		!p.muted && p.s.Debugger == nil && p.h.PublicTable() == p.h.Table()
 }
 

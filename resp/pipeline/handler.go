@@ -23,6 +23,7 @@ type Handler struct {
 	replyCost [classes]atomic.Int64 // per command, in the latest segment
 	windows   [classes]*throttle.Window
 	unread    atomic.Int64       // reply bytes for which pipelines are in waitReader
+	batching  atomic.Int32       // see manyPipelines
 	eviction  singleflight.Group // see waitEviction
 	pipelines sync.Pool          // of *pipeline
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // Admission control. Commands in the cluster have deadlines, and are hedged when they are late, so a queue there turns
@@ -64,6 +65,13 @@ func costOfTransaction(commands [][][]byte) int {
 	return cost
 }
 
+func costOfBatched(kind transaction.Kind, commands [][][]byte) int {
+	if kind == transaction.Plain {
+		return costOfTransaction(commands) - transactionCost
+	}
+	return costOfTransaction(commands)
+}
+
 // addReplyCost charges for the replies of the collected commands. Their size is guessed from the latest of the class,
 // which says something about new connections too.
 func (p *pipeline) addReplyCost() {
@@ -105,10 +113,10 @@ const exempt = command.Blocking | command.PubSub | command.Admin | command.Allow
 // admitRequest calls dispatch once there is room for the command that ended the segment.
 func (p *pipeline) admitRequest() flow {
 	spec := p.request.Spec()
-	switch {
-	case p.debugged || spec.WaitsLong || spec.Flags&exempt != 0:
+	switch polls := p.pollsStreams(); {
+	case p.debugged || spec.WaitsLong || (spec.Flags&exempt != 0 && !polls):
 		return p.dispatch()
-	case !spec.NeedsTransaction() && spec.FullName() != "exec":
+	case !spec.NeedsTransaction() && spec.FullName() != "exec" && !polls:
 		return p.admit(keyless, keylessCost, (*pipeline).dispatch)
 	case p.unlimited():
 		return p.dispatch()

@@ -59,6 +59,8 @@ type pipeline struct {
 	muted      bool            // CLIENT REPLY suppresses the current reply
 	replyStart int             // offset of the running transaction's reply in the output
 	unbatched  int             // upcoming transactions that must not be batched
+	unmixed    int             // no mixed batch begins before this index
+	batching   bool            // see manyPipelines
 
 	clock    time.Time // when recorder was last flushed
 	recorder command.Recorder
@@ -81,7 +83,7 @@ func newPipeline(owner *Handler) *pipeline {
 
 func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 	p.s, p.batch, p.done, p.copied = s, batch, done, 0
-	p.counted, p.next, p.large, p.unbatched, p.touched = 0, 0, 0, 0, 0
+	p.counted, p.next, p.large, p.unbatched, p.unmixed, p.touched = 0, 0, 0, 0, 0, 0
 	p.recorder.Begin(p.h, s)
 	p.clock = p.h.Now()
 }
@@ -182,11 +184,7 @@ func (p *pipeline) dispatchLocal() flow {
 		return p.readSnapshot()
 	case spec.ReadsEachKey():
 		return p.readValidated()
-	case transaction.Batches(spec, p.request.Args):
-		return p.runBatch()
-	case spec.NeedsTransaction():
-		return p.transact()
-	case spec.FullName() == "exec" && transaction.MayStartExec(p.h, p.s):
+	case spec.NeedsTransaction(), p.pollsStreams(), spec.FullName() == "exec" && transaction.MayStartExec(p.h, p.s):
 		return p.runBatch()
 	}
 	replied := p.quick()
@@ -274,6 +272,7 @@ func (p *pipeline) copyBatch() {
 	// Drop the reusable buffers: they can be large, and thousands of clients may be blocked.
 	p.commands, p.items, p.buffered, p.scratch = nil, nil, nil, command.Scratch{}
 	p.shared = transaction.Batch{}
+	p.setBatching(false)
 	p.recorder.Shrink()
 	if p.copied > 0 {
 		return
@@ -308,6 +307,7 @@ const (
 func (p *pipeline) release() {
 	transaction.KeepQueued(p.s)
 	p.scratch.Clear()
+	p.setBatching(false)
 	p.recorder.End()
 	if len(p.commands) > keepCommands {
 		p.commands = p.commands[:keepCommands:keepCommands]

@@ -160,7 +160,10 @@ func TestWhatRunsInPlace(t *testing.T) {
 			n.cluster.tasksOnly = i == 0
 			n.run(n.session(), setup...)
 			n.cluster.takeTasks()
-			results[i] = n.run(n.session(), c.lines...)
+			s, together := n.session(), [...]int{1, len(c.lines)}[i] // tasks must not share a transaction
+			for lines := range slices.Chunk(c.lines, together) {
+				results[i] += n.run(s, lines...)
+			}
 			results[i] += fmt.Sprint(n.Stats.Hits.Load(), n.Stats.Misses.Load(), n.Stats.Processed.Load(),
 				n.Stats.ErrorReplies(), n.cluster.store.Stats().Changes)
 			if got := n.cluster.takeTasks(); i == 1 && !slices.Equal(got, c.lines[len(c.lines)-c.tasks:]) {

@@ -157,8 +157,8 @@ func (s *Txn) finishFlushes() {
 
 // applyFlushes deletes the keys of the pending flushes. It reports false if the run must end.
 func (s *Txn) applyFlushes() bool {
-	if s.followsScript {
-		s.Access.Refuse(errUnbatch) // the list would miss the keys of the client's previous script
+	if s.followsRequest {
+		s.Access.Refuse(errUnbatch) // the list would miss the keys of the earlier requests
 		return false
 	}
 	limit, refusal := int64(maxFlushed), errFlushTooLarge

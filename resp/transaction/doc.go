@@ -18,7 +18,7 @@
 //
 //	txn.go, attempts.go        one run, and the loop that repeats it
 //	multi.go, exec*.go         MULTI, WATCH and EXEC
-//	single.go, batch.go        one command as a transaction, and several that share one
+//	single.go, batch*.go       one command as a transaction, and several that share one
 //	script*.go, dryrun.go      what a script can do to its transaction; package eval runs the scripts
 //	function_lease.go          exclusive use of stateful function libraries
 //	databases.go, keyspace.go  FLUSHDB, SWAPDB, KEYS and SCAN within a transaction

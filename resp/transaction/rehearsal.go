@@ -63,8 +63,8 @@ func (s *Txn) queryCluster(w *resp.Writer, spec *command.Spec, args [][]byte) bo
 
 // fetch returns the reply of such a command, which does not reflect the transaction's changes.
 func (s *Txn) fetch(spec *command.Spec, args [][]byte, proto uint8) (reply []byte, ok bool) {
-	if s.followsScript {
-		s.Access.Refuse(errUnbatch) // the command would miss the writes of the client's previous script
+	if s.followsRequest {
+		s.Access.Refuse(errUnbatch) // the command would miss the writes of the earlier requests
 		return nil, false
 	}
 	args = command.CopyOf(args)

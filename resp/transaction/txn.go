@@ -42,17 +42,17 @@ type Txn struct {
 	events         []pubsub.Event          // keyspace events, published after the commit
 	used           []object.Key            // keys whose coordinators learn of their use after the commit
 
-	reportsUses   bool       // other nodes may coordinate its keys
-	interruptible bool       // a slow script is rerun optimistically: see script_slow.go
-	inSlot        bool       // the script runs at its coordinator: see script_slot.go
-	mayShareRun   bool       // the opposite of cluster.Txn.Alone
-	wantsOwnRun   bool       // it has called a stateful library
-	followsScript bool       // the script is not the first of its batch
-	ended         bool       // Abort was called
-	named         bool       // all keys were known in advance
-	record        *recording // the log of a trial or dry run; otherwise nil
-	afterCommit   []func()   // non-blocking work that follows the commit
-	deferredOps   deferred   // blocking work that follows it: see databases.go
+	reportsUses    bool       // other nodes may coordinate its keys
+	interruptible  bool       // a slow script is rerun optimistically: see script_slow.go
+	inSlot         bool       // the script runs at its coordinator: see script_slot.go
+	mayShareRun    bool       // the opposite of cluster.Txn.Alone
+	wantsOwnRun    bool       // it has called a stateful library
+	followsRequest bool       // the script is not the first of its batch
+	ended          bool       // Abort was called
+	named          bool       // all keys were known in advance
+	record         *recording // the log of a trial or dry run; otherwise nil
+	afterCommit    []func()   // non-blocking work that follows the commit
+	deferredOps    deferred   // blocking work that follows it: see databases.go
 
 	admission command.Admission
 	footprint footprint
