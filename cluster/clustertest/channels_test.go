@@ -195,3 +195,23 @@ func TestPipelinedMessagesShareRoundTrips(t *testing.T) {
 		}
 	})
 }
+
+func TestPipelinedSubscriptionsShareRoundTrips(t *testing.T) {
+	withDistantNodes(t, func(t *testing.T, c *clients) {
+		c.repeat(1, 0, "publish other 1")
+		time.Sleep(10 * roundTrip) // fake time, until node 1 follows the subscriptions of node 0
+		s, began := c.session(0), time.Now()
+		defer s.handler.Closed(s.Session)
+		var batch [][][]byte
+		for i := range 100 {
+			batch = append(batch, bytes.Fields([]byte("subscribe c"+itoa(i))), bytes.Fields([]byte("unsubscribe x")))
+		}
+		s.raw(batch)
+		if rounds := time.Since(began) / roundTrip; rounds > 2 {
+			t.Errorf("%d round trips", rounds)
+		}
+		if c.Nodes[1].Channels().Receivers(pubsub.Message{Kind: pubsub.Channel, Channel: []byte("c99")}) != 1 {
+			t.Error("the replies have overtaken the subscriptions")
+		}
+	})
+}

@@ -32,7 +32,7 @@ type Request struct {
 	spec       *Spec
 	Databases  *metadata.Databases
 	waited     bool        // the client blocked, so earlier replies were sent
-	Pending    any         // state that Quick passes to MayWait
+	Pending    bool        // Quick has done a part, which MayWait must not repeat
 	copied     int         // size of the batch's copy, for Await
 	innerBytes int         // size of the replies that Execute got in a transaction
 	Txn        Transaction // the enclosing transaction, or nil

@@ -113,25 +113,36 @@ func confirmTopic(r *command.Request, topic []byte, count int64) {
 	r.Reply.Int(count)
 }
 
-// subscribeNow implements SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE. It returns false without replying if the subscriptions
-// have not reached all publishing nodes yet, since those might not forward the next message.
+// subscribeNow implements SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE within a region. The pipeline holds back its replies
+// until the subscriptions have reached all publishing nodes, since those might not forward the next message.
 func subscribeNow(r *command.Request) bool {
+	if slices.ContainsFunc(r.Args[1:], r.Handler.Cluster.Regions().LivesElsewhere) {
+		return false
+	}
+	addSubscriptions(r)
+	return true
+}
+
+// subscribe is subscribeNow for any region, and waits itself.
+func subscribe(r *command.Request) {
+	if added := addSubscriptions(r); added {
+		r.Handler.Cluster.Channels().AwaitPropagation()
+		r.Handler.Cluster.Regions().AwaitSubscriptions(r.Args[1:])
+	}
+}
+
+// addSubscriptions subscribes on this node, and replies.
+func addSubscriptions(r *command.Request) (added bool) {
 	if err := checkPatterns(r); err != nil {
 		r.FailErr(err)
-		return true
+		return false
 	}
 	service, k, c := r.Handler.Cluster.Channels(), topicKind(r), subscriber(r.Session)
 	r.Session.TakePushes() // messages that arrive from here on follow the replies
-	counts := make([]int64, 0, len(r.Args)-1)
 	for _, topic := range r.Args[1:] {
 		service.Subscribe(c, k, string(topic))
-		counts = append(counts, countSubscriptions(r.Session, k))
+		confirmTopic(r, topic, countSubscriptions(r.Session, k))
 	}
-	r.Pending = counts
-	if !service.Propagated(nil) || slices.ContainsFunc(r.Args[1:], r.Handler.Cluster.Regions().LivesElsewhere) {
-		return false
-	}
-	confirmSubscriptions(r)
 	return true
 }
 
@@ -146,25 +157,6 @@ func checkPatterns(r *command.Request) error {
 		}
 	}
 	return nil
-}
-
-// subscribe is the slow path of subscribeNow: it waits until the subscriptions have propagated.
-func subscribe(r *command.Request) {
-	if r.Pending == nil {
-		done := subscribeNow(r)
-		if done {
-			return
-		}
-	}
-	r.Handler.Cluster.Channels().AwaitPropagation()
-	r.Handler.Cluster.Regions().AwaitSubscriptions(r.Args[1:])
-	confirmSubscriptions(r)
-}
-
-func confirmSubscriptions(r *command.Request) {
-	for i, count := range r.Pending.([]int64) {
-		confirmTopic(r, r.Args[1+i], count)
-	}
 }
 
 // unsubscribe implements UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. Without arguments it ends all subscriptions of the

@@ -75,7 +75,7 @@ func setTracking(r *command.Request, mode trackingMode, prefixes []string) bool 
 
 // clientTracking is the slow path of CLIENT TRACKING: it waits until this node receives its peers' changes.
 func clientTracking(r *command.Request) {
-	if r.Pending == nil {
+	if !r.Pending {
 		done := setRedirectedTracking(r)
 		if done {
 			return

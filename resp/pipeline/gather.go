@@ -14,7 +14,8 @@ import (
 func (p *pipeline) gather() {
 	limit, open := p.segmentLimit(), true
 	for open && p.next < len(p.batch) && !p.s.Close && p.used+p.inPlace.Len() < limit &&
-		len(p.buffered) < maxBuffered && p.messages.bytes < maxMessageBytes && !p.paused() {
+		len(p.buffered) < maxBuffered && p.messages.bytes < maxMessageBytes && !p.paused() &&
+		!p.mustAwaitSubscriptions() {
 		args := p.batch[p.next]
 		p.next++
 		p.muted = p.s.NextMuted()

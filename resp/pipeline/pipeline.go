@@ -49,8 +49,9 @@ type pipeline struct {
 	ticket    throttle.Ticket // for what is in flight
 	admission admission
 
-	remote   []transaction.Remote // the segment's commands that are transactions in another region
-	messages messages
+	remote     []transaction.Remote // the segment's commands that are transactions in another region
+	messages   messages
+	subscribed bool // other nodes may not know of its latest subscriptions
 
 	request    command.Request // the current command, unless it is a plain keyed one
 	ended      bool            // request ends the segment and has not started yet
@@ -92,6 +93,9 @@ func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 func (p *pipeline) run() flow {
 	for {
 		p.ticket.Leave()
+		if next := p.awaitSubscriptions(); next == suspended {
+			return suspended
+		}
 		if unread := p.s.Unread(); unread > largeOutput {
 			if p.s.OutputExceeded() {
 				return proceed
@@ -208,6 +212,7 @@ func (p *pipeline) quick() bool {
 	replied := spec.Quick(&p.request)
 	if replied {
 		p.replied(spec, replyStart)
+		p.subscribed = p.subscribed || spec.Pushes
 	}
 	return replied
 }

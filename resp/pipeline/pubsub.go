@@ -73,3 +73,26 @@ func (p *pipeline) sendCount(it *item) {
 	p.recorder.Meter(it.spec, it.message.args, len(p.s.Out.Buf)-replyStart)
 	it.message = nil
 }
+
+// Neither the reply to SUBSCRIBE nor a later command may overtake the subscription on its way to the other nodes.
+// Consecutive changes of subscriptions wait for that together.
+
+// mustAwaitSubscriptions reports whether the next command has to wait for awaitSubscriptions.
+func (p *pipeline) mustAwaitSubscriptions() bool {
+	if !p.subscribed {
+		return false
+	}
+	spec := p.h.TableFor(p.s).Find(p.batch[p.next])
+	return spec == nil || !spec.Pushes
+}
+
+func (p *pipeline) awaitSubscriptions() flow {
+	if !p.subscribed {
+		return proceed
+	}
+	p.subscribed = false
+	return flow(p.h.Cluster.Channels().Propagated(func() {
+		p.clock = p.h.Now()
+		go p.resume()
+	}))
+}
