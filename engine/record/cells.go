@@ -5,6 +5,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Limit can stop a reader that does too much work for where it runs.
@@ -30,6 +31,7 @@ type Cells struct {
 	// The latest lookup. A command that changes a cell has nearly always just read it.
 	lastName  object.CellName
 	lastValue []byte
+	lookups   int
 
 	outline  object.Outline
 	countBuf [1]object.KindCount
@@ -42,13 +44,24 @@ func CellsOf(o *object.Object) *Cells { return o.Outline.Tree.(*Cells) }
 // Versions implements object.Tree.
 func (c *Cells) Versions(name object.CellName) []causal.Version {
 	if name != c.lastName {
-		c.lastName = name
-		c.lastValue, _ = c.tree.Get(string(name))
+		value, _ := c.tree.Get(string(name))
+		c.found(string(name), value)
 	}
 	if len(c.lastValue) == 0 {
 		return nil
 	}
 	return c.decode(c.arena.Versions(versionsIn(c.lastValue)), c.lastValue)
+}
+
+// maxPinned is how many results of lookups may point into their pages. The arena keeps those alive, even once evicted.
+const maxPinned = 256
+
+func (c *Cells) found(name string, value []byte) {
+	if c.lookups++; c.lookups > maxPinned && len(value) > 0 && len(name)+len(value) <= storage.MaxPacked {
+		entry := append(append(make([]byte, 0, len(name)+len(value)), name...), value...)
+		name, value = mem.AsString(entry[:len(name)]), entry[len(name):]
+	}
+	c.lastName, c.lastValue = object.CellName(name), value
 }
 
 // Each implements object.Tree.
@@ -96,9 +109,9 @@ func (c *Cells) At(rank int64) *object.Cell {
 	if !ok || !c.mayScan(name) {
 		return nil
 	}
-	c.lastName, c.lastValue = object.CellName(name), value
+	c.found(name, value)
 	cell := newCell(c.arena)
-	cell.Name, cell.Versions = c.lastName, c.decode(cell.Versions, value)
+	cell.Name, cell.Versions = c.lastName, c.decode(cell.Versions, c.lastValue)
 	return cell
 }
 
