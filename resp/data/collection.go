@@ -1,6 +1,7 @@
 package data
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -232,21 +233,42 @@ func gather(c *command.Call, body func(add func())) (n int, found []byte) {
 	return n, found
 }
 
+// drawn is the elements of a random reply. They are kept in pages, since growing one buffer would need twice its size.
+type drawn struct {
+	n, bytes int
+	pages    [][]byte
+}
+
 // gatherDrawn is gather for random elements, which may repeat. body must stop when add reports false. If the reply is
 // too long, it writes the error reply and ok is false.
-func gatherDrawn(c *command.Call, body func(add func() (more bool))) (n int, found []byte, ok bool) {
+func gatherDrawn(c *command.Call, body func(add func() (more bool))) (d drawn, ok bool) {
 	maximum := min(c.LongestReply(), c.Handler.LongestReply/8) // ample for a random sample
-	n, found = gather(c, func(add func()) {
+	n, last := gather(c, func(add func()) {
 		body(func() bool {
 			add()
-			return len(c.Reply.Buf) <= maximum
+			if page := c.Reply.Buf; len(page) >= cluster.PageBytes {
+				d.pages, d.bytes, c.Reply.Buf = append(d.pages, bytes.Clone(page)), d.bytes+len(page), page[:0]
+			}
+			return d.bytes+len(c.Reply.Buf) <= maximum
 		})
 	})
-	if len(found) > maximum {
+	if d.bytes+len(last) > maximum {
 		c.Fail(command.ErrReplyTooLong)
-		return 0, nil, false
+		return drawn{}, false
 	}
-	return n, found, true
+	return drawn{n, d.bytes + len(last), append(d.pages, last)}, true
+}
+
+// send appends the elements to the reply.
+func (d drawn) send(c *command.Call) {
+	if !pageable(c) {
+		c.Reply.Buf = mem.GrowShared(c.Reply.Buf, d.bytes)
+	}
+	for i, page := range d.pages {
+		c.Reply.Raw(page)
+		d.pages[i] = nil
+		sendFullPage(c)
+	}
 }
 
 // fieldScan holds the options of HSCAN, SSCAN or ZSCAN.

@@ -197,7 +197,7 @@ func randomFields(c *command.Call, n int64, values bool) {
 	}
 	pairs := values && c.Reply.Proto == 3
 	conflict := false
-	drawn, found, ok := gatherDrawn(c, func(add func() bool) {
+	found, ok := gatherDrawn(c, func(add func() bool) {
 		if o == nil {
 			return
 		}
@@ -223,8 +223,8 @@ func randomFields(c *command.Call, n int64, values bool) {
 		return
 	}
 	if values && !pairs {
-		drawn *= 2
+		found.n *= 2
 	}
-	c.Reply.Array(drawn)
-	c.Reply.Raw(found)
+	c.Reply.Array(found.n)
+	found.send(c)
 }

@@ -121,7 +121,7 @@ func sRandMember(c *command.Call) {
 		c.Reply.Null()
 		return
 	}
-	drawn, found, ok := gatherDrawn(c, func(add func() bool) {
+	found, ok := gatherDrawn(c, func(add func() bool) {
 		if o == nil {
 			return
 		}
@@ -136,9 +136,9 @@ func sRandMember(c *command.Call) {
 		return
 	}
 	if !single {
-		c.Reply.Array(drawn)
+		c.Reply.Array(found.n)
 	}
-	c.Reply.Raw(found)
+	found.send(c)
 }
 
 // SPOP key [count]

@@ -152,7 +152,7 @@ func zRandMember(c *command.Call) {
 	if !ok {
 		return
 	}
-	drawn, found, ok := gatherDrawn(c, func(add func() bool) {
+	found, ok := gatherDrawn(c, func(add func() bool) {
 		if o == nil {
 			return
 		}
@@ -170,6 +170,6 @@ func zRandMember(c *command.Call) {
 	if !ok {
 		return
 	}
-	pairs(c, drawn, scores)
-	c.Reply.Raw(found)
+	pairs(c, found.n, scores)
+	found.send(c)
 }

@@ -138,3 +138,13 @@ func TestRepeatedValuesMakeNoHugeReply(t *testing.T) {
 		t.Errorf("%.300q", got)
 	}
 }
+
+func TestRandomRepliesOfManyPages(t *testing.T) {
+	n, value := newNode(t), strings.Repeat("x", 1000)
+	n.run(n.session(), "sadd s "+value, "zadd z 1 "+value, "hset h "+value+" 1")
+	for _, line := range []string{"srandmember s -5000", "zrandmember z -5000", "hrandfield h -5000"} {
+		if got := n.run(n.session(), line); got != "*5000\r\n"+strings.Repeat("$1000\r\n"+value+"\r\n", 5000) {
+			t.Errorf("%s: %d bytes, %.30q", line, len(got), got)
+		}
+	}
+}
