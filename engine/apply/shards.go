@@ -116,8 +116,13 @@ func (all *Shards) Held() bool { return all.held.Load() > 0 }
 // A shard queues a task and reads held under its lock, so a task that saw the hold is in the queue before Release
 // looks.
 //
-// The hold stays in effect while queued transactions run, so that the work their callbacks submit is batched too.
+// The hold stays in effect for the first flush and while queued transactions run, so that the work their callbacks
+// submit is batched too.
 func (all *Shards) Release() {
+	if all.flushes.nonEmpty() {
+		all.releaseTasks()
+		all.releaseFlushes()
+	}
 	for all.txns.nonEmpty() {
 		all.releaseTasks()
 		all.releaseTxns()
