@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // A client takes from the first of its keys that has elements. Offers for different keys arrive in any order, even
@@ -53,7 +54,7 @@ func (t *attemptBatch) checksFrom(index int) (checks []*Attempt) {
 func (s *Service) try(t *attemptBatch, index int) {
 	switch checks := t.checksFrom(index); {
 	case len(checks) > 0:
-		s.check(checks, func() {
+		s.attempt(checks, func() {
 			if i := slices.IndexFunc(checks, func(a *Attempt) bool { return a.Found > 0 }); i >= 0 {
 				t.ready = slices.IndexFunc(t.chosen, func(a *Attempt) bool { return a.Waiter == checks[i].Waiter })
 				t.earlier = checks[i].Key
@@ -61,27 +62,31 @@ func (s *Service) try(t *attemptBatch, index int) {
 			s.try(t, index+maxChecks)
 		})
 	case t.ready > 0:
-		t.chosen[0].Waiter.Client.Try(t.chosen[:t.ready], func() { s.batchDone(t) })
+		s.attempt(t.chosen[:t.ready], func() { s.batchDone(t) })
 	default:
 		s.batchDone(t)
 	}
 }
 
-// check sets Found of attempts; a key that cannot be read counts as empty. A standalone node reads its store directly,
-// so that a client is served before the next command of the client that pushed.
-func (s *Service) check(checks []*Attempt, done func()) {
-	if !s.o.Standalone() {
-		checks[0].Waiter.Client.Try(checks, done)
-		return
+// attempt makes attempts. A standalone node answers checks from its store, so that a client is served before the next
+// command of the client that pushed. A key that cannot be read counts as empty.
+func (s *Service) attempt(attempts []*Attempt, done func()) {
+	if attempts[0].Check && s.o.Standalone() && !slices.ContainsFunc(attempts, s.needsClient) {
+		done()
+	} else {
+		attempts[0].Waiter.Client.Try(attempts, done)
 	}
-	for _, a := range checks {
-		key := a.Waiter.Keys[a.Key]
-		key.DB = s.o.Stored(key.DB)
-		if kind, n := s.o.Store.Elements(key.Key); kind == key.Kind {
-			a.Found = int(min(n, unlimited))
-		}
+}
+
+// needsClient makes a check in the local store, or reports that it needs an error reply.
+func (s *Service) needsClient(a *Attempt) bool {
+	key := a.Waiter.Keys[a.Key]
+	key.DB = s.o.Stored(key.DB)
+	kind, n := s.o.Store.Elements(key.Key)
+	if kind == key.Kind {
+		a.Found = int(min(n, unlimited))
 	}
-	done()
+	return a.First && kind != key.Kind && kind != object.None
 }
 
 // putBack releases the waiters of a batch that did not attempt. It reports whether the queue is paused for the first of

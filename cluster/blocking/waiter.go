@@ -114,7 +114,7 @@ func (s *Service) arrive(w *Waiter, i int) {
 		return
 	}
 	attempts, next := s.firstAttempts(w, i)
-	w.Client.Try(attempts, func() {
+	s.attempt(attempts, func() {
 		for _, a := range attempts {
 			if decided := s.arrived(a); decided {
 				return
