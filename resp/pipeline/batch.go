@@ -77,9 +77,9 @@ func (p *pipeline) gatherBatch() {
 	}
 }
 
-// If manyPipelines have transactions and longPipeline more commands, they keep the cluster busy by themselves. Wider
+// If over manyPipelines have a transaction and longPipeline more commands, they already keep the cluster busy. Wider
 // transactions would only add conflicts.
-const manyPipelines, longPipeline = 12, 16
+const manyPipelines, longPipeline = 6, 16
 
 // setBatching counts the pipeline as one of those, or not.
 func (p *pipeline) setBatching(batching bool) {
