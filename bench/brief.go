@@ -52,13 +52,13 @@ var contests = map[string]func(*fleet) contest{
 	"memory": (*fleet).residentSize, "cache": (*fleet).evictingCache,
 	"disk": (*fleet).beyondMemory, "hash": (*fleet).hashBeyondMemory, "restart": (*fleet).restartTime,
 	"locks": (*fleet).serialLocks, "failover": (*fleet).serialFailover, "ordered": (*fleet).orderedWrites,
-	"small": (*fleet).smallCollections, "reads": (*fleet).readsAcrossSlots,
+	"small": (*fleet).smallCollections, "reads": (*fleet).readsAcrossSlots, "mixed": (*fleet).mixedPipelines,
 }
 
 // briefSections take ten minutes together; each of longSections takes several.
 const (
 	briefSections = "one,three,external,memory,cache"
-	longSections  = "small,disk,hash,restart,ordered,reads,locks,failover"
+	longSections  = "small,disk,hash,restart,ordered,reads,mixed,locks,failover"
 )
 
 // measureBrief prints the given sections. It continues after a section that fails.

@@ -12,12 +12,17 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// readsAcrossSlots measures reads of 20 keys, of which the popular ones keep being written.
-func (f *fleet) readsAcrossSlots() contest {
+// threeAndFive returns clusters with as many nodes as replicas, and with more.
+func (f *fleet) threeAndFive() []contestant {
 	nodes := func(suffix string, n, offset int) []contestant {
 		start := func(path string, port int) (*system, error) { return f.startNodes(path, port+offset, n) }
 		return f.kindreds(suffix, 0, start)
 	}
+	return append(nodes(", three nodes", 3, 0), nodes(", five nodes", 5, 20)...)
+}
+
+// readsAcrossSlots measures reads of 20 keys, of which the popular ones keep being written.
+func (f *fleet) readsAcrossSlots() contest {
 	ctx := context.Background()
 	gets := func(p redis.Pipeliner) redis.Pipeliner {
 		for _, key := range popularKeys(20) {
@@ -33,7 +38,7 @@ func (f *fleet) readsAcrossSlots() contest {
 	}
 	return contest{
 		title: "Reads across slots", interleaved: true,
-		contestants: append(nodes(", three nodes", 3, 0), nodes(", five nodes", 5, 20)...),
+		contestants: f.threeAndFive(),
 		rounds: []round{{
 			f.readRate("20 GETs", func(c *redis.Client) redis.Pipeliner { return gets(c.Pipeline()) }),
 			f.readRate("the same in MULTI", func(c *redis.Client) redis.Pipeliner { return gets(c.TxPipeline()) }),
