@@ -21,7 +21,8 @@ func TestIdleConsumersDelayNoEntry(t *testing.T) {
 		c.repeat(0, groups, "<xgroup create s g# 0 mkstream;>")
 		replies := make(chan string, groups*consumers)
 		for i := range groups * consumers {
-			c.block(0, "xreadgroup group g"+itoa(i%groups)+" c"+itoa(i/groups)+" count 1 block 9000 streams s >", replies)
+			who := "g" + itoa(i%groups) + " c" + itoa(i/groups)
+			c.block(0, "xreadgroup group "+who+" count 1 block 9000 streams s >", replies)
 		}
 		began := time.Now()
 		c.repeat(1, 3, "<xadd s 1-# f v;>")

@@ -38,7 +38,7 @@ type Txn struct {
 	ReadOnly bool
 	// Blind is set if neither its changes nor its result depend on the keys, as for MSET.
 	Blind bool
-	// Splits is set if its caller can also run its parts separately. It may then fail instead of taking a slower or weaker
+	// Splits is set if its caller can also run its parts separately. It may then fail instead of taking another
 	// way: with coordinator.ErrUnconfirmed if a read needs locks without a conflict, or with coordinator.ErrUnordered.
 	Splits bool
 	// NeedsLocks is set for a read whose keys must still be unchanged while Func runs.

@@ -7,8 +7,8 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// In a cluster, PUBLISH waits for the commands before it, and for the receiver counts of other nodes. So that a pipeline
-// pays for that once, a segment collects its messages, and sends them in order after its keyed commands.
+// In a cluster, PUBLISH waits for the commands before it, and for the receiver counts of other nodes. To pay for
+// that only once, a segment collects its messages, and sends them in order after its keyed commands.
 
 // maxMessageBytes ends a segment, because the queues to other nodes drop messages when they are full.
 const maxMessageBytes = 16 << 10
