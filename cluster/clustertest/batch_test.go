@@ -123,3 +123,13 @@ func TestMixedBatchesAmongCuts(t *testing.T) {
 		}
 	})
 }
+
+func TestStreamIDsDoNotDependOnBatches(t *testing.T) {
+	withDistantNodes(t, func(t *testing.T, c *clients) {
+		for node, add := range []string{"xadd s 1-* f v", "multi;xadd s 1-* f v;exec", "xadd s 1-* f v"} {
+			if got, _ := c.repeat(node, 20, "<del a# b#;"+add+";>"); !strings.HasSuffix(got, " 1-"+itoa(20*node+19)) {
+				t.Errorf("%s at node %d: %s", add, node, got)
+			}
+		}
+	})
+}

@@ -41,7 +41,8 @@ func (p *pipeline) startBatch() flow {
 	return p.batchRan(err)
 }
 
-// gatherBatch fills the batch while admission control has room, since wide transactions conflict more.
+// gatherBatch fills the batch while admission control has room, since wide transactions conflict more. It looks ahead,
+// and keeps requests only once they are worthwhile.
 func (p *pipeline) gatherBatch() {
 	r, rest := transaction.Batched{Request: p.request}, p.batch[p.next:]
 	if r.Kind = transaction.KindOf(r.Spec(), r.Args); p.s.Multi {
@@ -52,7 +53,7 @@ func (p *pipeline) gatherBatch() {
 		p.setBatching(true)
 	}
 	mixes := p.mayMix()
-	if r.Kind <= transaction.Plain || !p.shared.Add(&r, &p.scratch.Names, mixes) {
+	if r.Kind == transaction.Unbatched || r.Kind == transaction.Plain || !p.shared.Add(&r, &p.scratch.Names, mixes) {
 		return
 	}
 	p.shared.Keep()

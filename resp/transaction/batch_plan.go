@@ -22,7 +22,7 @@ const (
 	minReplaced, minReplacedLocking, maxGap = 3, 12, 8
 )
 
-// Kind says how a request runs by itself.
+// Kind says how a request runs by itself. That of an EXEC is at least the highest of its commands.
 type Kind uint8
 
 const (
@@ -35,11 +35,22 @@ const (
 
 // KindOf returns the kind of a command. spec may be nil.
 func KindOf(spec *command.Spec, args [][]byte) Kind {
+	if spec != nil && needsCoordinator(spec) {
+		return Unbatched
+	}
+	return kindOf(spec, args)
+}
+
+// needsCoordinator reports whether a command replies differently on another node, which does not know how the key is
+// used, and tags the IDs of new stream entries.
+func needsCoordinator(spec *command.Spec) bool {
+	return spec.Name == "xadd" || (spec.Parent != nil && spec.Parent.Name == "object")
+}
+
+func kindOf(spec *command.Spec, args [][]byte) Kind {
 	switch {
 	case spec == nil || !spec.ArityOK(len(args)) || spec.Flags&command.NoMulti != 0,
 		!spec.NeedsTransaction() && !PollsStreams(spec, args):
-		return Unbatched
-	case spec.Parent != nil && spec.Parent.Name == "object": // only its coordinator knows how a key is used
 		return Unbatched
 	case spec.IsScript:
 		return Script
@@ -62,21 +73,22 @@ func KindOfExec(h *command.Handler, s *frontend.Session, queued [][][]byte) Kind
 	if len(queued) > MaxBatched || len(s.Watched) > 0 || h.MemoryFull() || h.Cluster.Monitor().Wanted() {
 		return Unbatched
 	}
-	kind := Unbatched
+	kind, stays := Unbatched, false
 	for _, args := range queued {
-		own := KindOf(h.Table().Find(args), args)
+		spec := h.Table().Find(args)
+		own := kindOf(spec, args)
 		if own == Unbatched {
 			return Unbatched
 		}
-		kind = max(kind, own)
+		kind, stays = max(kind, own), stays || needsCoordinator(spec)
 	}
-	switch {
-	case !h.CrossSlots(queued):
-		return kind
-	case h.KeepsToSlots(s):
+	switch crosses := h.CrossSlots(queued); {
+	case crosses && h.KeepsToSlots(s), !crosses && stays:
 		return Unbatched
+	case crosses:
+		return max(kind, CrossSlot)
 	}
-	return max(kind, CrossSlot)
+	return kind
 }
 
 // batchShape describes the first requests of a batch.
