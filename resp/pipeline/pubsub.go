@@ -26,11 +26,11 @@ type message struct {
 }
 
 // gatherMessage looks at the command that has ended the segment, and reports whether it has joined it instead. That of
-// a subscriber cannot, since it may add to the client's own output.
+// a subscriber cannot, since it may add to the client's own output, and a large one is copied on a goroutine.
 func (p *pipeline) gatherMessage() (joined bool) {
 	spec, args := p.request.Spec(), p.request.Args
 	if !spec.Publishes() || p.debugged || p.s.Subscriptions() > 0 || p.inPlace.unflushed || p.h.Cluster.Standalone() ||
-		p.h.Cluster.Regions().LivesElsewhere(args[1]) {
+		p.h.Cluster.Regions().LivesElsewhere(args[1]) || command.SizeOf(args) >= largeBatch {
 		return false
 	}
 	m := &message{Message: spec.Message(args), args: args}
