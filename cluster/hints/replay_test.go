@@ -42,13 +42,13 @@ func TestAHintStaysUntilEveryOwnerHasConfirmed(t *testing.T) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0], w.ids[1])
 		w.arrive(w.ids[0])
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.left() != 1 || w.value(w.ids[0], key) != "v" {
 			t.Fatal("after the first owner")
 		}
 		sent := w.messages(w.ids[0])
 		w.arrive(w.ids[1])
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.left() != 0 || w.value(w.ids[1], key) != "v" || w.messages(w.ids[0]) != sent {
 			t.Fatal("after the second owner")
 		}
@@ -61,7 +61,7 @@ func TestAHintWhoseConfirmationIsLostIsSentAgain(t *testing.T) {
 		w.keep(key, "v", w.ids[0])
 		w.change(func() { w.lose = 4 })
 		w.arrive(w.ids[0])
-		time.Sleep(7500 * time.Millisecond)
+		time.Sleep(7500 * time.Millisecond) // fake time
 		status := w.r.Status(engine.Owner(w.ids[0]))
 		if w.left() != 1 || !strings.Contains(status.LastError, errGone.Error()) || status.Retry == 0 {
 			t.Fatalf("%d left, %+v, sent %d times", w.left(), status, w.messages(w.ids[0]))
@@ -70,7 +70,7 @@ func TestAHintWhoseConfirmationIsLostIsSentAgain(t *testing.T) {
 		if n := w.messages(w.ids[0]); n != 3 {
 			t.Fatalf("sent %d times", n)
 		}
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // fake time
 		if w.left() != 0 || w.r.Status(engine.Owner(w.ids[0])).LastError != "" {
 			t.Fatal("not delivered after the failures")
 		}
@@ -83,7 +83,7 @@ func TestAWriteThatComesMeanwhileIsSentToo(t *testing.T) {
 		w.keep(key, "old", w.ids[0])
 		w.change(func() { w.meanwhile = func() { w.keep(key, "new", w.ids[0]) } })
 		w.arrive(w.ids[0])
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.left() != 0 || w.value(w.ids[0], key) != "new" {
 			t.Fatalf("%d left, the owner has %q", w.left(), w.value(w.ids[0], key))
 		}
@@ -99,14 +99,14 @@ func TestReplayGoesOnAfterARestartOfTheHolder(t *testing.T) {
 		w.crash()
 		w.setRate(5 << 10)
 		w.arrive(w.ids[0])
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		left := w.left()
 		if left == 0 || left == 600 {
 			t.Fatalf("%d hints left", left)
 		}
 		w.setRate(1 << 30)
 		w.crash()
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.left() != 0 || w.r.Stats().Replayed != uint64(left) {
 			t.Fatalf("%d of %d left, %+v", w.left(), left, w.r.Stats())
 		}
@@ -120,14 +120,14 @@ func TestReplayKeepsToItsRate(t *testing.T) {
 		}
 		w.setRate(100 << 10)
 		w.arrive(w.ids[0])
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		if get(w, &w.bytes) < 700<<10 || get(w, &w.bytes) > 1000<<10+2*maxBatchBytes {
 			t.Fatalf("%d bytes in 10 s", get(w, &w.bytes))
 		}
 		w.setRate(0)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // fake time
 		before := get(w, &w.bytes)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		if get(w, &w.bytes) != before {
 			t.Fatal("a rate of 0 does not pause")
 		}
@@ -142,7 +142,7 @@ func TestSmallHintsKeepToTheRateToo(t *testing.T) {
 		}
 		w.setRate(100 * minCost)
 		w.arrive(w.ids[0])
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		if left := w.left(); left < 2000-1000-2*minBatch || left > 2000-900 {
 			t.Fatalf("%d of 2000 are left after 10 s at 100 a second", left)
 		}
@@ -158,9 +158,9 @@ func TestReplayRestsAsLongAsItWorks(t *testing.T) {
 		w.change(func() { w.takes = 100 * time.Millisecond })
 		w.arrive(w.ids[0])
 		w.r.Returned(w.ids[0])
-		time.Sleep(950 * time.Millisecond)
+		time.Sleep(950 * time.Millisecond) // fake time
 		w.change(func() { w.sent = map[ring.NodeID]int{} })
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		if n := w.messages(w.ids[0]); n != 5 {
 			t.Fatalf("%d messages in a second, each of which takes a tenth", n)
 		}
@@ -175,10 +175,10 @@ func TestAnOwnerThatLeftTheRingIsReleased(t *testing.T) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0])
 		w.arrive(w.ids[1:3]...)
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		// The holder is a primary of the slot now, and takes its own part.
 		w.ring(ring.Removed, ring.Member, ring.Member, ring.Member)
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.left() != 0 {
 			t.Fatalf("%d hints left", w.left())
 		}
@@ -213,14 +213,14 @@ func TestWhatTheHolderOwesItselfIsItsOwn(t *testing.T) {
 	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.ring(ring.Leaving, ring.Member, ring.Member, ring.Member)
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		w.keep(key, "v", w.ids[0], w.ids[3])
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.value(w.ids[3], key) != "v" {
 			t.Fatalf("the holder holds %q itself", w.value(w.ids[3], key))
 		}
 		w.arrive(w.ids[:3]...)
-		time.Sleep(soon)
+		time.Sleep(soon) // fake time
 		if w.left() != 0 {
 			t.Fatalf("%d hints left", w.left())
 		}
@@ -232,12 +232,12 @@ func TestAnOldHintGoesOnlyWhenOthersHaveIt(t *testing.T) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0])
 		w.arrive(w.ids[1])
-		time.Sleep(w.settings.MaxAge + time.Minute)
+		time.Sleep(w.settings.MaxAge + time.Minute) // fake time
 		if w.left() != 1 || w.r.Stats().Aged != 0 || w.r.Status(engine.Owner(w.ids[0])).LastError != errTooFew.Error() {
 			t.Fatalf("one other primary of two that W needs: %d left, %+v", w.left(), w.r.Stats())
 		}
 		w.arrive(w.ids[2])
-		time.Sleep(2 * time.Minute)
+		time.Sleep(2 * time.Minute) // fake time
 		if w.left() != 0 || w.r.Stats().Aged != 1 || w.r.Stats().Replayed != 0 {
 			t.Fatalf("%d left, %+v", w.left(), w.r.Stats())
 		}
