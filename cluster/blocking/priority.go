@@ -71,22 +71,27 @@ func (s *Service) try(t *attemptBatch, index int) {
 // attempt makes attempts. A standalone node answers checks from its store, so that a client is served before the next
 // command of the client that pushed. A key that cannot be read counts as empty.
 func (s *Service) attempt(attempts []*Attempt, done func()) {
-	if attempts[0].Check && s.o.Standalone() && !slices.ContainsFunc(attempts, s.needsClient) {
-		done()
-	} else {
-		attempts[0].Waiter.Client.Try(attempts, done)
+	if attempts[0].Check && s.o.Standalone() {
+		if wrongType := s.checkLocally(attempts); !wrongType || !attempts[0].First { // a new client needs the error
+			done()
+			return
+		}
 	}
+	attempts[0].Waiter.Client.Try(attempts, done)
 }
 
-// needsClient makes a check in the local store, or reports that it needs an error reply.
-func (s *Service) needsClient(a *Attempt) bool {
-	key := a.Waiter.Keys[a.Key]
-	key.DB = s.o.Stored(key.DB)
-	kind, n := s.o.Store.Elements(key.Key)
-	if kind == key.Kind {
-		a.Found = int(min(n, unlimited))
+// checkLocally sets Found from the local store, and reports whether a key has another type.
+func (s *Service) checkLocally(checks []*Attempt) (wrongType bool) {
+	for _, a := range checks {
+		key := a.Waiter.Keys[a.Key]
+		key.DB = s.o.Stored(key.DB)
+		if kind, n := s.o.Store.Elements(key.Key); kind == key.Kind {
+			a.Found = int(min(n, unlimited))
+		} else if kind != object.None {
+			wrongType = true
+		}
 	}
-	return a.First && kind != key.Kind && kind != object.None
+	return wrongType
 }
 
 // putBack releases the waiters of a batch that did not attempt. It reports whether the queue is paused for the first of

@@ -3,7 +3,7 @@ package blocking
 import "github.com/kindredkv/kindred/cluster/ring"
 
 // readers are the waiters of a stream that have yet to attempt after a change. All plain readers do. The consumers of a
-// group attempt one at a time, in order, until one gets nothing, so an entry costs the same however many of them wait.
+// group attempt one at a time, in order, until one gets nothing, so an entry takes few attempts however many wait.
 type readers struct {
 	due    []*Waiter
 	behind map[consumerGroup][]*Waiter

@@ -120,15 +120,13 @@ func (f *followers) encodeUpdate(to *follower) []byte {
 	return appendUpdate(nil, update{f.epoch, f.last, true, all})
 }
 
-// awaitAcks reports whether all followers have acknowledged all changes. If not, done, unless nil, is called once they
+// awaitAcks reports whether all followers have acknowledged all changes. If not, done is called once they
 // have or their leases have expired.
 func (f *followers) awaitAcks(done func()) bool {
 	if lags, _ := f.lags(f.last); !lags {
 		return true
 	}
-	if done != nil {
-		f.waiting = append(f.waiting, waiting{f.last, done})
-	}
+	f.waiting = append(f.waiting, waiting{f.last, done})
 	return false
 }
 

@@ -147,8 +147,8 @@ func (s *Service) unlock() {
 	}
 }
 
-// Propagated reports whether all publishing nodes know of the subscriptions made before the call. If not, done, unless
-// nil, is called once when they do.
+// Propagated reports whether all publishing nodes know of the subscriptions made before the call. If not, done is
+// called once when they do.
 func (s *Service) Propagated(done func()) bool {
 	s.mu.Lock()
 	known := true

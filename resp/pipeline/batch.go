@@ -97,8 +97,8 @@ func (p *pipeline) mayMix() bool {
 	h := p.h
 	busy := p.owner.batching.Load() > manyPipelines || p.segmentLimit() <= throttledSegment || h.Evicting()
 	// In these cases a plain command could behave differently in a transaction. MONITOR would show the scripts first.
-	visible := p.s.Replay || h.MemoryFull() || h.Cluster.Regions().Routes() || h.Cluster.Monitor().Wanted()
-	return p.next > p.unmixed && !busy && !visible
+	differs := p.s.Replay || h.MemoryFull() || h.Cluster.Regions().Routes() || h.Cluster.Monitor().Wanted()
+	return p.next > p.unmixed && !busy && !differs
 }
 
 // pollsStreams reports whether the request is a read of streams that may begin a batch.
@@ -133,7 +133,7 @@ func (p *pipeline) nextBatched(rest [][][]byte, r *transaction.Batched) (sent []
 // run in smaller parts: first unmixed, and then one by one.
 func (p *pipeline) batchRan(err error) flow {
 	all, ran, mixed := p.shared.Requests, p.shared.Ran(), p.shared.Mixed()
-	if mixed && (err != nil || ran < len(all)/4+1) {
+	if mixed && (err != nil || ran <= len(all)/4) {
 		p.unmixed = p.next + commandsOf(all[1:])
 	}
 	inDoubt := errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrIndeterminate)

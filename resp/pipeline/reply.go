@@ -38,7 +38,7 @@ func (p *pipeline) endReply(spec *command.Spec, replyStart int) {
 	p.s.Out.Buf, p.buffered = p.buffered, p.s.Out.Buf
 	switch last := len(p.items) - 1; {
 	case end == replyStart:
-	case last >= 0 && p.items[last].spec == nil:
+	case p.items[last].spec == nil:
 		p.items[last].end = end
 	default:
 		p.items = append(p.items, item{start: replyStart, end: end})

@@ -141,10 +141,10 @@ func (b *Batch) run(s *Txn) {
 func (r *Batched) runsApart(s *Txn) bool {
 	costly := func(spec *command.Spec, args [][]byte) bool {
 		moves := spec.Name == "rename" || spec.Name == "renamenx" || spec.Name == "move"
-		streams := r.Kind == Plain && r.Queued == nil && spec.ChangesNothing() &&
+		paged := r.Kind == Plain && r.Queued == nil && spec.ChangesNothing() &&
 			(spec.Flags&command.Fast == 0 || spec.Group == "string")
 		var buf [command.UsualKeys][]byte
-		return (moves || streams) && slices.ContainsFunc(spec.AppendKeyNames(buf[:0], args), s.isLarge)
+		return (moves || paged) && slices.ContainsFunc(spec.AppendKeyNames(buf[:0], args), s.isLarge)
 	}
 	return costly(r.Spec(), r.Args) ||
 		slices.ContainsFunc(r.Queued, func(args [][]byte) bool { return costly(s.h.Table().Find(args), args) })

@@ -47,7 +47,7 @@ type Txn struct {
 	inSlot         bool       // the script runs at its coordinator: see script_slot.go
 	mayShareRun    bool       // the opposite of cluster.Txn.Alone
 	wantsOwnRun    bool       // it has called a stateful library
-	followsRequest bool       // the script is not the first of its batch
+	followsRequest bool       // the request is not the first of its batch
 	ended          bool       // Abort was called
 	named          bool       // all keys were known in advance
 	record         *recording // the log of a trial or dry run; otherwise nil
