@@ -63,6 +63,7 @@ func (k *Keyspace) serveCount(hints bool, payload []byte) (out []byte, err error
 	if hints {
 		totalOf = k.store.TotalOfHints
 	}
+	k.serial.CatchUp(set)
 	total := totalOf(set)
 	for _, db := range dbs {
 		c := total.Counts(db)

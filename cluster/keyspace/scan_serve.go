@@ -30,15 +30,34 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	if err != nil || r.Failed() {
 		return nil, coordinator.ErrMalformed
 	}
-	if set = narrowToPattern(set, p.match); !hints {
-		set = k.narrowToDB(set, p.db)
-	}
 	if p.kind == withExpired {
 		p.kind, p.now = object.None, 0
 	}
 	p.others, p.response = max(scanSkipBudget, p.budget), binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)
-	err = k.store.Search(spaceOf(hints), set, from, p.filter, p.visit)
+	if set = narrowToPattern(set, p.match); hints {
+		err = k.store.Search(storage.Hints, set, from, p.filter, p.visit)
+	} else {
+		err = k.searchReplicas(set, from, p)
+	}
 	return p.response, err
+}
+
+// searchReplicas fills a page. It waits for serial writes only if it gets as far as the slot of one.
+func (k *Keyspace) searchReplicas(set *engine.SlotSet, from engine.Cursor, p *pageSearch) error {
+	search := func(part *engine.SlotSet) error {
+		return k.store.Search(storage.Objects, k.narrowToDB(part, p.db), from, p.filter, p.visit)
+	}
+	if lagging := k.serial.FirstLagging(set, from.Slot); lagging < object.Slots {
+		later := &engine.SlotSet{}
+		later.AddRun(lagging, object.Slots)
+		current := set.Without(later)
+		if err := search(current); err != nil || p.stopped() {
+			return err
+		}
+		set = set.Without(current)
+		k.serial.CatchUp(set)
+	}
+	return search(set)
 }
 
 // pageSearch is one store's part of a page.
@@ -82,6 +101,8 @@ func (p *pageSearch) visit(at engine.Cursor, key object.Key, o *object.Object) b
 	}
 	return true
 }
+
+func (p *pageSearch) stopped() bool { return binary.BigEndian.Uint64(p.response) != peers.EndOfKeys }
 
 func (p *pageSearch) isQuick(name string) bool { return len(p.match)+len(name) <= quickMatch }
 func (p *pageSearch) matches(name string) bool { return p.match == "" || glob.Match(p.match, name) }

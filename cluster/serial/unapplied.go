@@ -113,6 +113,19 @@ type waitingRead struct {
 	overdue coordinator.KeySet
 }
 
+func newWaitingRead(done func(overdue coordinator.KeySet)) *waitingRead {
+	r := &waitingRead{done: done, overdue: coordinator.KeySet{}}
+	r.left.Store(1)
+	return r
+}
+
+// start is called when all changes have been added.
+func (r *waitingRead) start() {
+	if left := r.left.Add(-1); left == 0 {
+		r.done(r.overdue)
+	}
+}
+
 func (r *waitingRead) noteOverdue(key object.Key) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,26 +137,27 @@ func (s *Service) isOverdue(c *awaitedChange) bool { return c.waited >= s.timeou
 
 // AwaitApplied implements coordinator.Votes.
 func (c *Consensus) AwaitApplied(keys iter.Seq[object.Key], done func(overdue coordinator.KeySet)) {
-	read := &waitingRead{done: done, overdue: coordinator.KeySet{}}
-	read.left.Store(1)
+	read := newWaitingRead(done)
 	for _, s := range c.both() {
 		all := &s.registers
 		all.mu.Lock()
 		for key := range keys {
 			if slot := key.Slot(); all.marks[slot].Load()&markUnapplied != 0 && s.isOrdinary(key) {
-				for _, encoding := range all.of[slot].unapplied()[key] {
-					s.addWaitingRead(key, encoding, read)
-				}
+				s.awaitKey(slot, key, read)
 			}
 		}
 		all.mu.Unlock()
 	}
-	if left := read.left.Add(-1); left == 0 {
-		done(read.overdue)
+	read.start()
+}
+
+// awaitKey needs registers.mu.
+func (s *Service) awaitKey(slot object.Slot, key object.Key, read *waitingRead) {
+	for _, encoding := range s.registers.of[slot].unapplied()[key] {
+		s.addWaitingRead(key, encoding, read)
 	}
 }
 
-// addWaitingRead needs registers.mu.
 func (s *Service) addWaitingRead(key object.Key, encoding []byte, read *waitingRead) {
 	all := &s.registers
 	list := all.awaited[key]
