@@ -148,3 +148,7 @@ func (n *Node) runSerialTxn(ctx context.Context, s *Txn, done func()) {
 		n.consensus.Serial.RunTxn(s, done)
 	}
 }
+
+// CatchUp waits until the local store has the serial writes that this node has voted for. It reports false if that
+// takes too long.
+func (n *Node) CatchUp() bool { return n.consensus.Serial.CatchUp(nil) }

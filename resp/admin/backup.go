@@ -12,8 +12,8 @@ import (
 )
 
 // backupSpec is BACKUP, which `kindred backup` and `kindred restore` send to nodes. A backup reads a consistent
-// snapshot of all nodes: clients are paused everywhere, each node waits for its in-flight writes and takes a snapshot
-// of its store, and then clients resume.
+// snapshot of all nodes: clients are paused everywhere, all nodes wait for their in-flight writes, then each takes a
+// snapshot of its store, and clients resume.
 
 func backupSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
@@ -25,6 +25,11 @@ func backupSpec() command.Spec {
 		Name: "backup", Arity: -2, Group: "cluster", Since: command.Kindred, Complexity: "Depends on subcommand.",
 		Summary: "A container for commands that kindred backup and kindred restore use.",
 		Subcommands: append([]command.Spec{
+			sub(command.Spec{
+				Name: "drain", Arity: 3, Usage: "<milliseconds>", Complexity: "O(1)",
+				Summary: "Waits up to a timeout for in-flight writes, and returns whether they have ended.",
+				MayWait: backupDrain,
+			}),
 			sub(command.Spec{
 				Name: "hold", Arity: 3, Usage: "<milliseconds>", Complexity: "O(N) where N is the number of slots",
 				Summary: "Waits up to a timeout for in-flight writes, then takes a snapshot of this node.",
@@ -73,6 +78,13 @@ func backupSpec() command.Spec {
 // quietInterval is how often a node checks for in-flight writes.
 const quietInterval = time.Millisecond
 
+// BACKUP DRAIN milliseconds
+func backupDrain(r *command.Request) {
+	if ms, ok := r.Int(2); ok {
+		r.Reply.Bool(awaitQuiet(r, ms))
+	}
+}
+
 // BACKUP HOLD milliseconds → {moment, quiet, time, databases}
 //
 // moment is the snapshot's id. quiet is 0 if writes were still in flight. databases has one byte per stored database:
@@ -82,7 +94,8 @@ func backupHold(r *command.Request) {
 	if !ok {
 		return
 	}
-	quiet := awaitQuiet(r, time.Duration(min(max(ms, 0), 60_000))*time.Millisecond)
+	quiet := awaitQuiet(r, ms)
+	quiet = r.Handler.Cluster.CatchUp() && quiet
 	at, h := r.Handler.Now(), r.Handler
 	m, err := h.Snapshots.Hold(func() *object.SlotSet { return replicated(h) })
 	if err != nil {
@@ -132,8 +145,8 @@ func replicated(h *command.Handler) *object.SlotSet {
 }
 
 // awaitQuiet waits until this node has no write in flight, and reports false on timeout.
-func awaitQuiet(r *command.Request, limit time.Duration) bool {
-	ctx, cancel := context.WithTimeout(r.Ctx, limit)
+func awaitQuiet(r *command.Request, ms int64) bool {
+	ctx, cancel := context.WithTimeout(r.Ctx, time.Duration(min(max(ms, 0), 60_000))*time.Millisecond)
 	defer cancel()
 	ticker := time.NewTicker(quietInterval)
 	defer ticker.Stop()

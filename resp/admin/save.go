@@ -169,6 +169,7 @@ func (w saveWriter) Write(b []byte) (int, error) {
 
 // dump writes a snapshot of the store as an RDB file.
 func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []string) error {
+	h.Cluster.CatchUp()
 	began, databases := h.Now(), h.Cluster.Databases()
 	now := began.UnixMilli()
 	f := rdb.NewFile(saveWriter{h, stop, w}, began)

@@ -125,6 +125,8 @@ type Cluster interface {
 	AskNodes(request []byte) []cluster.Answer
 	// Quiet reports whether no write is in flight through this node.
 	Quiet() bool
+	// CatchUp must precede a snapshot of the store. It reports false if that may miss acknowledged serial writes.
+	CatchUp() bool
 }
 
 // Clients is what commands need from the node's connections. *frontend.Server implements it.

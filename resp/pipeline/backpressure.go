@@ -164,11 +164,6 @@ func (p *pipeline) waitPause() {
 
 // awaitUnpause blocks until the pause or the connection ends.
 func (p *pipeline) awaitUnpause() {
-	if over := p.h.Clients.PauseEnded(); over != nil {
-		select {
-		case <-over:
-		case <-p.s.Context().Done():
-		}
-	}
-	p.clock = p.h.Now() // the pause is not part of the command's duration
+	_ = p.h.AwaitUnpause(p.s.Context()) // the callers check the connection
+	p.clock = p.h.Now()                 // the pause is not part of the command's duration
 }

@@ -370,6 +370,8 @@ func (c *fakeCluster) WaitReplicas(context.Context, int) (int, error) { return c
 
 func (c *fakeCluster) Quiet() bool { return true }
 
+func (c *fakeCluster) CatchUp() bool { return true }
+
 func (c *fakeCluster) Forward(node, user string, commands []byte, _ time.Duration) ([]byte, error) {
 	if c.forwarded == nil {
 		return []byte("-" + eval.ErrNotBusy + "\r\n"), nil

@@ -51,7 +51,8 @@ type recording struct {
 	deferredOps deferred
 	calls       scriptCalls
 
-	maxReply int // the reply limit for the next command
+	maxReply int  // the reply limit for the next command
+	writes   bool // also set by commands beyond maxRecorded
 }
 
 // recorded is a command with its database and the digest of its reply.
@@ -70,6 +71,7 @@ type recorded struct {
 // maxRecorded is unusable. add returns the memory used, excluding the arguments of a write, which the transaction has
 // already counted.
 func (c *recording) add(r recorded, reply []byte) (size int) {
+	c.writes = c.writes || r.spec.Flags&command.WriteFlag != 0
 	if harmless(r.spec) || len(c.commands) > maxRecorded {
 		return 0
 	}
@@ -89,6 +91,7 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 
 // addEffect records a change that is not a keyed command.
 func (c *recording) addEffect(effect func(*Txn)) {
+	c.writes = true
 	if len(c.commands) <= maxRecorded {
 		c.commands = append(c.commands, recorded{effect: effect})
 	}
@@ -228,6 +231,9 @@ func tryOptimistic(
 		record.calls = s.scripting.calls
 	})
 	defer func() { held.end(counts && (err == nil || errors.Is(err, cluster.ErrNoQuorum))) }()
+	if err == nil && record.writes {
+		err = r.Handler.AwaitUnpause(r.Ctx) // a pause that has begun meanwhile has not waited for the trial
+	}
 	switch {
 	case err != nil:
 		return last, err

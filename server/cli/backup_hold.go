@@ -89,10 +89,10 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 	}
 	replies := make([]holdReply, len(members))
 	begun := time.Now()
-	err := error(nil)
+	err, busy := error(nil), make([]bool, len(members))
 	if pause > 0 {
-		err = onEach(func(i int) error {
-			_, err := conns[i].do("CLIENT", "PAUSE", pause.Milliseconds(), "ALL")
+		err = onEach(func(i int) (err error) {
+			busy[i], err = conns[i].pauseAndDrain(pause)
 			return err
 		})
 	}
@@ -110,7 +110,7 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		out.paused = time.Since(begun)
 	}
 	for i := range members {
-		if errs[i] == nil && pause > 0 && !replies[i].Quiet {
+		if errs[i] == nil && pause > 0 && (busy[i] || !replies[i].Quiet) {
 			notDrained = true
 		}
 	}
@@ -134,6 +134,19 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		out.add(members[i], s.addressOf(&members[i]), &replies[i], lists[i], errs[i])
 	}
 	return out, nil
+}
+
+// pauseAndDrain pauses a node's clients, and reports whether it still has writes in flight after half of the pause. No
+// node may take its snapshot earlier, because a transaction also changes the stores of others.
+func (c *client) pauseAndDrain(pause time.Duration) (busy bool, err error) {
+	if _, err := c.do("CLIENT", "PAUSE", pause.Milliseconds(), "ALL"); err != nil {
+		return false, err
+	}
+	quiet, err := redis.Bool(c.do("BACKUP", "DRAIN", (pause / 2).Milliseconds()))
+	if errors.As(err, new(redis.Error)) {
+		return false, nil // an older node, or an ACL that lists subcommands: HOLD waits as well
+	}
+	return !quiet, err
 }
 
 // add records a node's snapshot, or that the node is unreachable.
