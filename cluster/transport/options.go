@@ -57,7 +57,7 @@ type Options struct {
 	// Waits reports whether the handler of a kind of request may wait, as for a lock or in a long poll. Such calls say
 	// nothing about a peer's latency. Default: none does.
 	Waits func(kind uint8) bool
-	// ProbeKind is a kind of request that the handler responds to at once.
+	// ProbeKind is a kind of request that the handler responds to at once. It must not be one that Waits.
 	ProbeKind uint8
 	// Offline reports whether this node cannot work. It then closes its connections at the next heartbeat, and makes no
 	// new ones. It must not block. Default: never.

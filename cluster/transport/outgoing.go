@@ -24,6 +24,7 @@ type outgoing struct {
 	calls     callTable
 	sweepAt   int64 // when the sweep timer fires, by clock; math.MaxInt64 when it is stopped
 	lastReply int64 // when a reply last arrived, by clock
+	stalls    stallFilter
 	sweep     *time.Timer
 
 	silence atomic.Int64 // microseconds, as measured by Suspect; reset by a reply
@@ -273,6 +274,7 @@ func (o *outgoing) finish() {
 	now := o.clock.micros()
 	latency, deviation := o.peer.latency(), time.Duration(o.peer.deviation.Load())
 	o.mu.Lock()
+	o.stalls.replied(o.lastReply, now)
 	o.lastReply = now
 	if o.silence.Load() != 0 {
 		o.silence.Store(0)
@@ -281,12 +283,13 @@ func (o *outgoing) finish() {
 		e := &o.completions[i]
 		if c, ok := o.calls.take(e.id); ok {
 			e.done = c.done
-			if c.long || c.waits {
+			if c.long || c.waits || !o.stalls.admit(c.start, latency) {
 				continue // its latency is not representative
 			}
 			latency, deviation = updateLatency(latency, deviation, time.Duration(max(1, now-c.start))*time.Microsecond)
 		}
 	}
+	remeasure := o.stalls.unconfirmed && o.peer.transport.options.ProbeKind != 0
 	o.mu.Unlock()
 	o.peer.roundTrip.Store(int64(latency))
 	o.peer.deviation.Store(int64(deviation))
@@ -297,6 +300,9 @@ func (o *outgoing) finish() {
 			e.reply.InRound = o.lent
 			e.done(e.reply)
 		}
+	}
+	if remeasure {
+		o.peer.probe()
 	}
 	o.endCallbacks()
 	clear(o.completions)
