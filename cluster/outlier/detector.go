@@ -21,6 +21,8 @@ type Options struct {
 	// Members returns all nodes, in the same order on each.
 	Members   func() []ring.NodeID
 	Connected func(ring.NodeID) bool
+	// Answers reports whether a node, possibly this one, is connected and not known to be silent.
+	Answers func(ring.NodeID) bool
 	// Threshold returns the latency up to which no node is slow. While it is 0, this node observes nobody.
 	Threshold func() time.Duration
 	// DiskWait returns for how long this node's writes have been waiting for its disk.
@@ -166,7 +168,7 @@ func (d *Detector) receive(from ring.NodeID, slow []ring.NodeID) (verdict []ring
 	d.reports[from] = report{slow, time.Now()}
 	d.reports.expire(time.Now())
 	before := d.slow
-	d.slow = d.reports.verdict(len(d.o.Members()))
+	d.slow = d.reports.current(d.o.Answers).verdict(len(d.o.Members()))
 	for _, id := range slices.Concat(before, d.slow) {
 		if is := slices.Contains(d.slow, id); is != slices.Contains(before, id) {
 			d.o.Changed(id, is)

@@ -111,6 +111,7 @@ func onCluster(t *testing.T, test func(*testing.T, *testCluster)) {
 				Self: self, Logger: slog.New(slog.DiscardHandler),
 				Members:   func() []ring.NodeID { return ids("abc") },
 				Connected: func(ring.NodeID) bool { return true },
+				Answers:   func(ring.NodeID) bool { return true },
 				Lagging:   func() bool { return false },
 				Threshold: func() time.Duration { return 20 * time.Millisecond },
 				DiskWait:  func() time.Duration { return time.Duration(c.diskWaits[i].Load()) * time.Second },

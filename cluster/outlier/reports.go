@@ -37,6 +37,22 @@ func (all reports) expire(now time.Time) {
 	maps.DeleteFunc(all, func(_ ring.NodeID, r report) bool { return now.Sub(r.received) > reportLease })
 }
 
+// current leaves out what failed observers have said about others. Their last reports may have reached only some nodes,
+// and two that disagree on a verdict each refuse the other as leader.
+func (all reports) current(answers func(ring.NodeID) bool) reports {
+	left := reports{}
+	for from, r := range all {
+		switch {
+		case len(r.slow) == 0:
+		case answers(from):
+			left[from] = r
+		case slices.Contains(r.slow, from):
+			left[from] = report{slow: []ring.NodeID{from}}
+		}
+	}
+	return left
+}
+
 // verdict returns the nodes that report themselves, or that a majority of their observers, and at least two, find slow.
 // It is sorted.
 func (all reports) verdict(members int) (slow []ring.NodeID) {
