@@ -229,7 +229,7 @@ func (n *Node) build(o *Options) (err error) {
 	}
 	n.copies.Peers = n.regions // it also reaches the nodes of other regions
 	n.keyspace = keyspace.New(keyspace.Options{
-		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
+		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Execute: n.executeHere, Now: o.Now,
 		Serial:   n.consensus.Serial,
 		Flushing: func() { n.feed.InvalidateAll() }, // at once, rather than key by key
 	})
@@ -278,6 +278,7 @@ func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Closing: func(id string) { n.handover.Down(ring.NodeID(id)) }, Down: n.peerDown,
+		Silent:           n.peerSilent,
 		DuplicateRefused: n.guard.ReportDuplicate,
 		Duplicate:        n.guard.RefusedAsDuplicate,
 	}

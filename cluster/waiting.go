@@ -31,7 +31,8 @@ func (n *Node) newWaiting() *blocking.Service {
 		Stored:      func(db uint8) uint8 { return n.Databases().Stored(db) },
 		Shown:       func(db uint8) uint8 { return n.Databases().Shown(db) },
 
-		Standalone: func() bool { return n.store.Standalone() },
+		Standalone:  func() bool { return n.store.Standalone() },
+		Partitioned: n.peers.Partitioned,
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)
@@ -49,6 +50,13 @@ func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID {
 		return id
 	}
 	return n.peers.FirstOf(table.Fallbacks(slot), nil, math.MaxInt64)
+}
+
+// peerSilent moves the wait queues to other coordinators once writes bypass a peer.
+func (n *Node) peerSilent(before, now time.Duration) {
+	if limit := (peers.WriteHedgeFactor - 1) * n.peers.Settings().HedgeDelay; before <= limit && now > limit {
+		n.waiting.Kick()
+	}
 }
 
 // waitingStore is the store as waiting clients see it.

@@ -228,7 +228,7 @@ func (s *Service) notifyLeft(w *Waiter) {
 			notices = append(notices, notice{p.queue.key, s.stateOf(p.queue)})
 		}
 	}
-	s.later(func() { s.sendNotices(notices) })
+	s.later(func() { s.sendNotices(notices, false) })
 }
 
 // end removes a client from all queues. mu must be held.

@@ -16,7 +16,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/route"
 	"github.com/kindredkv/kindred/cluster/serial"
 	"github.com/kindredkv/kindred/engine"
 )
@@ -26,8 +25,8 @@ type Options struct {
 	Peers       *peers.Peers
 	Store       *engine.Store
 	Coordinator *coordinator.Coordinator
-	// Router runs the quorum reads that resolve keys on which replicas disagree.
-	Router *route.Router
+	// Execute runs commands like those of clients. They resolve the keys on which replicas disagree.
+	Execute func(batch []*coordinator.Command, done func()) bool
 	// Serial runs the commands on serial keys.
 	Serial *serial.Service
 	// Flushing is called before a flush deletes keys. It is not called when the store is cleared, which the store
@@ -41,7 +40,7 @@ type Keyspace struct {
 	peers       *peers.Peers
 	store       *engine.Store
 	coordinator *coordinator.Coordinator
-	router      *route.Router
+	execute     func([]*coordinator.Command, func()) bool
 	serial      *serial.Service
 	flushing    func()
 	now         func() time.Time
@@ -51,7 +50,7 @@ type Keyspace struct {
 // New returns a node's Keyspace.
 func New(o Options) *Keyspace {
 	return &Keyspace{
-		serial: o.Serial,
-		peers:  o.Peers, store: o.Store, coordinator: o.Coordinator, router: o.Router, flushing: o.Flushing, now: o.Now,
+		serial: o.Serial, execute: o.Execute,
+		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, flushing: o.Flushing, now: o.Now,
 	}
 }

@@ -76,7 +76,7 @@ func (d disputedKeys) resolve(ctx context.Context, k *Keyspace, choice ring.Quor
 		batch[i].Quorum = choice
 	}
 	done := make(chan struct{})
-	if !k.router.Execute(batch, func() { close(done) }) {
+	if !k.execute(batch, func() { close(done) }) {
 		select {
 		case <-done:
 		case <-ctx.Done():

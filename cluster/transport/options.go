@@ -27,6 +27,9 @@ type Events struct {
 	Closing func(id string)
 	// Down is called next, when the peer counts as down, before its calls in flight end.
 	Down func(id string)
+	// Silent is called when a peer is suspected, with the previous and the new result of Reach. It must not block, or
+	// use the Transport.
+	Silent func(before, now time.Duration)
 	// DuplicateRefused is called when this node refuses a second process with a connected peer's id. It is rate-limited
 	// like the log. detail describes both processes.
 	DuplicateRefused func(id, detail string)

@@ -152,6 +152,13 @@ func (t *Transport) Up(id string) bool {
 	return p != nil && p.conn.Load() != nil
 }
 
+// Accepted reports whether the peer has a connection to this node.
+func (t *Transport) Accepted(id string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.incoming[id] != nil
+}
+
 // Speaks reports whether the peer is connected with at least this protocol version.
 func (t *Transport) Speaks(id string, version uint8) bool {
 	p := (*t.peers.Load())[id]
