@@ -53,7 +53,7 @@ func TestKeyspaceCommandsSeeTheWritesOfALostLeader(t *testing.T) {
 }
 
 func TestKeyspaceCommandsWaitBrieflyForVotes(t *testing.T) {
-	for read, limit := range map[string]int{"keys *": 3, "dbsize": 1, "scan 0 count 1": 1, "scan 0 match {b}*": 1} {
+	for read, limit := range map[string]int{"keys *": 4, "dbsize": 1, "scan 0 count 1": 1, "scan 0 match {b}*": 1} {
 		withSerialKeys(t, 3, func(t *testing.T, c *clients) {
 			c.repeat(0, 100, "<set o# v;>")
 			time.Sleep(time.Second) // fake time

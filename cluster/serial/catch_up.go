@@ -41,16 +41,17 @@ func (s *Service) FirstLagging(slots *object.SlotSet, from object.Slot) object.S
 }
 
 // CatchUp waits until the local store has the acknowledged writes that this node has voted for, in some slots or, if
-// that is nil, in all. It reports false if it has given up, after half a timeout.
+// that is nil, in all. It reports false if it has given up.
 func (s *Service) CatchUp(slots *object.SlotSet) bool {
 	complete := make(chan bool, 1)
 	read := newWaitingRead(func(overdue coordinator.KeySet) { complete <- len(overdue) == 0 })
 	v, all, others := s.view.Load(), &s.registers, map[*group]bool{}
+	var keys []object.Key // of those groups
 	all.mu.Lock()
 	for slot, key := range s.lagging(v, slots) {
 		s.awaitKey(slot, key, read)
-		if all.of[slot].promised.store != s.Store.Node() {
-			others[v.groupOf(slot)] = true
+		if all.of[slot].accepted.ballot.store != s.Store.Node() {
+			others[v.groupOf(slot)], keys = true, append(keys, key)
 		}
 	}
 	all.mu.Unlock()
@@ -58,5 +59,6 @@ func (s *Service) CatchUp(slots *object.SlotSet) bool {
 		s.requestEntry(g) // an acceptor applies the changes with the next entry
 	}
 	read.start()
-	return <-complete
+	// The wait also ends if a majority has applied a change, and this store could not.
+	return <-complete && (len(keys) == 0 || s.readFromMajority(keys))
 }

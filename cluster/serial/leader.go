@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 )
@@ -75,15 +76,25 @@ func (s *Service) submit(p *pending, deadline time.Time) {
 		return
 	}
 	if to := s.incumbent(g, s.Self); to != "" && !p.relayed {
-		q := *p.request
-		q.relayed = true
-		s.resume(func() { s.attempt(to, &q, p.respond) })
+		s.resume(func() { s.relay(to, g, p) })
 		return
 	}
 	p.alone = p.op == opRun && (p.size() > largeEntry || p.commands[0].Mode&coordinator.Replay != 0)
 	p.to, p.arrived = g.leader, time.Now()
 	p.deadline = deadline.Add(-s.timeout() / 4) // so that its origin still listens to a refusal
 	g.leader.post(func() { g.leader.arrive(p) })
+}
+
+// relay passes a request to the incumbent. If that is cut off and this node is not, a later attempt will take over.
+func (s *Service) relay(to ring.NodeID, g *group, p *pending) {
+	q := *p.request
+	q.relayed = true
+	s.attempt(to, &q, func(r response) {
+		if r.status == statusDown && !s.cutOff(g) {
+			r.status = statusNoMajority
+		}
+		p.respond(r)
+	})
 }
 
 // post runs an event after the earlier ones. If one is running, even further up this stack, its caller does that.

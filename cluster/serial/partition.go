@@ -21,8 +21,9 @@ type row struct {
 
 	applied bool // the local store has the entry's changes, except for its intents and missing
 	missing []object.Slot
-	byKey   map[object.Key][][]byte // see unapplied
-	mark    uint32                  // of the slots that the entry changes
+	byKey   changeSet // see unapplied
+	later   changeSet // those of a later entry, or nil: see learn.go
+	mark    uint32    // of the slots that the entry changes
 }
 
 // partition is rows without common slots.
@@ -41,7 +42,9 @@ func (p *partition) all(yield func(*row) bool) {
 }
 
 func (p *partition) set(r *row, to register) {
-	r.applied, r.byKey = r.applied && r.accepted == to.accepted, nil
+	if r.accepted != to.accepted {
+		r.applied, r.byKey, r.later = false, nil, nil
+	}
 	r.register, p.changed = to, append(p.changed, r)
 }
 

@@ -40,8 +40,14 @@ func (s *Service) settleRegisters(ctx context.Context) {
 
 // requestEntry asks a group's leader to commit an entry, unless that has been asked already.
 func (s *Service) requestEntry(g *group) {
-	if before := g.settling.Swap(true); !before {
-		s.deliver(request{op: opSettle, slots: g.Slots[:1]}, func(*delivery) { g.settling.Store(false) })
+	if asked := g.settling.Swap(true); !asked {
+		before, _ := s.registers.get(g.Slots[0])
+		s.deliver(request{op: opSettle, slots: g.Slots[:1]}, func(d *delivery) {
+			g.settling.Store(false)
+			if d.err == nil && d.leader != s.Self && s.registers.isStuckAt(g.Slots[0], before.accepted) {
+				s.learn(g, d.leader) // which has committed the entry, or relayed the request
+			}
+		})
 	}
 }
 

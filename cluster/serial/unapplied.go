@@ -20,15 +20,17 @@ import (
 
 // unapplied returns the encodings of the changes that the register has and the local store may not have. The map is
 // built when a read first needs it.
-func (r *row) unapplied() map[object.Key][][]byte {
+func (r *row) unapplied() changeSet {
 	e := r.accepted
 	if r.byKey != nil || (r.applied && len(r.missing)+len(e.intents) == 0) {
 		return r.byKey
 	}
-	r.byKey = map[object.Key][][]byte{}
+	r.byKey = changeSet{}
 	add := func(changes []engine.Proposal) {
 		for _, change := range changes {
-			r.byKey[change.Key] = append(r.byKey[change.Key], change.Encoding)
+			if r.later == nil || r.later.has(change.Key, change.Encoding) {
+				r.byKey[change.Key] = append(r.byKey[change.Key], change.Encoding)
+			}
 		}
 	}
 	for _, changes := range [][]engine.Proposal{e.previous, e.changes} {
@@ -201,7 +203,7 @@ func (s *Service) resumeReadsAndUnlock(only *row) {
 			continue
 		}
 		all.awaited[key] = slices.DeleteFunc(list, func(c *awaitedChange) bool {
-			held := slices.ContainsFunc(r.unapplied()[key], c.is)
+			held := r.unapplied().has(key, c.encoding)
 			if !held || s.isOverdue(c) {
 				resumed = c.release(resumed, key, held)
 			}

@@ -98,6 +98,7 @@ type group struct {
 	forgetting atomic.Bool               // see Service.forget
 	contended  atomic.Pointer[time.Time] // until when this node combines no requests
 	settling   atomic.Bool               // this node has an opSettle under way
+	learning   atomic.Bool               // see Service.learn
 
 	grantedNode atomic.Uint64 // the dotNode of the latest lock that this node got
 }
