@@ -43,7 +43,8 @@ func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {
 	if err != nil {
 		return err
 	}
-	if err := k.flushNodes(ctx, requested, db); err != nil {
+	refused := map[ring.NodeID]error{}
+	if err := k.flushNodes(ctx, requested, db, refused); err != nil {
 		return err
 	}
 
@@ -53,11 +54,42 @@ func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {
 	for to, set := range requested {
 		others[to] = others[to].Without(set)
 	}
-	return k.flushNodes(ctx, others, db)
+	if err := k.flushNodes(ctx, others, db, refused); err != nil {
+		return err
+	}
+	for _, why := range refused {
+		if !k.coveredWithout(refused) {
+			return why
+		}
+	}
+	return nil
 }
 
-// flushNodes runs flushNode in parallel. It returns a nodeError only if there was no other error.
-func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int) error {
+// refusal is the error of a node that could not delete its keys, for example because it alone reaches no quorum.
+type refusal struct {
+	error
+	node ring.NodeID
+}
+
+// coveredWithout reports whether the other reachable primaries have every acknowledged write between them.
+func (k *Keyspace) coveredWithout(refused map[ring.NodeID]error) bool {
+	for _, g := range k.peers.Ring().Groups().All {
+		n, missing := len(g.Primaries), 0
+		for _, id := range g.Primaries {
+			if refused[id] != nil || !k.peers.IsReachable(id) || k.peers.IsBootstrapping(id) {
+				missing++
+			}
+		}
+		if missing >= min(int(k.peers.Settings().Quorum.Within(n).W), (n+1)/2) {
+			return false
+		}
+	}
+	return true
+}
+
+// flushNodes runs flushNode in parallel, and collects the refusals. It returns a nodeError only if there was no other
+// error.
+func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int, refused map[ring.NodeID]error) error {
 	results := make(chan error, len(requested))
 	for to, set := range requested {
 		k.peers.Go(func() { results <- k.flushNode(to.id, flushRequest{slots: set, db: db}) })
@@ -68,6 +100,8 @@ func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int) er
 		case err := <-results:
 			if _, ok := errors.AsType[nodeError](err); ok {
 				lost = err
+			} else if r, ok := errors.AsType[refusal](err); ok {
+				refused[r.node] = r.error
 			} else {
 				failed = cmp.Or(failed, err)
 			}
@@ -93,6 +127,8 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 			return nodeError{id, err}
 		case errors.Is(err, transport.ErrNotSent):
 			return nodeError{id, err}
+		case err != nil && q.lease > 0 && id != k.peers.Self:
+			return refusal{fmt.Errorf("node %.8s: %w", id, err), id}
 		case err != nil:
 			return fmt.Errorf("node %.8s: %w", id, err)
 		case q.lease == 0 || next == peers.EndOfKeys:

@@ -73,12 +73,19 @@ func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 		case r.Payload[0] != outcomeDone:
 			return coordinator.ErrNoQuorum
 		}
+		e.spread()
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-e.peers.Context().Done():
 		return coordinator.ErrClosed
 	}
+}
+
+// spread gives the newest mapping to this node and to all that it reaches, since the claimant may reach fewer.
+func (e *Swapper) spread() {
+	newest := e.poll(binary.BigEndian.AppendUint64([]byte{msgPromise}, 0)).newest // no node promises version 0
+	e.poll(appendDatabases([]byte{msgLearn}, newest))
 }
 
 // coordinate runs a swap, after any that this node is already coordinating.
