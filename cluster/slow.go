@@ -28,7 +28,10 @@ func (n *Node) newOutliers() *outlier.Detector {
 			}
 			return n.peers.Settings().SlowThreshold
 		},
-		Lagging:  func() bool { return n.coordinator.Lagging() && n.peers.AllSpeak(transport.VersionLagging) },
+		Lagging: func() bool { // a store with a full disk misses writes too
+			lags := n.coordinator.Lagging() || (n.store.DiskNearlyFull() && !n.store.Standalone())
+			return lags && n.peers.AllSpeak(transport.VersionLagging)
+		},
 		DiskWait: n.DiskWait,
 		Call: func(id ring.NodeID, request []byte, done func(transport.Reply)) {
 			if !n.peers.Speaks(string(id), transport.VersionSlowNodes) {
@@ -56,11 +59,14 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	n.coordinator.PeersChanged()
 	n.handover.Move(id, func() { n.peers.SetSlow(id, slow) })
 	n.waiting.Kick()
-	if slow && id == n.peers.Self && n.coordinator.Lagging() {
+	switch {
+	case slow && id == n.peers.Self && n.store.DiskNearlyFull():
+		n.logger.Info("this node's disk is nearly full, so others coordinate its slots")
+	case slow && id == n.peers.Self && n.coordinator.Lagging():
 		n.logger.Info("this node is catching up on large keys, so others coordinate its slots")
-	} else if slow {
+	case slow:
 		n.logger.Warn("a node is slow, so others coordinate its slots", "node", string(id), "self", id == n.peers.Self)
-	} else {
+	default:
 		n.logger.Info("a node no longer counts as slow", "node", string(id), "self", id == n.peers.Self)
 	}
 }

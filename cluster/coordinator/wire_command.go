@@ -1,6 +1,9 @@
 package coordinator
 
-import "github.com/kindredkv/kindred/internal/wire"
+import (
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/internal/wire"
+)
 
 // The encodings of commands and their outcomes, for packages serial and region.
 
@@ -29,6 +32,9 @@ func ReadOutcome(r *wire.Reader, c *Command) {
 		r.Fail()
 		return nil
 	})
+	if c.Err != nil && c.Err.Error() == engine.ErrDiskFull.Error() { // it has no code, so it is sent as text
+		c.Err = ErrNoRoom
+	}
 }
 
 // AppendOutcomes calls AppendOutcome for each command.

@@ -55,13 +55,19 @@ func (s *Service) castVote(p *pendingVote) {
 func (s *Service) decideAndApply(p *pendingVote) {
 	g := s.view.Load().groupOf(p.slot)
 	leader := g.view.nodes[p.ballot.store]
+	full, needed := s.Store.DiskNearlyFull(), false
+	if full {
+		earlier, _ := s.registers.get(p.slot)
+		needed = p.entry.repeats(earlier.accepted)
+	}
 	p.vote = s.decide(g, leader, p)
-	p.vote.voter, p.vote.full = voter{s.Self, s.Peers.NeedsBootstrap()}, s.Store.DiskNearlyFull()
+	p.vote.voter, p.vote.full = voter{s.Self, s.Peers.NeedsBootstrap()}, full
 	if !p.vote.granted || p.phase == phaseConfirm {
 		s.sendVote(p)
 		return
 	}
 	a := s.newApplication(leader)
+	a.needed = needed
 	if p.phase == phaseAccept && !p.hasPrevious && !mutant.Breaks("skips-predecessor") {
 		a.add(p.entry.previous, true)
 	}

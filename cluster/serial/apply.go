@@ -16,8 +16,9 @@ type application struct {
 	s      *Service
 	leader ring.NodeID
 	// first means that this node has just committed the changes, rather than received them.
-	first bool
-	done  func(missing []object.Slot, err error)
+	first  bool
+	needed bool // even on a nearly full disk
+	done   func(missing []object.Slot, err error)
 
 	slots []slotChanges
 	tasks []*engine.Task
@@ -36,7 +37,7 @@ func (s *Service) newApplication(leader ring.NodeID) *application {
 		a = &application{}
 		a.ran = a.end
 	}
-	a.s, a.leader, a.first = s, leader, false
+	a.s, a.leader, a.first, a.needed = s, leader, false, false
 	return a
 }
 
@@ -124,7 +125,7 @@ func (c *slotChanges) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
-	if c.a.s.ordinary {
+	if c.a.s.ordinary || c.a.needed {
 		access.UseReservedSpace() // the vote reports a full disk, and then no more changes follow
 	}
 	for i := range c.changes {

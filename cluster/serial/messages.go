@@ -119,6 +119,7 @@ const (
 	statusUnordered              // nothing was proposed, and it is to be a leaderless write
 	statusUnderReplicated        // it is committed, but in too few stores
 	statusAbandoned              // not sent: statusUnknown, because the node is silent or slow
+	statusLacksSpace             // opLock: granted, but no data may be added; statusOK to an older node
 )
 
 // response is a leader's answer to a request.

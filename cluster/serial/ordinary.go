@@ -31,17 +31,6 @@ func (t *term) admitOrdinary(p *pending) {
 	}
 }
 
-func (l *leader) noteFull(id ring.NodeID, full bool) {
-	if !full && l.full.Load() == 0 {
-		return
-	}
-	if bit := uint64(1) << (slices.Index(l.Replicas, id) % 64); full {
-		l.full.Or(bit)
-	} else {
-		l.full.And(^bit)
-	}
-}
-
 // replicate answers a request whose changes are in a majority of the stores. If its W is higher, or fallbacks should
 // get hints, they also go through the replicate phase of a leaderless write.
 func (t *term) replicate(p *pending) {

@@ -104,6 +104,7 @@ func (t *term) abstain(p *pending) {
 type commandRun struct {
 	t            *term
 	node         causal.Node
+	lacksSpace   bool
 	commands     []*coordinator.Command
 	quorumSerial map[object.Key]bool // the keys of commands under QUORUM SERIAL
 
@@ -113,7 +114,9 @@ type commandRun struct {
 	events []pubsub.Event
 }
 
-func (t *term) newRun() *commandRun { return &commandRun{t: t, node: t.dotNode()} }
+func (t *term) newRun() *commandRun {
+	return &commandRun{t: t, node: t.dotNode(), lacksSpace: t.lacksSpace()}
+}
 
 func (r *commandRun) add(p *pending, commands []*coordinator.Command) {
 	s := r.t.s
@@ -165,7 +168,7 @@ func (r *commandRun) runSlowly() error {
 			return err
 		case s.leavesUnordered(err):
 			leaveUnordered(r.commands[slices.Index(r.commands, r.refused):])
-		case isLocal(err):
+		case isLocal(err) && (!r.lacksSpace || !errors.Is(err, engine.ErrDiskFull)):
 			return err
 		default:
 			r.refused.Reply, r.refused.Err = r.refused.Reply[:0], err
@@ -227,6 +230,7 @@ func (r *commandRun) DryRuns(to *engine.DryRuns) {
 func (r *commandRun) Run(access *engine.Access) {
 	s := r.t.s
 	r.events, r.refused = nil, nil
+	access.SetReplicasFull(r.lacksSpace)
 	for _, c := range r.commands {
 		if c.Err != nil {
 			continue

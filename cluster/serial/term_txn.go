@@ -95,6 +95,8 @@ func (t *term) grantLock(p *pending) {
 			t.fail(statusTooLarge, p)
 		case err != nil:
 			t.fail(statusNotDone, p)
+		case t.lacksSpace():
+			t.answer(p, response{statusLacksSpace, appendGrant(nil, g)})
 		default:
 			t.answer(p, response{payload: appendGrant(nil, g)})
 		}

@@ -66,6 +66,8 @@ type attempt struct {
 	partOf map[object.Slot]*part
 	keys   map[object.Key]*part
 
+	lacksSpace bool // in any of their groups
+
 	aborts  int              // transactions that have left
 	refused *transaction.Txn // the one that failed the latest run
 	engine.Proposed
@@ -227,6 +229,8 @@ func (a *attempt) DryRuns(to *engine.DryRuns) {
 // Run implements engine.Func.
 func (a *attempt) Run(access *engine.Access) {
 	a.refused, a.guessed = nil, nil
+	access.UseReservedSpace() // the leaders' versions are not stored here
+	access.SetReplicasFull(a.lacksSpace)
 	first := true
 	for _, p := range a.parts {
 		first = first && (p.atFirstPrimary || !a.s.ordinary)
@@ -237,7 +241,7 @@ func (a *attempt) Run(access *engine.Access) {
 			access.Import(k.key, k.record, k.read)
 		}
 	}
-	if a.hasSameInputs(access, first) {
+	if !a.lacksSpace && a.hasSameInputs(access, first) {
 		access.Refuse(errUnchanged)
 		return
 	}

@@ -73,6 +73,7 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 		return coordinator.ErrMalformed
 	}
 	p.token, p.node, p.overlay, p.paged = g.token, g.node, nil, nil
+	a.lacksSpace = a.lacksSpace || d.response.status == statusLacksSpace
 	d.group.grantedNode.Store(uint64(g.node))
 	leader := d.group.view.nodes[g.token.ballot.store]
 	p.atFirstPrimary = leader == d.group.Primaries[0]

@@ -57,6 +57,7 @@ type state struct {
 	edited     bool // a key has an edit
 	slow       bool // see RunOptimistically
 	anySpace   bool // see UseReservedSpace
+	noSpace    bool // see SetReplicasFull
 }
 
 // ReadOnly reports whether the task is read-only. Strings above 4 KiB that it reads stay valid after it ends.

@@ -168,6 +168,12 @@ func (access *Access) checkSpace(e *entry) {
 // UseReservedSpace exempts the function's merges from checkSpace.
 func (access *Access) UseReservedSpace() { access.anySpace = true }
 
+// SetReplicasFull tells the function's commands whether the disks of other replicas leave no space for their changes.
+func (access *Access) SetReplicasFull(full bool) { access.noSpace = full }
+
+// ReplicasFull returns what SetReplicasFull has set.
+func (access *Access) ReplicasFull() bool { return access.noSpace }
+
 // content estimates the bytes that an object holds for clients. Its context and deadline, which deletes write too, are
 // not counted.
 func content(o *object.Object) (size int64) {

@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
 )
 
 // Error replies.
@@ -40,7 +41,7 @@ func ErrorText(err error) string {
 		return "LOADING " + err.Error()
 	case errors.Is(err, region.ErrReadOnly):
 		return "READONLY " + err.Error()
-	case errors.Is(err, cluster.ErrNoRoom):
+	case errors.Is(err, cluster.ErrNoRoom), errors.Is(err, engine.ErrDiskFull):
 		return ErrDiskFull
 	case errors.Is(err, cluster.ErrClusterDown):
 		return "CLUSTERDOWN " + err.Error()

@@ -126,7 +126,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 		c.Reply = w.Buf
 		return
 	}
-	if spec.Flags&DenyOOM != 0 && !admitted.Committed && h.DiskFull() {
+	if spec.Flags&DenyOOM != 0 && !admitted.Committed && (h.DiskFull() || access.ReplicasFull()) {
 		access.Refuse(engine.ErrDiskFull) // another node may have space
 		return
 	}

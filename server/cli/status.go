@@ -176,7 +176,7 @@ func (a *statusResult) write(out io.Writer) error {
 				"The disk of %s is nearly full, with %s left: it rejects writes that add data, but accepts deletes.\n",
 				short(n.ID), size(n.Load.DiskFreeBytes))
 		}
-		if err == nil && n.Slow {
+		if err == nil && n.Slow && (n.Load == nil || !n.Load.DiskFull) {
 			_, err = fmt.Fprintf(out,
 				"%s is slow, so others coordinate its slots. Unless it is catching up after an outage, "+
 					"check its disk, processors and network.\n", short(n.ID))

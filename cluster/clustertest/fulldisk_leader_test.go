@@ -1,0 +1,64 @@
+package clustertest
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// setFree restarts nodes with another amount of free space, and writes until all nodes know it.
+func (c trio) setFree(bytes uint64, places ...int) {
+	for _, place := range places {
+		c.Stop(c.nodes[place])
+		c.SetFree(c.nodes[place], bytes)
+		c.Start(c.nodes[place])
+		c.AwaitConnected()
+	}
+	for range 10 {
+		c.repeat(c.nodes[2], 0, "multi;incr {k}n;incr n;exec")
+		time.Sleep(100 * time.Millisecond) // fake time
+	}
+}
+
+func TestFullDiskGivesUpItsSlots(t *testing.T) {
+	withTrio(t, func(c trio) {
+		replies := make(chan string, 1)
+		c.block(c.nodes[2], "brpop {k}q 60", replies)
+		c.setFree(1<<20, 0)
+		c.want(1, "lpush {k}q x", "(integer) 1")
+		if got := <-replies; got != "{k}q x" {
+			c.t.Errorf("the blocked client gets %s", got)
+		}
+		for place := range 3 {
+			c.want(place, "multi;set k 1;set a 1;exec;get k", "OK QUEUED QUEUED OK OK 1")
+			c.want(place, "dbsize;del k a", "(integer) 4 (integer) 2")
+			c.repeat(c.nodes[place], 600, "hset {k}h< field# 1>")
+			c.want(place, "hdel {k}h field1;del {k}h", "(integer) 1 (integer) 1")
+		}
+		c.setFree(1<<30, 0)
+		c.wantSlow(c.t)
+	})
+}
+
+func TestSerialKeysCanBeReadAndDeletedOnFullDisks(t *testing.T) {
+	for _, full := range [][]int{{0, 1}, {1, 2}, {0, 1, 2}} {
+		withSerialKeys(t, 3, func(t *testing.T, all *clients) {
+			c := trio{all, t, all.preferred("k")}
+			c.repeat(0, 3, "<mset {k}# v a# v;rpush k x;>")
+			c.setFree(1<<20, full...)
+			for place := range 3 {
+				for _, write := range []string{"rpush k y", "mset {k}m v m v", "eval redis.call('rpush','k',1) 1 k"} {
+					got, rounds := c.repeat(c.nodes[place], 0, write)
+					if !strings.Contains(got, "MISCONF") || rounds > failoverRounds {
+						t.Errorf("full %v, %s at %d: %s after %d round trips", full, write, place, got, rounds)
+					}
+				}
+				line := strings.ReplaceAll("lpop k;mget {k}# a#;del {k}# a#", "#", itoa(place))
+				c.want(place, line, "x v v (integer) 2")
+			}
+			c.want(0, "flushall", "OK")
+			c.setFree(1<<30, full...)
+			c.want(0, "rpush k y", "(integer) 1")
+		})
+	}
+}
