@@ -155,26 +155,28 @@ func (d *Detector) Serve(from ring.NodeID, request []byte) (response []byte, ok 
 	if !ok {
 		return nil, false
 	}
-	if verdict := d.receive(from, slow); !slices.Contains(verdict, d.o.Self) {
+	if outlier := d.receive(from, slow); !outlier {
 		d.healthy.Store(new(time.Now()))
 	}
 	return binary.AppendVarint(nil, int64(d.o.DiskWait())), true
 }
 
-// receive records a report, and updates the verdict.
-func (d *Detector) receive(from ring.NodeID, slow []ring.NodeID) (verdict []ring.NodeID) {
+// receive records a report, and updates the verdict. It reports whether the other nodes find this one slow.
+func (d *Detector) receive(from ring.NodeID, slow []ring.NodeID) (outlier bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reports[from] = report{slow, time.Now()}
 	d.reports.expire(time.Now())
-	before := d.slow
-	d.slow = d.reports.current(d.o.Answers).verdict(len(d.o.Members()))
+	before, members := d.slow, len(d.o.Members())
+	d.slow = d.reports.current(d.o.Answers).verdict(members)
 	for _, id := range slices.Concat(before, d.slow) {
 		if is := slices.Contains(d.slow, id); is != slices.Contains(before, id) {
 			d.o.Changed(id, is)
 		}
 	}
-	return d.slow
+	ofOthers := maps.Clone(d.reports)
+	delete(ofOthers, d.o.Self)
+	return slices.Contains(ofOthers.verdict(members), d.o.Self)
 }
 
 // hungAfter is the wait from which a disk may count as hung.

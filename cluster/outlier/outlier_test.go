@@ -100,6 +100,7 @@ type testCluster struct {
 	stop      map[ring.NodeID]context.CancelFunc
 	diskWaits [3]atomic.Int64 // in seconds
 	deaf      atomic.Bool     // c serves no request
+	lagging   atomic.Bool     // all report themselves
 	verdicts  atomic.Int32    // pairs of a node and one that it bypasses
 }
 
@@ -112,7 +113,7 @@ func onCluster(t *testing.T, test func(*testing.T, *testCluster)) {
 				Members:   func() []ring.NodeID { return ids("abc") },
 				Connected: func(ring.NodeID) bool { return true },
 				Answers:   func(ring.NodeID) bool { return true },
-				Lagging:   func() bool { return false },
+				Lagging:   c.lagging.Load,
 				Threshold: func() time.Duration { return 20 * time.Millisecond },
 				DiskWait:  func() time.Duration { return time.Duration(c.diskWaits[i].Load()) * time.Second },
 				Call: func(id ring.NodeID, request []byte, done func(transport.Reply)) {
@@ -163,5 +164,16 @@ func TestOnlyAnOutlierHangs(t *testing.T) {
 		c.want(t, 0, "c")
 		c.diskWaits[2].Store(0)
 		c.want(t, 0, "")
+	})
+}
+
+func TestNodesThatReportThemselvesStayConnected(t *testing.T) {
+	onCluster(t, func(t *testing.T, c *testCluster) {
+		c.lagging.Store(true)
+		c.diskWaits[2].Store(9)
+		c.want(t, 9, "c")
+		c.diskWaits[0].Store(9)
+		c.diskWaits[1].Store(9)
+		c.want(t, 9, "")
 	})
 }
