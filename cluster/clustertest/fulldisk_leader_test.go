@@ -62,3 +62,16 @@ func TestSerialKeysCanBeReadAndDeletedOnFullDisks(t *testing.T) {
 		})
 	}
 }
+
+// The first primary has missed a large key, and coordinates again once all disks are full.
+func TestFullCoordinatorPassesOnWhatItCannotFetch(t *testing.T) {
+	withTrio(t, func(c trio) {
+		c.setFree(1<<20, 0)
+		c.repeat(c.nodes[1], 600, "hset k< field# 1>")
+		c.setFree(1<<20, 1, 2)
+		for place := range 3 {
+			c.want(place, "hdel k field"+itoa(place)+";hlen k", "(integer) 1 (integer) "+itoa(599-place))
+		}
+		c.want(0, "del k", "(integer) 1")
+	})
+}

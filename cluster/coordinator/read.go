@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -333,7 +334,8 @@ func (o *op) noteReadError(err error) {
 	unreachable := errors.Is(err, transport.ErrTimeout) || errors.Is(err, transport.ErrLost) ||
 		errors.Is(err, transport.ErrNotSent)
 	lagging := errors.Is(err, ErrLagging) && o.replaceable()
-	o.read.lagging = o.read.lagging || lagging
+	full := errors.Is(err, engine.ErrDiskFull) && o.b.txn == nil // waiting is useless, so even a slow node is better
+	o.read.lagging = o.read.lagging || lagging || full
 	if (unreachable || lagging) && o.read.rule == readAwaited {
 		o.read.rule = readRequired
 	}
