@@ -33,6 +33,9 @@ func TestFullDiskGivesUpItsSlots(t *testing.T) {
 			c.want(place, "multi;set k 1;set a 1;exec;get k", "OK QUEUED QUEUED OK OK 1")
 			c.want(place, "dbsize;del k a", "(integer) 4 (integer) 2")
 			c.repeat(c.nodes[place], 600, "hset {k}h< field# 1>")
+			if !c.Nodes[c.nodes[0]].CatchUp() {
+				c.t.Error("the node would make a backup fail")
+			}
 			c.want(place, "hdel {k}h field1;del {k}h", "(integer) 1 (integer) 1")
 		}
 		c.setFree(1<<30, 0)

@@ -32,7 +32,8 @@ get S|mget S S L|exists K K|type K|strlen S|lrange L 0 -1|sort_ro L get s*|hgeta
 zrange Z 0 -1 withscores|xread streams X 0|xread block 1 streams X 0|xpending X g|pfcount P P|touch K K|
 eval_ro return(redis.call('get',ARGV[1])) 0 S|keys *|scan 0 count 999 type list|scan 0 match K|
 multi;set S #;keys s*;exec|eval return(redis.call('keys','*')) 0|flushdb|swapdb 0 1|
-rpush L< 1000000000000@>|hset H< field@ #>|zadd Z< # member@>|sadd M< member@>|setrange S 70000 #|setbit S # 1`, "\n", ""), "|")
+rpush L< 1000000000000@>|hset H< field@ #>|zadd Z< # member@>|sadd M< member@>|
+setrange S 70000 #|setbit S # 1`, "\n", ""), "|")
 
 var keyLetter = regexp.MustCompile(`\b[A-Z]\b`)
 

@@ -59,6 +59,9 @@ func (s *Service) CatchUp(slots *object.SlotSet) bool {
 		s.requestEntry(g) // an acceptor applies the changes with the next entry
 	}
 	read.start()
-	// The wait also ends if a majority has applied a change, and this store could not.
-	return <-complete && (len(keys) == 0 || s.readFromMajority(keys))
+	inTime := <-complete
+	if inTime && len(keys) > 0 {
+		s.readFromMajority(keys) // the wait also ends if only other stores could apply a change; they then suffice
+	}
+	return inTime
 }
