@@ -130,7 +130,7 @@ func TestClustersFoundedSeparately(t *testing.T) {
 				before := members[0].record(3)
 				standalone := start(t, w, named, func(o *Options) { o.Self.Host, o.Join = host(3), nil })
 				defer stop(append(members[:2], standalone)...)
-				time.Sleep(10 * time.Minute)
+				time.Sleep(10 * time.Minute) // fake time
 				if got := standalone.Records(); len(got) != 1 || standalone.sees(members[0]) {
 					t.Errorf("the node that began anew knows %v", got)
 				}
@@ -212,7 +212,7 @@ func TestSeedsOfTwoClusters(t *testing.T) {
 		one = append(one, joiner)
 		defer stop(append(one, other...)...)
 		awaitTogether(t, one)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(10 * time.Minute) // fake time
 		if !together(one) || !together(other) {
 			t.Errorf("the clusters know %v and %v", one[0].Records(), other[0].Records())
 		}
@@ -251,7 +251,7 @@ func TestStandaloneMeetsAnotherCluster(t *testing.T) {
 			o.Storage, o.Join, o.Events.OtherCluster = standalone.disk, []string{gossipAt(1)},
 				func() { loggedAt.Add(1) }
 		})
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		if loggedAt.Load() != 0 {
 			t.Error("it was told of another cluster although nobody answers")
 		}

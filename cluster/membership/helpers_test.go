@@ -108,7 +108,7 @@ func (p *port) DialTimeout(address string, timeout time.Duration) (net.Conn, err
 	p.wires.dials.Add(1)
 	to := p.wires.reach(p.host, address)
 	if to == nil {
-		time.Sleep(timeout)
+		time.Sleep(timeout) // fake time
 		return nil, fmt.Errorf("dial %s: no answer", address)
 	}
 	near, far := net.Pipe()
@@ -280,13 +280,13 @@ func stop(nodes ...*node) {
 			n.t.Error(err)
 		}
 	}
-	time.Sleep(time.Minute)
+	time.Sleep(time.Minute) // fake time
 }
 
 // await waits, in the time of the bubble, until a condition holds.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for begin := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) {
+	for begin := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) { // fake time
 		if time.Since(begin) > 10*time.Minute {
 			t.Fatalf("waited in vain: %s", what)
 		}

@@ -47,7 +47,7 @@ func TestSeedsMayComeLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
 		second := start(t, w, 2, nil)
-		time.Sleep(5 * time.Minute)
+		time.Sleep(5 * time.Minute) // fake time
 		if second.Joined() {
 			t.Error("it has joined although nobody answers")
 		}
@@ -91,7 +91,7 @@ func TestPartitionHeals(t *testing.T) {
 				for side, i := range []int{sides[0][0], sides[1][0]} {
 					nodes[i-1].setZone(i, fmt.Sprint("side", side))
 				}
-				time.Sleep(5 * time.Minute)
+				time.Sleep(5 * time.Minute) // fake time
 				for i, n := range nodes {
 					if got := len(n.Records()); got != 5 {
 						t.Errorf("in the partition node %d knows %d records", i+1, got)
@@ -152,7 +152,7 @@ func TestForeignNodes(t *testing.T) {
 				members := startMany(t, w, 2)
 				outsider := start(t, w, 3, c.change)
 				defer stop(append(members, outsider)...)
-				time.Sleep(time.Minute)
+				time.Sleep(time.Minute) // fake time
 				for _, n := range members {
 					if got := n.Records(); len(got) != 2 {
 						t.Errorf("a member knows %v", got)
@@ -223,7 +223,7 @@ func TestOlderRecordsAreDropped(t *testing.T) {
 		nodes[2].setZone(3, "new")
 		awaitTogether(t, nodes)
 		newest := nodes[0].record(3)
-		time.Sleep(time.Minute) // broadcasts that are still under way
+		time.Sleep(time.Minute) // fake time, for broadcasts that are still under way
 		for _, n := range nodes {
 			d := &delegate{n.Membership}
 			noticed := n.noticed()
@@ -320,7 +320,7 @@ func TestRemovedNodeStaysRemoved(t *testing.T) {
 			}
 			return true
 		})
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		for i, n := range nodes {
 			if got := n.record(3).State; got != ring.Removed {
 				t.Errorf("to node %d it is a %v again", i+1, got)
