@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/blocking"
-	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
@@ -45,7 +44,7 @@ func (n *Node) newWaiting() *blocking.Service {
 // writeCoordinator returns the node to which this one sends a slot's writes, or "" if there is none.
 func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID {
 	table := n.peers.Ring()
-	id := n.peers.FirstOf(table.Primaries(slot), nil, (peers.WriteHedgeFactor-1)*n.peers.Settings().HedgeDelay)
+	id := n.peers.FirstOf(table.Primaries(slot), nil, n.peers.WriteSilence())
 	if id != "" {
 		return id
 	}
@@ -54,7 +53,7 @@ func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID {
 
 // peerSilent moves the wait queues to other coordinators once writes bypass a peer.
 func (n *Node) peerSilent(before, now time.Duration) {
-	if limit := (peers.WriteHedgeFactor - 1) * n.peers.Settings().HedgeDelay; before <= limit && now > limit {
+	if limit := n.peers.WriteSilence(); before <= limit && now > limit {
 		n.waiting.Kick()
 	}
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -57,12 +59,10 @@ func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {
 	if err := k.flushNodes(ctx, others, db, refused); err != nil {
 		return err
 	}
-	for _, why := range refused {
-		if !k.coveredWithout(refused) {
-			return why
-		}
+	if len(refused) == 0 || k.coveredWithout(refused) {
+		return nil
 	}
-	return nil
+	return cmp.Or(slices.Collect(maps.Values(refused))...)
 }
 
 // refusal is the error of a node that could not delete its keys, for example because it alone reaches no quorum.

@@ -47,9 +47,9 @@ func (k *Keyspace) searchReplicas(set *engine.SlotSet, from engine.Cursor, p *pa
 	search := func(part *engine.SlotSet) error {
 		return k.store.Search(storage.Objects, k.narrowToDB(part, p.db), from, p.filter, p.visit)
 	}
-	if lagging := k.serial.FirstLagging(set, from.Slot); lagging < object.Slots {
+	if unapplied := k.serial.FirstUnapplied(set, from.Slot); unapplied < object.Slots {
 		later := &engine.SlotSet{}
-		later.AddRun(lagging, object.Slots)
+		later.AddRun(unapplied, object.Slots)
 		current := set.Without(later)
 		if err := search(current); err != nil || p.stopped() {
 			return err

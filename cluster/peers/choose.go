@@ -120,3 +120,6 @@ func (p *Peers) Claimant(table *ring.Table) ring.NodeID {
 
 // IsReachable reports whether a node is reachable. This node always is.
 func (p *Peers) IsReachable(id ring.NodeID) bool { return id == p.Self || p.Up(string(id)) }
+
+// WriteSilence returns how long a node may be unresponsive before writes bypass it.
+func (p *Peers) WriteSilence() time.Duration { return (WriteHedgeFactor - 1) * p.Settings().HedgeDelay }

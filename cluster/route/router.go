@@ -119,7 +119,7 @@ func writes(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 
 // create siblings.
 func (r *Router) MaxSilence(batch []*coordinator.Command) time.Duration {
 	if slices.ContainsFunc(batch, writes) {
-		return (peers.WriteHedgeFactor - 1) * r.peers.Settings().HedgeDelay
+		return r.peers.WriteSilence()
 	}
 	return 0
 }

@@ -55,10 +55,10 @@ func (s *Service) castVote(p *pendingVote) {
 func (s *Service) decideAndApply(p *pendingVote) {
 	g := s.view.Load().groupOf(p.slot)
 	leader := g.view.nodes[p.ballot.store]
-	full, needed := s.Store.DiskNearlyFull(), false
+	full, repeated := s.Store.DiskNearlyFull(), false
 	if full {
 		earlier, _ := s.registers.get(p.slot)
-		needed = p.entry.repeats(earlier.accepted)
+		repeated = p.entry.repeats(earlier.accepted)
 	}
 	p.vote = s.decide(g, leader, p)
 	p.vote.voter, p.vote.full = voter{s.Self, s.Peers.NeedsBootstrap()}, full
@@ -67,7 +67,7 @@ func (s *Service) decideAndApply(p *pendingVote) {
 		return
 	}
 	a := s.newApplication(leader)
-	a.needed = needed
+	a.usesReserve = repeated
 	if p.phase == phaseAccept && !p.hasPrevious && !mutant.Breaks("skips-predecessor") {
 		a.add(p.entry.previous, true)
 	}

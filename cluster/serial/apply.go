@@ -16,9 +16,9 @@ type application struct {
 	s      *Service
 	leader ring.NodeID
 	// first means that this node has just committed the changes, rather than received them.
-	first  bool
-	needed bool // even on a nearly full disk
-	done   func(missing []object.Slot, err error)
+	first       bool
+	usesReserve bool // a quorum needs the changes, so a nearly full disk takes them too
+	done        func(missing []object.Slot, err error)
 
 	slots []slotChanges
 	tasks []*engine.Task
@@ -37,7 +37,7 @@ func (s *Service) newApplication(leader ring.NodeID) *application {
 		a = &application{}
 		a.ran = a.end
 	}
-	a.s, a.leader, a.first, a.needed = s, leader, false, false
+	a.s, a.leader, a.first, a.usesReserve = s, leader, false, false
 	return a
 }
 
@@ -125,7 +125,7 @@ func (c *slotChanges) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
-	if c.a.s.ordinary || c.a.needed {
+	if c.a.s.ordinary || c.a.usesReserve {
 		access.UseReservedSpace() // the vote reports a full disk, and then no more changes follow
 	}
 	for i := range c.changes {

@@ -10,9 +10,9 @@ import (
 // A write of a key under a pattern is acknowledged when only its leader's store has it. Whoever searches or copies
 // another store must therefore let it catch up with its node's votes.
 
-// lagging yields the keys under a pattern whose changes the local store may miss. It leaves out those that cannot be
-// decided for lack of a majority. registers.mu must be held.
-func (s *Service) lagging(v *view, slots *object.SlotSet) iter.Seq2[object.Slot, object.Key] {
+// unappliedKeys yields the keys under a pattern whose changes the local store may miss. It leaves out those that cannot
+// be decided for lack of a majority. registers.mu must be held.
+func (s *Service) unappliedKeys(v *view, slots *object.SlotSet) iter.Seq2[object.Slot, object.Key] {
 	return func(yield func(object.Slot, object.Key) bool) {
 		for r := range s.registers.busy {
 			if len(v.patterns) == 0 || len(r.unapplied()) == 0 || !s.hasMajority(v.groupOf(r.slots[0])) {
@@ -27,12 +27,12 @@ func (s *Service) lagging(v *view, slots *object.SlotSet) iter.Seq2[object.Slot,
 	}
 }
 
-// FirstLagging returns the first slot of a set, not below from, for which CatchUp would wait; or object.Slots.
-func (s *Service) FirstLagging(slots *object.SlotSet, from object.Slot) object.Slot {
+// FirstUnapplied returns the first slot of a set, not below from, for which CatchUp would wait; or object.Slots.
+func (s *Service) FirstUnapplied(slots *object.SlotSet, from object.Slot) object.Slot {
 	first := object.Slot(object.Slots)
 	s.registers.mu.Lock()
 	defer s.registers.mu.Unlock()
-	for slot := range s.lagging(s.view.Load(), slots) {
+	for slot := range s.unappliedKeys(s.view.Load(), slots) {
 		if slot >= from {
 			first = min(first, slot)
 		}
@@ -48,7 +48,7 @@ func (s *Service) CatchUp(slots *object.SlotSet) bool {
 	v, all, others := s.view.Load(), &s.registers, map[*group]bool{}
 	var keys []object.Key // of those groups
 	all.mu.Lock()
-	for slot, key := range s.lagging(v, slots) {
+	for slot, key := range s.unappliedKeys(v, slots) {
 		s.awaitKey(slot, key, read)
 		if all.of[slot].accepted.ballot.store != s.Store.Node() {
 			others[v.groupOf(slot)], keys = true, append(keys, key)

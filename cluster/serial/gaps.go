@@ -100,7 +100,7 @@ func (s *Service) fetchEach(m missed, results bool) bool {
 			continue
 		}
 		if err == nil {
-			err = s.catchUp(coordinator.Fetch{From: m.leader, Key: key, Needed: needed})
+			err = s.obtain(coordinator.Fetch{From: m.leader, Key: key, Needed: needed})
 		}
 		if errors.Is(err, errLost) {
 			s.gaps.markLost(key, result.Newest(), s.timeout())
@@ -139,9 +139,9 @@ func (s *Service) covers(key object.Key, context causal.Context) bool {
 	return own != nil && own.Context.CoversAll(context)
 }
 
-// catchUp makes the store cover a context of a key. It fetches from the node that is likely to have it, and then from
+// obtain makes the store cover a context of a key. It fetches from the node that is likely to have it, and then from
 // all acceptors.
-func (s *Service) catchUp(f coordinator.Fetch) error {
+func (s *Service) obtain(f coordinator.Fetch) error {
 	if s.covers(f.Key, f.Needed) {
 		return nil
 	}

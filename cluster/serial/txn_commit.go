@@ -80,7 +80,7 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 	for k, v := range g.versions {
 		switch key := p.keys[k]; {
 		case len(v.content) == 0:
-			if a.s.catchUp(coordinator.Fetch{From: d.leader, Key: key, Needed: v.context, Urgent: true}) == nil {
+			if a.s.obtain(coordinator.Fetch{From: d.leader, Key: key, Needed: v.context, Urgent: true}) == nil {
 				continue
 			}
 			paged := &pagedKey{s: a.s, leader: leader, key: key}

@@ -52,12 +52,12 @@ type state struct {
 	named   int         // see Acquired
 	scanned int         // cells of large collections
 
-	standalone bool // the store was standalone at the start
-	replays    bool // see Replay
-	edited     bool // a key has an edit
-	slow       bool // see RunOptimistically
-	anySpace   bool // see UseReservedSpace
-	noSpace    bool // see SetReplicasFull
+	standalone   bool // the store was standalone at the start
+	replays      bool // see Replay
+	edited       bool // a key has an edit
+	slow         bool // see RunOptimistically
+	anySpace     bool // see UseReservedSpace
+	replicasFull bool // see SetReplicasFull
 }
 
 // ReadOnly reports whether the task is read-only. Strings above 4 KiB that it reads stay valid after it ends.

@@ -169,10 +169,10 @@ func (access *Access) checkSpace(e *entry) {
 func (access *Access) UseReservedSpace() { access.anySpace = true }
 
 // SetReplicasFull tells the function's commands whether the disks of other replicas leave no space for their changes.
-func (access *Access) SetReplicasFull(full bool) { access.noSpace = full }
+func (access *Access) SetReplicasFull(full bool) { access.replicasFull = full }
 
 // ReplicasFull returns what SetReplicasFull has set.
-func (access *Access) ReplicasFull() bool { return access.noSpace }
+func (access *Access) ReplicasFull() bool { return access.replicasFull }
 
 // content estimates the bytes that an object holds for clients. Its context and deadline, which deletes write too, are
 // not counted.
