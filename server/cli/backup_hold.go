@@ -69,7 +69,7 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		}
 	}()
 	errs := s.eachMember(members, func(i int) (err error) {
-		conns[i], err = s.connectTo(s.addressOf(&members[i]))
+		conns[i], err = s.connectIfAnswering(s.addressOf(&members[i]))
 		return err
 	})
 	// onEach runs do on all nodes that have not failed. An error reply aborts the backup.
@@ -134,6 +134,19 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		out.add(members[i], s.addressOf(&members[i]), &replies[i], lists[i], errs[i])
 	}
 	return out, nil
+}
+
+// connectIfAnswering finds a hung node before any client is paused. Its kernel still accepts connections.
+func (s *Server) connectIfAnswering(address string) (*client, error) {
+	c, err := s.connectTo(address)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.do("PING"); err != nil && isNoConnection(err) { // a refusal is an answer
+		c.close()
+		return nil, err
+	}
+	return c, nil
 }
 
 // pauseAndDrain pauses a node's clients, and reports whether it still has writes in flight after half of the pause. No

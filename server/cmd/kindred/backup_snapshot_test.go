@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -100,5 +101,15 @@ func TestBackupHasAllOfASlowScript(t *testing.T) {
 	if reply, err := c.r.reply(); reply != "1" {
 		t.Fatalf("EVAL: %s, %v", reply, err)
 	}
+	restored(t, dir).want("60", "DBSIZE")
+}
+
+func TestBackupWithoutAHungNode(t *testing.T) {
+	t.Parallel()
+	from, dir := threeZones(t), t.TempDir()
+	setOnAllLeaders(t, from[0].client())
+	from[1].signal(syscall.SIGSTOP)
+	defer from[1].kill()
+	wantText(t, kindred(t, "backup", dir, "-s", from[0].address(0)), "Not read")
 	restored(t, dir).want("60", "DBSIZE")
 }
