@@ -13,24 +13,12 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// When expired keys and tombstones may go. See "Deletion" in DESIGN.md.
+// When tombstones may go. See "Deletion" in DESIGN.md.
 
 // IsShared reports whether other regions have a key too.
 func (s *Service) IsShared(key object.Key) bool {
 	t := s.topology.Load()
 	return t.linked() && t.isShared(key)
-}
-
-// ExpiryLimit returns the Unix millisecond up to which a key's deadlines are final: every extension that another region
-// made in time has arrived.
-func (s *Service) ExpiryLimit(key object.Key) int64 {
-	limit := int64(math.MaxInt64)
-	if s.IsShared(key) && !mutant.Breaks("region-expires-early") {
-		for _, m := range s.topology.Load().others {
-			limit = min(limit, s.progress.link(m.id).Watermark.Wall-time.Second.Milliseconds())
-		}
-	}
-	return limit
 }
 
 // MayReap reports whether asking the other regions about a tombstone of some time can succeed.

@@ -99,12 +99,14 @@ func (s *Service) merge(source string, body []byte) (gaps []int, err error) {
 		for _, c := range r.Changes {
 			m := journal.NewMerge(c)
 			m.Check = check
+			s.watchExpiry(m)
 			all = append(all, m)
 			g.add(m)
 		}
 	}
 	err = g.commit(s.o.Store)
 	for i, m := range all {
+		s.publishExpiry(m)
 		if m.Gap {
 			gaps = append(gaps, i)
 		}

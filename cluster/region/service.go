@@ -58,6 +58,9 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	Register    *metadata.Register
 	Channels    *pubsub.Service
+	Events      *pubsub.Announcer
+	// Coordinates reports whether this node is the coordinator of a slot.
+	Coordinates func(object.Slot) bool
 	// Journal has the writes that this node coordinates, and ReplicaJournal those that it accepts from others.
 	Journal, ReplicaJournal *journal.Journal
 	// Execute runs commands in this region, as Node.Execute does.

@@ -2,6 +2,8 @@ package main
 
 import (
 	"crypto/rand"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -145,6 +147,42 @@ func TestLargePipelineToAHome(t *testing.T) {
 	for i := range 30 {
 		if got := far.next(); got != value {
 			t.Fatalf("reply %d is %.100q", i, got)
+		}
+	}
+}
+
+func TestEveryRegionPublishesExpiry(t *testing.T) {
+	t.Parallel()
+	events := []string{"--notify-keyspace-events", "Exh"}
+	eu, us := serve(t, "", append(inRegion("eu"), events...)...), threeZones(t, append(inRegion("us"), events...)...)
+	eu.cli(0, "region", "add", us[0].address(regionPort))
+	subscribers, c, want := []*client{eu.client(), us[1].client()}, us[2].client(), []string{}
+	for _, s := range subscribers {
+		s.do("PSUBSCRIBE", "*expired")
+	}
+	c.want("OK", "SET", "deleted", "v", "EX", "1000")
+	c.want("1", "DEL", "deleted")
+	for i := range 20 {
+		key, hash, ttl := fmt.Sprint("k", i), fmt.Sprint("h", i), fmt.Sprint(500+15*i)
+		c.want("OK", "SET", key, "v", "PX", ttl)
+		c.want("2", "HSET", hash, "f", "v", "g", strings.Repeat("v", 200*i))
+		c.want("[1]", "HPEXPIRE", hash, ttl, "FIELDS", "1", "f")
+		want = append(want, "expired "+key, "hexpired "+hash)
+	}
+	slices.Sort(want)
+	for i, s := range subscribers {
+		var got []string
+		for range want {
+			s.wait()
+			message, err := s.r.reply()
+			if err != nil {
+				t.Fatalf("region %d, after %q: %v", i, got, err)
+			}
+			_, event, _ := strings.Cut(strings.Trim(message, "[]"), ":")
+			got = append(got, event)
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("region %d: %q, want %q", i, got, want)
 		}
 	}
 }
