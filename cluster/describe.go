@@ -46,7 +46,7 @@ func nodeStatus(n *Node, r membership.Record, assigned *keyspace.Assignment) Nod
 		Zone: r.Zone, Weight: int(r.Weight), State: stateOf(&r),
 		Alive:      r.ID == n.peers.Self || n.peers.Up(string(r.ID)),
 		Replicated: assigned.Replicated[r.ID], Version: r.Software,
-		ClockAhead: n.peers.ClockAhead(string(r.ID)), Slow: n.peers.IsSlow(r.ID),
+		ClockAhead: n.peers.ClockAhead(string(r.ID)), Slow: n.peers.IsSlow(r.ID), Proxy: n.peers.Proxy(string(r.ID)),
 	}
 	if set := assigned.Slots[r.ID]; set != nil {
 		for first, end := range set.Runs() {

@@ -44,6 +44,8 @@ type NodeStatus struct {
 	Alive bool
 	// Slow is set while others coordinate its slots because it answers slowly.
 	Slow bool
+	// Proxy is the node through which this one reaches it while their direct link is down, and otherwise empty.
+	Proxy string
 	// ClockAhead is how far its clock is ahead if this node refuses it for that reason, and otherwise 0.
 	ClockAhead time.Duration
 	// Slots are the slots that it currently coordinates, as the first live node of their preference lists.

@@ -25,13 +25,12 @@ func (n *Node) WaitedKeys() int { return n.waiting.Keys() }
 func (n *Node) newWaiting() *blocking.Service {
 	s := blocking.New(blocking.Options{
 		Self: n.peers.Self, Store: waitingStore{n}, Logger: n.logger,
-		Coordinator: func(key object.Key) ring.NodeID { return n.writeCoordinator(key.Slot()) },
+		Coordinator: n.offeringNode,
 		Timeout:     func() time.Duration { return n.peers.Settings().Timeout },
 		Stored:      func(db uint8) uint8 { return n.Databases().Stored(db) },
 		Shown:       func(db uint8) uint8 { return n.Databases().Shown(db) },
 
-		Standalone:  func() bool { return n.store.Standalone() },
-		Partitioned: n.peers.Partitioned,
+		Standalone: func() bool { return n.store.Standalone() },
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)
@@ -42,13 +41,27 @@ func (n *Node) newWaiting() *blocking.Service {
 }
 
 // writeCoordinator returns the node to which this one sends a slot's writes, or "" if there is none.
-func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID {
+func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID { return n.coordinatorExcept(slot, nil) }
+
+// offeringNode is writeCoordinator among the nodes that can send this one their offers.
+func (n *Node) offeringNode(key object.Key) ring.NodeID {
+	var unable []ring.NodeID
+	for {
+		id := n.coordinatorExcept(key.Slot(), unable)
+		if id == "" || id == n.peers.Self || n.peers.Accepted(string(id)) {
+			return id
+		}
+		unable = append(unable, id)
+	}
+}
+
+func (n *Node) coordinatorExcept(slot object.Slot, except []ring.NodeID) ring.NodeID {
 	table := n.peers.Ring()
-	id := n.peers.FirstOf(table.Primaries(slot), nil, n.peers.WriteSilence())
+	id := n.peers.FirstOf(table.Primaries(slot), except, n.peers.WriteSilence())
 	if id != "" {
 		return id
 	}
-	return n.peers.FirstOf(table.Fallbacks(slot), nil, math.MaxInt64)
+	return n.peers.FirstOf(table.Fallbacks(slot), except, math.MaxInt64)
 }
 
 // peerSilent moves the wait queues to other coordinators once writes bypass a peer.

@@ -79,6 +79,14 @@ groups:
         annotations:
           summary: "A node answers slowly, so others coordinate its slots."
           description: "{{ $labels.instance }}: kindred status names it. Check its disk, processors and network."
+      - alert: KindredLinkDown
+        expr: 'kindred_members_tunneled > 0'
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Two nodes reach each other only through a third."
+          description: "{{ $labels.instance }}: Its log names the other. Check routes and firewalls."
       - alert: KindredOverloaded
         expr: 'kindred_throttled_clients > 0'
         for: 15m

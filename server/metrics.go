@@ -206,6 +206,8 @@ func exported() []metric {
 			countMembers(func(m cluster.NodeStatus) bool { return m.Alive })),
 		newMetric("members_slow", "Members that coordinate no slots because they answer slowly.", gauge,
 			countMembers(func(m cluster.NodeStatus) bool { return m.Slow })),
+		newMetric("members_tunneled", "Members that this node reaches only through a third one.", gauge,
+			countMembers(func(m cluster.NodeStatus) bool { return m.Proxy != "" })),
 		newMetric("members_refused_for_clock",
 			"Members that this node refuses because their clocks are ahead by more than max-clock-drift.", gauge,
 			countMembers(func(m cluster.NodeStatus) bool { return m.ClockAhead > 0 })),

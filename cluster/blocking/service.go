@@ -1,12 +1,9 @@
 package blocking
 
 import (
-	"bytes"
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -38,8 +35,6 @@ type Options struct {
 	Stored, Shown func(db uint8) uint8
 	// Standalone reports whether Store holds all keys. Default: false.
 	Standalone func() bool
-	// Partitioned reports whether this node lacks a connection with one that is running. Default: false.
-	Partitioned func() bool
 	// After calls a function after a delay, on another goroutine. Default: time.AfterFunc.
 	After func(time.Duration, func())
 	// Now is used to measure durations. Default: time.Now.
@@ -60,8 +55,6 @@ type Service struct {
 	dispatcher dispatcher
 	kick       chan struct{} // capacity 1
 
-	isPartitioned atomic.Bool // as of the latest renewal
-
 	mu      sync.Mutex // guards the fields below, all queues and all waiters; never held while calling out
 	queues  map[Key]*queue
 	todo    []func() // run in order once mu is released
@@ -75,9 +68,6 @@ func New(o Options) *Service {
 	}
 	if o.Standalone == nil {
 		o.Standalone = func() bool { return false }
-	}
-	if o.Partitioned == nil {
-		o.Partitioned = func() bool { return false }
 	}
 	if o.After == nil {
 		o.After = func(d time.Duration, f func()) { time.AfterFunc(d, f) }
@@ -112,7 +102,6 @@ func (s *Service) Run(ctx context.Context) {
 		case <-timer.C:
 		case <-s.kick:
 		}
-		s.isPartitioned.Store(s.o.Partitioned())
 		s.renew()
 		s.dispatcher.sweep()
 		timer.Reset(renewal)
@@ -279,7 +268,7 @@ func (s *Service) announce(keys []Key) {
 		}
 	}
 	s.mu.Unlock()
-	s.sendNotices(notices, false)
+	s.sendNotices(notices)
 }
 
 // renew reports all watched queues to their coordinators.
@@ -292,14 +281,14 @@ func (s *Service) renew() {
 		}
 	}
 	s.mu.Unlock()
-	s.sendNotices(notices, true)
+	s.sendNotices(notices)
 }
 
 // maxNotices bounds the notices in one message.
 const maxNotices = 4096
 
 // sendNotices sends notices to the coordinators of their keys.
-func (s *Service) sendNotices(notices []notice, renews bool) {
+func (s *Service) sendNotices(notices []notice) {
 	byNode := map[ring.NodeID][]notice{}
 	for _, n := range notices {
 		n.key.DB = s.o.Stored(n.key.DB)
@@ -312,17 +301,12 @@ func (s *Service) sendNotices(notices []notice, renews bool) {
 			continue // the next renewal may find one
 		case s.o.Self:
 			s.dispatcher.watch(s.o.Self, list)
-			if renews && s.isPartitioned.Load() {
-				s.poll(list)
-			}
 			continue
 		}
-		for part := range slices.Chunk(list, maxNotices) {
-			s.o.Call(id, KindWatch, appendNotices(nil, part), s.o.Timeout(), func(r transport.Reply) {
-				if renews && bytes.Equal(r.Payload, partitioned) {
-					s.poll(part)
-				}
-			})
+		for len(list) > 0 {
+			n := min(len(list), maxNotices)
+			s.o.Call(id, KindWatch, appendNotices(nil, list[:n]), s.o.Timeout(), func(transport.Reply) {})
+			list = list[n:]
 		}
 	}
 }

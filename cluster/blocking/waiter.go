@@ -228,7 +228,7 @@ func (s *Service) notifyLeft(w *Waiter) {
 			notices = append(notices, notice{p.queue.key, s.stateOf(p.queue)})
 		}
 	}
-	s.later(func() { s.sendNotices(notices, false) })
+	s.later(func() { s.sendNotices(notices) })
 }
 
 // end removes a client from all queues. mu must be held.

@@ -13,7 +13,7 @@ import (
 
 // The kinds of requests between services. They are part of the peer protocol.
 const (
-	// KindWatch reports wait queues to a coordinator. For the reply, see partitioned.
+	// KindWatch reports wait queues to a coordinator. The reply is empty.
 	KindWatch uint8 = 8
 	// KindOffer offers elements of a key to a node. The reply is an offerResult, sent once the round has ended.
 	KindOffer uint8 = 9
@@ -45,7 +45,7 @@ func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 		notices, err = decodeNotices(r.Payload)
 		if err == nil {
 			s.dispatcher.watch(from, notices)
-			r.Respond(statusOK, s.watchReply())
+			r.Respond(statusOK)
 		}
 	case KindOffer:
 		var k Key

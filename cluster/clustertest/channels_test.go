@@ -46,7 +46,7 @@ type listening struct {
 
 func listen(t *testing.T) *listening {
 	config := DefaultConfig()
-	config.Nodes = 3
+	config.Nodes, config.Tunnels = 3, true
 	config.Runner = func(*Node) cluster.Runner { return registers{} }
 	config.Deliveries.Deliver = func(to *pubsub.Topic, m pubsub.Message) {
 		for _, s := range to.Subscribers {
@@ -214,4 +214,23 @@ func TestPipelinedSubscriptionsShareRoundTrips(t *testing.T) {
 			t.Error("the replies have overtaken the subscriptions")
 		}
 	})
+}
+
+func TestMessagesBypassACutLink(t *testing.T) {
+	for _, mode := range []memnet.Mode{memnet.Reset, memnet.Silent} {
+		synctest.Test(t, func(t *testing.T) {
+			c := listen(t)
+			defer c.Close()
+			c.Net.CutBoth(c.Nodes[0].Host, c.Nodes[1].Host, mode)
+			for _, wait := range []time.Duration{4 * time.Second, time.Minute} {
+				time.Sleep(wait) // fake time
+				c.loseNothing(t)
+			}
+			for _, n := range c.Nodes[0].Status().Nodes {
+				if (n.Proxy == string(c.Nodes[2].ID)) != (n.ID == string(c.Nodes[1].ID)) {
+					t.Errorf("the proxy for %s is %q", n.ID, n.Proxy)
+				}
+			}
+		})
+	}
 }

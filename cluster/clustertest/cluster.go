@@ -59,6 +59,8 @@ type Config struct {
 	MaxDrift time.Duration
 	// SerialKeys are the patterns of serial keys.
 	SerialKeys []string
+	// Tunnels lets nodes connect through others, as servers do. Without them a cut link stays cut.
+	Tunnels bool
 	// Net, if not nil, is a network shared with other clusters, each of which has its own Subnet.
 	Net    *memnet.Network
 	Subnet int
@@ -299,6 +301,10 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		regions = c.config.Regions(n)
 		regions.Network = n.gate
 	}
+	var running func(string) bool
+	if !c.config.Tunnels {
+		running = func(string) bool { return false }
+	}
 	node, err := cluster.Start(cluster.Options{
 		Regions:        regions,
 		Store:          n.Store,
@@ -322,7 +328,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		Transport: transport.Options{
 			ID: string(n.ID), Cluster: "test", Secret: []byte("secret"),
 			Listen: net.JoinHostPort(n.Host, itoa(peerPort)), Network: n.gate, Logger: log,
-			MaxClockDrift: c.config.MaxDrift,
+			MaxClockDrift: c.config.MaxDrift, Running: running,
 		},
 		Membership: membership.Options{
 			Self: membership.Record{

@@ -24,7 +24,7 @@ func withTrio(t *testing.T, test func(c trio)) {
 		t.Run(fmt.Sprint("serial keys ", patterns), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				config := DefaultConfig()
-				config.Nodes, config.SerialKeys = 3, patterns
+				config.Nodes, config.SerialKeys, config.Tunnels = 3, patterns, true
 				c := newClients(t, config)
 				defer c.Close()
 				c.slowLinks(roundTrip / 2)
@@ -68,7 +68,7 @@ func TestPartialPartitionWakesBlockedClients(t *testing.T) {
 				c.repeat(c.nodes[row.pusher], 0, push)
 				began := time.Now()
 				for range cap(replies) {
-					if got := <-replies; !strings.HasSuffix(got, " x") || time.Since(began) > 1500*time.Millisecond {
+					if got := <-replies; !strings.HasSuffix(got, " x") || time.Since(began) > 100*time.Millisecond {
 						c.t.Errorf("%+v, %s: %s after %s", row, wait, got, time.Since(began))
 					}
 				}
@@ -135,4 +135,19 @@ func TestSwapReachesWhomItsNodeReaches(t *testing.T) {
 		c.want(1, "swapdb 0 1", "OK")
 		c.want(2, "select 1;get k", "OK v")
 	})
+}
+
+// Anti-entropy is off, so the coordinator has to learn of the element in another way.
+func TestBlockedClientGetsWhatWasPushedBeforeTheTunnel(t *testing.T) {
+	for _, waiter := range []int{0, 2} {
+		withTrio(t, func(c trio) {
+			replies := make(chan string, 1)
+			c.block(c.nodes[waiter], "brpop k 4", replies)
+			c.cut("01 10")
+			c.want(1, "lpush k x", "(integer) 1")
+			if got := <-replies; got != "k x" {
+				c.t.Errorf("the client of %d gets %s", waiter, got)
+			}
+		})
+	}
 }

@@ -137,7 +137,7 @@ func compareUnderFailures(t *testing.T, seed uint64) {
 	config.Nodes, config.SerialKeys = 1, [][]string{nil, {"*"}, {"?1"}}[seed%3]
 	c := &comparison{t: t, single: newClients(t, config), random: rand.New(rand.NewPCG(seed, 0))}
 	defer c.single.Close()
-	config.RepairRate = 1 << 20
+	config.RepairRate, config.Tunnels = 1<<20, true
 	config.Nodes = 3 + 2*int(seed%2)
 	c.clients, c.members = newClients(t, config), []int{0, 1, 2, 3, 4}[:config.Nodes]
 	defer c.Close()

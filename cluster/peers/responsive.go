@@ -35,17 +35,3 @@ func (p *Peers) CheckUnresponsive(id ring.NodeID, checks int) bool {
 func (p *Peers) IsHealthy(id ring.NodeID) bool {
 	return p.IsReachable(id) && !p.IsSlow(id) && !p.IsUnresponsive(id)
 }
-
-// Partitioned reports whether a connection to or from some member is missing, although that member seems to be running.
-func (p *Peers) Partitioned() bool {
-	for _, node := range p.Ring().Nodes() {
-		if node.ID == p.Self || node.Gone() {
-			continue
-		}
-		to, from := p.Up(string(node.ID)), p.Accepted(string(node.ID))
-		if to != from || (!to && p.Members.Alive(node.ID)) {
-			return true
-		}
-	}
-	return false
-}

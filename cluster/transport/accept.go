@@ -55,6 +55,10 @@ func (t *Transport) admit(conn net.Conn) {
 // serveConn authenticates an accepted connection and serves it.
 func (t *Transport) serveConn(conn net.Conn) {
 	from, clock, err := t.handshaker().accept(conn)
+	if err == nil && from.target != "" {
+		t.serveTunnel(conn, from)
+		return
+	}
 	secured := conn
 	if err == nil && t.usesTLS(from.version) {
 		secured, err = t.startTLS(conn, false)
@@ -78,19 +82,25 @@ func (t *Transport) serveConn(conn net.Conn) {
 	t.mu.Unlock()
 }
 
+// endHandshake removes conn from the pending connections, and reports whether it is still open. mu must be held.
+func (t *Transport) endHandshake(conn net.Conn) bool {
+	at := slices.Index(t.pending, conn)
+	if at >= 0 {
+		t.pending = slices.Delete(t.pending, at, at+1)
+	}
+	return at >= 0 && !t.closed
+}
+
 // register removes conn from the pending connections and, if the handshake succeeded, registers secured, which is conn
 // or its TLS wrapper. A peer has one incoming connection: an older one is one that the peer abandoned before we
 // noticed.
 func (t *Transport) register(conn, secured net.Conn, from dialerInfo, clock stopwatch, err error) *incoming {
 	t.mu.Lock()
-	at := slices.Index(t.pending, conn)
-	if at >= 0 {
-		t.pending = slices.Delete(t.pending, at, at+1)
-	}
+	admitted := t.endHandshake(conn)
 	if err == nil && t.options.Refuses(from.id) {
 		err = refusal{reason: reasonRemoved}
 	}
-	if err == nil && at >= 0 && !t.closed {
+	if err == nil && admitted {
 		in := newIncoming(t, secured, from, clock)
 		old := t.incoming[from.id]
 		t.incoming[from.id] = in

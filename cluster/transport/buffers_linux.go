@@ -1,7 +1,7 @@
 package transport
 
 import (
-	"syscall"
+	"net"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,7 +19,11 @@ const unreadBytes = 256 << 10
 func isNear(roundTrip uint32) bool { return roundTrip > 0 && roundTrip <= unreadBytes/1000 }
 
 // limitBuffers bounds what the kernel buffers for a connection.
-func limitBuffers(raw syscall.RawConn) {
+func limitBuffers(conn net.Conn) {
+	raw := rawOf(conn)
+	if raw == nil {
+		return
+	}
 	raw.Control(func(fd uintptr) {
 		// Best effort: without these options frames only wait longer.
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentBytes)

@@ -45,8 +45,7 @@ func TestUnreadBytes(t *testing.T) {
 		return buffer, near
 	}
 	got, near := look(func(conn net.Conn) {
-		raw, _ := conn.(*net.TCPConn).SyscallConn()
-		limitBuffers(raw)
+		limitBuffers(conn)
 	})
 	want, _ := look(func(conn net.Conn) {
 		if near {

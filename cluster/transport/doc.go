@@ -5,7 +5,8 @@
 //
 // A node keeps one outgoing connection to each peer, which carries its requests and their replies. The peer's requests
 // arrive on the connection that the peer dialed. A broken connection is redialed indefinitely, with exponential backoff
-// from Options.RetryMin to Options.RetryMax.
+// from Options.RetryMin to Options.RetryMax. If only the link to a peer is down, it goes through a third node
+// (tunnel.go).
 //
 // Frames are length-prefixed; frame.go lists them. Each end appends frames to a buffer, and a writer goroutine writes
 // all that have accumulated with one system call, so frames share system calls under load. The reader passes all

@@ -21,6 +21,7 @@ type dialerInfo struct {
 	process uint64
 	address string // where it accepts peers
 	version uint8  // the negotiated protocol version
+	target  string // see hello
 }
 
 // addressOf returns the address at which the dialer of an accepted connection accepts peers.

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionValidate
+	maxVersion       = VersionTunnels
 )
 
 const (
@@ -61,6 +61,8 @@ const (
 	VersionLagging uint8 = 31
 	// VersionValidate lets read-only transactions run without locks, and reports the keys that transactions use.
 	VersionValidate uint8 = 32
+	// VersionTunnels lets a node connect to a peer through a third one.
+	VersionTunnels uint8 = 33
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
@@ -77,6 +79,7 @@ type handshaker struct {
 	process       uint64
 	port          uint16 // where this node accepts peers
 	lowestVersion uint8  // the lowest protocol version accepted from peers
+	target        string // see hello
 	// duplicate, if not nil, checks whether this node is connected to a different live process with the same id. It
 	// returns a description of the two, or "".
 	duplicate func(id string, process uint64, at string) string
@@ -107,7 +110,7 @@ func (h handshaker) dial(conn net.Conn, id string) (to acceptorInfo, clock stopw
 	conn.SetDeadline(time.Now().Add(h.timeout))
 	hello := hello{
 		min: h.lowestVersion, max: maxVersion, cluster: h.cluster, from: h.id, to: id, clusterID: h.clusterID(),
-		process: h.process, port: h.port,
+		process: h.process, port: h.port, target: h.target,
 		wall: h.walls.millis(), nonce: newNonce(),
 	}
 	sent := hello.encode()
@@ -179,7 +182,7 @@ func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err
 	hello, err := parseHello(received)
 	from = dialerInfo{
 		id: hello.from, process: hello.process, address: addressOf(conn, hello.port),
-		version: min(maxVersion, hello.max),
+		version: min(maxVersion, hello.max), target: hello.target,
 	}
 	var r refusal
 	if errors.As(err, &r) {

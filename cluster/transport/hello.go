@@ -37,6 +37,7 @@ type hello struct {
 	port      uint16 // where the sender accepts peers
 	wall      int64  // the sender's clock, in Unix milliseconds
 	nonce     [nonceSize]byte
+	target    string // the node to which the dialer wants a tunnel; omitted if empty
 }
 
 func (m hello) encode() []byte {
@@ -48,7 +49,11 @@ func (m hello) encode() []byte {
 	b = binary.LittleEndian.AppendUint64(b, m.process)
 	b = binary.LittleEndian.AppendUint16(b, m.port)
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.wall))
-	return append(b, m.nonce[:]...)
+	b = append(b, m.nonce[:]...)
+	if m.target != "" {
+		b = appendName(b, m.target)
+	}
+	return b
 }
 
 // parseHello parses a hello. The fields after the names depend on the version, so for an unsupported version they are
@@ -67,8 +72,14 @@ func parseHello(b []byte) (m hello, err error) {
 	if m.max < minVersion || m.min > maxVersion {
 		return m, refusal{reason: reasonVersion}
 	}
-	if len(b) != idSize+processSize+portSize+wallSize+nonceSize {
+	const fixed = idSize + processSize + portSize + wallSize + nonceSize
+	if len(b) < fixed {
 		return m, errHandshake
+	}
+	if len(b) > fixed {
+		if rest, err := cutName(b[fixed:], &m.target); err != nil || len(rest) > 0 {
+			return m, errHandshake
+		}
 	}
 	m.clusterID, b = binary.LittleEndian.Uint64(b), b[idSize:]
 	m.process, b = binary.LittleEndian.Uint64(b), b[processSize:]

@@ -65,6 +65,8 @@ type Options struct {
 	// Offline reports whether this node cannot work. It then closes its connections at the next heartbeat, and makes no
 	// new ones. It must not block. Default: never.
 	Offline func() bool
+	// Running reports whether others seem to reach a peer, so that a tunnel is worth trying. Default: never.
+	Running func(id string) bool
 	// Logger gets refusals, losses and recoveries. Default: discarded.
 	Logger *slog.Logger
 	// Refuses reports whether to refuse an authenticated node. SetPeers closes such a node's incoming connection. It
@@ -125,6 +127,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Refuses == nil {
 		o.Refuses = func(string) bool { return false }
+	}
+	if o.Running == nil {
+		o.Running = func(string) bool { return false }
 	}
 	if o.ClusterID == nil {
 		o.ClusterID = func() uint64 { return 0 }

@@ -18,6 +18,7 @@ type outgoing struct {
 	peer     *peer
 	process  uint64 // of the peer
 	version  uint8  // of the protocol
+	proxy    string // see Transport.Proxy
 	acceptor peerClock
 
 	// Guarded by mu.

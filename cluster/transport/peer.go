@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync/atomic"
 	"time"
 )
@@ -40,13 +41,14 @@ func (p *peer) run(before <-chan struct{}) {
 		<-before
 	}
 	options := &p.transport.options
-	pause := options.RetryMin
+	pause, downSince := options.RetryMin, time.Now()
 	for p.ctx.Err() == nil {
-		conn, err := p.connect()
+		conn, err := p.connectByAnyRoute(downSince)
 		if err == nil {
 			begun := time.Now()
 			p.use(conn)
-			if time.Since(begun) >= stableAfter {
+			downSince = time.Now()
+			if downSince.Sub(begun) >= stableAfter {
 				pause = options.RetryMin
 			}
 		} else if p.ctx.Err() == nil {
@@ -78,15 +80,20 @@ func (p *peer) waitRetry(pause time.Duration) (kicked bool) {
 	}
 }
 
-// connect dials and authenticates.
-func (p *peer) connect() (*outgoing, error) {
+// dial opens a connection to the peer's address.
+func (p *peer) dial(ctx context.Context) (net.Conn, error) {
 	options := &p.transport.options
 	if options.Offline() {
 		return nil, errOffline
 	}
-	ctx, cancel := context.WithTimeout(p.ctx, options.DialTimeout)
-	conn, err := options.Network.Dial(ctx, *p.address.Load())
-	cancel()
+	ctx, cancel := context.WithTimeout(ctx, options.DialTimeout)
+	defer cancel()
+	return options.Network.Dial(ctx, *p.address.Load())
+}
+
+// connect dials and authenticates.
+func (p *peer) connect(dial func(context.Context) (net.Conn, error)) (*outgoing, error) {
+	conn, err := dial(p.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +123,12 @@ func (p *peer) use(conn *outgoing) {
 	conn.startHeartbeats()
 	logger := p.transport.options.Logger.With("peer", p.id, "address", conn.conn.RemoteAddr().String())
 	logger.Info("peer is up")
+	if conn.proxy != "" {
+		logger.Warn("the direct link to a peer is down, so its traffic is tunneled", "proxy", conn.proxy)
+		ctx, cancel := context.WithCancel(p.ctx)
+		defer cancel()
+		p.transport.work.Go(func() { p.leaveTunnel(ctx, conn) })
+	}
 	p.ahead.Store(0)
 	p.process.Store(conn.process)
 	p.conn.Store(conn)

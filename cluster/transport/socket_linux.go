@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -26,8 +27,8 @@ type tcpSocket struct {
 	closed bool
 }
 
-// detach moves a TCP connection into a socket, and closes conn. If it returns nil, conn remains usable.
-func detach(conn net.Conn) socket {
+// rawOf returns nil unless conn is an open TCP connection.
+func rawOf(conn net.Conn) syscall.RawConn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return nil
@@ -36,8 +37,18 @@ func detach(conn net.Conn) socket {
 	if err != nil {
 		return nil
 	}
-	limitBuffers(raw)
+	return raw
+}
+
+// detach moves a TCP connection into a socket, and closes conn. If it returns nil, conn remains usable.
+func detach(conn net.Conn) socket {
+	raw := rawOf(conn)
+	if raw == nil {
+		return nil
+	}
+	limitBuffers(conn)
 	s := &tcpSocket{Conn: conn}
+	var err error
 	closed := raw.Control(func(fd uintptr) { s.fd, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
 	if closed != nil || err != nil {
 		return nil

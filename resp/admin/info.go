@@ -393,15 +393,17 @@ func (w *infoWriter) keyspace(scope keyspace.Scope) {
 }
 
 func infoMembers(w *infoWriter, members []cluster.NodeStatus) {
-	alive, slow, ahead := 0, 0, 0
+	alive, slow, tunneled, ahead := 0, 0, 0, 0
 	for i := range members {
 		alive += flag(members[i].Alive)
 		slow += flag(members[i].Slow)
+		tunneled += flag(members[i].Proxy != "")
 		ahead += flag(members[i].ClockAhead > 0)
 	}
 	w.field("members_known", len(members))
 	w.field("members_alive", alive)
 	w.field("members_slow", slow)
+	w.field("members_tunneled", tunneled)
 	w.field("members_refused_for_clock", ahead)
 }
 

@@ -87,7 +87,7 @@ func ringNodes(r *command.Request) {
 		for _, slots := range n.Slots {
 			coordinates += int(slots.Last-slots.First) + 1
 		}
-		w.Map(17)
+		w.Map(18)
 		w.BulkString("id")
 		w.BulkString(n.ID)
 		w.BulkString("self")
@@ -119,6 +119,8 @@ func ringNodes(r *command.Request) {
 		w.BulkString(fmt.Sprintf("%016x", uint64(n.Store)))
 		w.BulkString("slow")
 		w.Bool(n.Slow)
+		w.BulkString("proxy")
+		w.BulkString(n.Proxy)
 	}
 }
 

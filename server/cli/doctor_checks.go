@@ -106,6 +106,11 @@ func checkNodes(c *checkup) (out []finding) {
 				Node: p.ID, What: "it does not respond to this program: " + p.err.Error(),
 				Do: "check that " + p.address() + " can be reached from here",
 			})
+		case p.number("members_tunneled") > 0:
+			out = append(out, finding{
+				Node: p.ID, What: "it reaches " + plural(int(p.number("members_tunneled")), "node") + " only through others",
+				Do: "check routes and firewalls; its log and RING NODES name those nodes",
+			})
 		}
 	}
 	return out

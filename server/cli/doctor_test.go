@@ -45,6 +45,7 @@ func TestDoctor(t *testing.T) {
 		{"nodes", "is down", "kindred remove bbbbbbbb -w",
 			func(c *checkup) { c.nodes[1].Alive, c.nodes[1].err = false, errNotAlive }},
 		{"nodes", "no route", "10.0.0.1:6379", func(c *checkup) { c.nodes[1].err = errors.New("no route") }},
+		{"nodes", "1 node only through others", "firewalls", set("members_tunneled", "1")},
 		{"copies", "2 nodes, and replicas is 3",
 			"--join", func(c *checkup) { c.nodes = c.nodes[:2]; c.nodes[0].Zone, c.nodes[1].Zone = "", "" }},
 		{"versions", "1.0, 1.1", "one node at a time", func(c *checkup) { c.nodes[2].Version = "1.1" }},

@@ -112,7 +112,7 @@ func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	config.Nodes, config.Replicas, config.Seed, config.Sync, config.MaxSiblings = p.nodes, replicas, p.seed, p.sync, 0
 	config.RepairRate, config.ReapPause, config.InlineBytes = p.repairRate, p.reapPause, p.inline
 	config.Backlog, config.LongBytes, config.SerialKeys = p.backlog, p.long, p.serialKeys
-	config.AssumeDevice = onDevice(p.seed)
+	config.AssumeDevice, config.Tunnels = onDevice(p.seed), p.seed%5 < 2
 	config.Settings = coordinator.Settings{
 		SlowThreshold: 10 * time.Millisecond,
 		Quorum:        ring.Quorum{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,

@@ -80,6 +80,14 @@ export function findings(c) {
         todo: "Correct its clock.",
       });
     }
+    if (Number(m.info?.members_tunneled) > 0) {
+      out.push({
+        level: "warn",
+        what: `${m.address} reaches some nodes only through others`,
+        means: "A direct link is down. Another failure may cost a quorum.",
+        todo: "Check routes and firewalls. Its log names those nodes.",
+      });
+    }
     if (m.slow) {
       out.push({
         level: "warn",
