@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster/barrier"
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -185,3 +186,16 @@ func (n *Node) Joining() bool { return n.peers.Joining() }
 
 // SetBacklog limits the memory for recent deltas of large objects, in bytes.
 func (n *Node) SetBacklog(bytes int64) { n.peers.SetBacklog(bytes) }
+
+// Writes describes the acknowledged writes of a client.
+type Writes = barrier.Writes
+
+// WaitReplicas is [barrier.Barrier.Replicas].
+func (n *Node) WaitReplicas(ctx context.Context, writes Writes, want int) int {
+	return n.barrier.Replicas(ctx, writes, want)
+}
+
+// Sync is [barrier.Barrier.Sync].
+func (n *Node) Sync(ctx context.Context, writes Writes, want int) (disks int, err error) {
+	return n.barrier.Sync(ctx, writes, want)
+}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -101,39 +100,6 @@ func (n *Node) Preference(slot object.Slot) (primaries, fallbacks []string) {
 	}
 	return primaries, fallbacks
 }
-
-// WaitReplicas returns how many other nodes have applied everything that this node sent them before the call. It
-// returns once want nodes have, or when ctx ends. Writes that this node forwarded to other coordinators are not
-// covered.
-func (n *Node) WaitReplicas(ctx context.Context, want int) (int, error) {
-	records := n.peers.Records()
-	answers := make(chan bool, len(records))
-	asked := 0
-	for _, r := range records {
-		if r.ID == n.peers.Self || r.State == ring.Removed {
-			continue
-		}
-		asked++
-		n.coordinator.Probe(r.ID, func(ok bool) { answers <- ok })
-	}
-	got := 0
-	for ; asked > 0 && got < want; asked-- {
-		select {
-		case ok := <-answers:
-			if ok {
-				got++
-			}
-		case <-ctx.Done():
-			return got, nil
-		case <-n.peers.Context().Done():
-			return got, ErrClosed
-		}
-	}
-	return got, nil
-}
-
-// Sync returns when everything that this node has acknowledged is on its disk.
-func (n *Node) Sync(context.Context) error { return n.store.Sync() }
 
 // Share returns the weight and zone that this node will have after the current ring change.
 func (n *Node) Share() (weight int, zone string) {

@@ -19,6 +19,7 @@
 //	transaction            transactions on keys of several slots
 //	serial                 serial keys and ordered writes: Paxos, in place of the three above
 //	keyspace               SCAN and similar commands, expiry and eviction
+//	barrier                how many copies writes have, for WAIT and WAITAOF
 //	blocking               clients that wait for keys
 //	pubsub                 subscriptions, published messages and keyspace events
 //	feed                   cache invalidation, MONITOR and change logs

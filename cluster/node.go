@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
+	"github.com/kindredkv/kindred/cluster/barrier"
 	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/feed"
@@ -132,6 +133,7 @@ type Node struct {
 	planner      *rebalance.Planner
 	rebalancer   *rebalance.Rebalancer
 	guard        *peers.Guard
+	barrier      *barrier.Barrier
 	inspector    *keyspace.Inspector
 	runForwarded func(user string, commands []byte, timeout time.Duration) ([]byte, error)
 }
@@ -267,6 +269,9 @@ func (n *Node) build(o *Options) (err error) {
 	n.guard = peers.NewGuard(peers.GuardOptions{
 		Peers: n.peers, Store: o.Store, MaxDrift: o.Transport.MaxClockDrift, Duplicate: o.Duplicate, Logger: o.Logger,
 	})
+	n.barrier = &barrier.Barrier{
+		Peers: n.peers, Store: o.Store, Probe: n.coordinator.Probe, Unrepaired: n.repair.Unrepaired,
+	}
 	n.inspector = keyspace.NewInspector(n.peers, o.Store)
 	return nil
 }

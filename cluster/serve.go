@@ -51,6 +51,8 @@ func (n *Node) serve(request *transport.Request) {
 		}
 	case peers.KindEvict:
 		out, err = n.sweeper.ServeEvict(request.Payload)
+	case peers.KindBarrier:
+		out, err = n.barrier.Serve(request.Payload)
 	case peers.KindWhere:
 		out, err = n.inspector.ServeWhere(request.Payload)
 	default:

@@ -9,6 +9,9 @@ import (
 // SetCacheBytes sets how many bytes of data a store on disk keeps in memory.
 func (s *Store) SetCacheBytes(n int64) { s.db.SetCacheBytes(n) }
 
+// InMemory reports whether the store has no disk.
+func (s *Store) InMemory() bool { return s.db.InMemory() }
+
 // DataInMemory returns the bytes of data in memory. It is cheap.
 func (s *Store) DataInMemory() int64 { return s.db.Resident() }
 

@@ -38,7 +38,7 @@ var layers = []string{
 	"cluster/clustertest",
 	"cluster",
 	"cluster/keyspace cluster/region",
-	"cluster/metadata cluster/rebalance cluster/route cluster/serial",
+	"cluster/barrier cluster/metadata cluster/rebalance cluster/route cluster/serial",
 	"cluster/antientropy cluster/hints cluster/outlier cluster/peers cluster/transaction",
 	"cluster/blocking cluster/coordinator cluster/feed cluster/membership",
 	"cluster/journal cluster/pubsub",

@@ -12,6 +12,9 @@ type peer struct {
 	touched   engine.SlotSet
 	touchedAt time.Time // when slots were first touched since the last exchange of them; zero when none are
 
+	// missedAt is when it may last have missed a write, or zero once all touched slots have been exchanged.
+	missedAt time.Time
+
 	// waiting is when an exchange that may wait for hints became pending, or zero.
 	waiting time.Time
 
@@ -79,6 +82,9 @@ func (p *peer) succeed(j *job) {
 			p.skippedAt = time.Now()
 		}
 		p.retryAt = time.Now().Add(skipPause)
+	}
+	if isEmpty(&p.touched) {
+		p.missedAt = time.Time{}
 	}
 	if rest := time.Now().Add(unproductiveDutyCycle.RestAfter(j.busy)); !j.productive && rest.After(p.retryAt) {
 		p.retryAt = rest

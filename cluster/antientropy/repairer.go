@@ -66,7 +66,9 @@ func (r *Repairer) rate() int64 {
 // Touch schedules a prompt exchange of slots with a peer, after a failure that may have made them diverge.
 func (r *Repairer) Touch(slots *engine.SlotSet, peer ring.NodeID) {
 	r.mu.Lock()
-	r.peer(peer).touch(slots)
+	p := r.peer(peer)
+	p.touch(slots)
+	p.missedAt = time.Now()
 	r.mu.Unlock()
 	r.notify()
 }
@@ -78,9 +80,17 @@ func (r *Repairer) Returned(peer ring.NodeID) {
 	p := r.peer(peer)
 	p.touch(nil)
 	p.resetBackoff()
-	p.waiting = time.Now()
+	p.waiting, p.missedAt = time.Now(), time.Now()
 	r.mu.Unlock()
 	r.notify()
+}
+
+// Unrepaired reports whether a peer may have missed a write since some time, and no exchange has made up for that yet.
+func (r *Repairer) Unrepaired(peer ring.NodeID, since time.Time) bool {
+	_, shares := r.shared.with(r.o.Ring())[peer]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return shares && r.peer(peer).missedAt.After(since)
 }
 
 func (r *Repairer) notify() {

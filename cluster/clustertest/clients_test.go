@@ -53,6 +53,7 @@ func newClients(t testing.TB, config Config) *clients {
 				}
 			},
 			Clients:  frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
+			Store:    func() command.StoreFacts { return command.StoreFacts{} },
 			DiskFull: func() bool { return n.Store.DiskNearlyFull() },
 			Now:      n.now, Logger: slog.New(slog.DiscardHandler),
 		})

@@ -56,4 +56,6 @@ const (
 	KindSlowNodes uint8 = 93
 	// KindUses tells a coordinator which of its keys transactions use. Since protocol version 32.
 	KindUses uint8 = 94
+	// KindBarrier carries the requests of package barrier. Since protocol version 34.
+	KindBarrier uint8 = 95
 )

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionTunnels
+	maxVersion       = VersionBarrier
 )
 
 const (
@@ -63,6 +63,8 @@ const (
 	VersionValidate uint8 = 32
 	// VersionTunnels lets a node connect to a peer through a third one.
 	VersionTunnels uint8 = 33
+	// VersionBarrier lets WAIT and WAITAOF cover the writes of all nodes.
+	VersionBarrier uint8 = 34
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

@@ -54,13 +54,13 @@ func ServerSpecs() []command.Spec {
 			Name: "wait", Usage: "<numreplicas> <timeout>",
 			Arity: 3, Category: command.CatConnection, Tips: waits, Group: "generic",
 			Since: "3.0.0", Complexity: "O(1)",
-			Summary: "Waits until other nodes have what this one sent them.", MayWait: connection.Wait, WaitsLong: true,
+			Summary: "Waits until replicas have the client's writes.", MayWait: connection.Wait, WaitsLong: true,
 		},
 		{
 			Name: "waitaof", Usage: "<numlocal> <numreplicas> <timeout>",
 			Arity: 4, Flags: command.NoScript, Category: command.CatConnection, Tips: waits,
 			Group: "generic", Since: "7.2.0",
-			Complexity: "O(1)", Summary: "Waits until what this node acknowledged is on its disk.",
+			Complexity: "O(1)", Summary: "Waits until the client's writes are on disk.",
 			MayWait: connection.WaitAOF, WaitsLong: true,
 		},
 		{

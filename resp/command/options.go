@@ -112,10 +112,10 @@ type Cluster interface {
 	RepairPause(paused bool)
 	RepairStatus() cluster.RepairStatus
 	HintStatus() cluster.HintStatus
-	// WaitReplicas returns how many other nodes have received everything this node sent them before the call.
-	WaitReplicas(ctx context.Context, want int) (int, error)
-	// Sync returns when all that this node acknowledged is on its disk.
-	Sync(ctx context.Context) error
+	// WaitReplicas returns how many replicas some acknowledged writes have, and Sync on how many disks they are after a
+	// sync. Both may stop counting at want.
+	WaitReplicas(ctx context.Context, writes cluster.Writes, want int) int
+	Sync(ctx context.Context, writes cluster.Writes, want int) (disks int, err error)
 	// Forward runs commands as user on another node, and returns their replies. Both are in RESP. cluster.NotForwarded
 	// reports whether an error means that nothing ran.
 	Forward(node, user string, commands []byte, timeout time.Duration) ([]byte, error)

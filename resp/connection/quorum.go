@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -37,6 +38,9 @@ func quorumInner(r *command.Request) [][]byte {
 	if err := choice.Validate(r.Settings().Replicas); err != nil {
 		r.FailErr(err)
 		return nil
+	}
+	if s := r.Session; choice.W != 0 {
+		s.LowestW = min(choice.W, cmp.Or(s.LowestW, choice.W))
 	}
 	switch {
 	case i == len(r.Args)-1: // a -- with no command after it

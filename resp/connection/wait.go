@@ -6,14 +6,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Wait implements WAIT numreplicas timeout. It replies with the number of peers that have everything this node sent
-// them before the call, plus the Redis replicas that have all acknowledged writes. Even without WAIT, an acknowledged
-// write is on W nodes.
+// Wait implements WAIT numreplicas timeout. It replies with the number of nodes besides the first, plus the Redis
+// replicas, that have the client's writes. Even without WAIT, an acknowledged write is on W nodes.
 func Wait(r *command.Request) {
 	want, ok := r.Int(1)
 	if !ok {
@@ -23,19 +23,19 @@ func Wait(r *command.Request) {
 	if !ok {
 		return
 	}
-	got, err := c.replicas(int(min(want, math.MaxInt32)))
+	got := c.replicas(int(min(want, math.MaxInt32)))
 	c.finish()
-	switch {
-	case c.handleAbort():
-	case err != nil:
-		r.FailErr(err)
-	default:
+	if aborted := c.handleAbort(); !aborted {
 		r.Reply.Int(int64(got))
 	}
 }
 
-// barrier returns a function that reports how many Redis replicas have the writes acknowledged before this call.
-func barrier(h *command.Handler) func() feed.Progress {
+func (c *ackWaiter) writes() cluster.Writes {
+	return cluster.Writes{Since: c.r.Session.Created, W: c.r.Session.LowestW}
+}
+
+// redisReplicas returns a function that reports how many Redis replicas have the writes acknowledged before this call.
+func redisReplicas(h *command.Handler) func() feed.Progress {
 	if h.Replicas == nil {
 		return func() feed.Progress { return feed.Progress{} }
 	}
@@ -43,28 +43,24 @@ func barrier(h *command.Handler) func() feed.Progress {
 }
 
 // replicas waits until want nodes and Redis replicas have confirmed or the timeout expires, and returns their count.
-func (c *ackWaiter) replicas(want int) (int, error) {
-	progress := barrier(c.r.Handler)
+func (c *ackWaiter) replicas(want int) int {
+	progress := redisReplicas(c.r.Handler)
 	if want <= 0 || c.inTransaction() {
 		return c.countNow(progress)
 	}
 	for nodes := 0; ; {
 		p := progress()
 		if nodes+p.Acked >= want || c.ctx.Err() != nil {
-			return nodes + p.Acked, nil
+			return nodes + p.Acked
 		}
 		// An attempt ends early when a Redis replica confirms, because fewer nodes are then needed.
 		ctx, cancel := c.attempt(p.Changed)
-		got, err := c.r.Handler.Cluster.WaitReplicas(ctx, want-p.Acked)
-		nodes = max(nodes, got)
-		if err == nil && nodes+p.Acked < want {
+		nodes = max(nodes, c.r.Handler.Cluster.WaitReplicas(ctx, c.writes(), want-p.Acked))
+		if nodes+p.Acked < want {
 			c.block()
 			command.Sleep(ctx, command.WaitRetry)
 		}
 		cancel()
-		if err != nil {
-			return 0, err
-		}
 	}
 }
 
@@ -87,10 +83,10 @@ func (c *ackWaiter) attempt(changed <-chan struct{}) (context.Context, context.C
 }
 
 // countNow serves a call that must not block: it counts the confirmations that arrive within WaitRetry.
-func (c *ackWaiter) countNow(progress func() feed.Progress) (int, error) {
+func (c *ackWaiter) countNow(progress func() feed.Progress) int {
 	ctx, cancel := context.WithTimeout(c.ctx, command.WaitRetry)
 	defer cancel()
-	nodes, err := c.r.Handler.Cluster.WaitReplicas(ctx, math.MaxInt32)
+	nodes := c.r.Handler.Cluster.WaitReplicas(ctx, c.writes(), math.MaxInt32)
 	p := progress()
 	for ; p.Acked < p.Online && ctx.Err() == nil; p = progress() {
 		select {
@@ -98,14 +94,13 @@ func (c *ackWaiter) countNow(progress func() feed.Progress) (int, error) {
 		case <-ctx.Done():
 		}
 	}
-	return nodes + p.Acked, err
+	return nodes + p.Acked
 }
 
-// WaitAOF implements WAITAOF numlocal numreplicas timeout. It replies whether this node's disk has everything the node
-// acknowledged, and how many Redis replicas have all acknowledged writes in their append-only files. It cannot wait for
-// the disks of other nodes.
+// WaitAOF implements WAITAOF numlocal numreplicas timeout. The first disk that has the client's writes counts as the
+// local one, whichever node it belongs to. The others count as replicas, with the append-only files of Redis replicas.
 func WaitAOF(r *command.Request) {
-	want, ok := replicasOfWaitAOF(r)
+	wantLocal, want, ok := parseWaitAOF(r)
 	if !ok {
 		return
 	}
@@ -113,7 +108,7 @@ func WaitAOF(r *command.Request) {
 	if !ok {
 		return
 	}
-	local, replicas, err := c.disks(want)
+	local, replicas, err := c.disks(wantLocal > 0, want)
 	c.finish()
 	switch {
 	case c.handleAbort():
@@ -126,27 +121,27 @@ func WaitAOF(r *command.Request) {
 	}
 }
 
-// disks waits until this node's disk, if any, and want Redis replicas have synced, or the timeout expires.
-func (c *ackWaiter) disks(want int64) (local, replicas int, err error) {
-	h := c.r.Handler
-	progress := barrier(h)
+// disks waits until the writes are on the wanted disks, or the timeout expires. A node with a disk always syncs.
+func (c *ackWaiter) disks(wantLocal bool, want int64) (local, replicas int, err error) {
+	progress := redisReplicas(c.r.Handler)
 	if c.inTransaction() {
-		want = 0
+		wantLocal, want = false, 0
 	}
-	var synced chan error
-	if !h.Store().InMemory {
-		result := make(chan error, 1)
-		go func() { result <- h.Cluster.Sync(c.ctx) }()
-		synced = result
+	var results chan syncResult
+	if !c.r.Handler.Store().InMemory {
+		results = make(chan syncResult)
+		go keepSyncing(c.ctx, c.r.Handler.Cluster, c.writes(), int(min(want, math.MaxInt32-1))+1, results)
 	}
-	for {
+	for disks, needsFirst := 0, results != nil; ; {
 		p := progress()
-		if err != nil || (synced == nil && int64(p.Synced) >= want) || c.ctx.Err() != nil {
-			return local, p.Synced, err
+		local, replicas = min(disks, 1), max(disks-1, 0)+p.Synced
+		if err != nil || (!needsFirst && int64(replicas) >= want) || c.ctx.Err() != nil {
+			return local, replicas, err
 		}
 		select {
-		case err = <-synced:
-			synced, local = nil, 1
+		case r := <-results:
+			disks, err = max(disks, r.disks), r.err
+			needsFirst = disks == 0 && wantLocal
 		case <-p.Changed:
 		case <-c.ctx.Done():
 		case <-c.blockTimer():
@@ -155,29 +150,44 @@ func (c *ackWaiter) disks(want int64) (local, replicas int, err error) {
 	}
 }
 
-// replicasOfWaitAOF parses numlocal and numreplicas of WAITAOF. It replies with an error if they are invalid.
-func replicasOfWaitAOF(r *command.Request) (replicas int64, ok bool) {
-	local, ok := r.Int(1)
+type syncResult struct {
+	disks int
+	err   error
+}
+
+// keepSyncing reports the result of each attempt to get writes onto some number of disks, until ctx ends.
+func keepSyncing(ctx context.Context, c command.Cluster, writes cluster.Writes, want int, results chan<- syncResult) {
+	for ctx.Err() == nil {
+		disks, err := c.Sync(ctx, writes, want)
+		select {
+		case results <- syncResult{disks, err}:
+		case <-ctx.Done():
+		}
+		command.Sleep(ctx, command.WaitRetry)
+	}
+}
+
+// parseWaitAOF parses numlocal and numreplicas of WAITAOF. It replies with an error if they are invalid.
+func parseWaitAOF(r *command.Request) (local, replicas int64, ok bool) {
+	local, ok = r.Int(1)
 	switch {
 	case !ok:
-		return 0, false
+		return 0, 0, false
 	case local < 0 || local > 1:
 		r.Fail("ERR value is out of range, value must between 0 and 1")
-		return 0, false
+		return 0, 0, false
 	}
 	replicas, ok = r.Int(2)
 	switch {
 	case !ok:
 	case replicas < 0:
 		r.Fail(command.ErrPositive)
-	case replicas > 0 && r.Handler.Replicas == nil:
-		r.Fail("ERR WAITAOF is about the disk of this node only, numreplicas must be 0")
 	case local > 0 && r.Handler.Store().InMemory:
 		r.Fail("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
 	default:
-		return replicas, true
+		return local, replicas, true
 	}
-	return 0, false
+	return 0, 0, false
 }
 
 // ackWaiter is a client that waits for confirmations in WAIT or WAITAOF, on its own goroutine.

@@ -51,6 +51,8 @@ type Session struct {
 	Authenticated bool
 	// Quorum overrides the node's quorum settings for this connection. Zero fields use the node's configuration.
 	Quorum ring.Quorum
+	// LowestW is the lowest W that the client has ever chosen, or 0.
+	LowestW uint8
 	// NoEvict and NoTouch are set by CLIENT NO-EVICT and CLIENT NO-TOUCH; written inside Update.
 	NoEvict, NoTouch bool
 	// Replay is true if the commands come from a replication stream, for which no key counts as expired.

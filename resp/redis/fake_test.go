@@ -366,7 +366,7 @@ func (c *fakeCluster) HintStatus() cluster.HintStatus { return c.hints }
 
 func (c *fakeCluster) RepairStatus() cluster.RepairStatus { return c.repair }
 
-func (c *fakeCluster) WaitReplicas(context.Context, int) (int, error) { return c.acked, nil }
+func (c *fakeCluster) WaitReplicas(context.Context, cluster.Writes, int) int { return c.acked }
 
 func (c *fakeCluster) Quiet() bool { return true }
 
@@ -380,11 +380,11 @@ func (c *fakeCluster) Forward(node, user string, commands []byte, _ time.Duratio
 	return []byte(reply), err
 }
 
-func (c *fakeCluster) Sync(context.Context) error {
+func (c *fakeCluster) Sync(context.Context, cluster.Writes, int) (int, error) {
 	if c.synced != nil {
 		<-c.synced
 	}
-	return nil
+	return 1, nil
 }
 
 // fakeClients are connections without a server.

@@ -376,7 +376,7 @@ func TestWaits(t *testing.T) {
 			{"waitaof 2 0 0", "-ERR value is out of range, value must between 0 and 1\r\n", 0},
 			{"waitaof 2 x 0", "-ERR value is out of range, value must between 0 and 1\r\n", 0},
 			{"waitaof 0 -1 1", "-ERR value is out of range, must be positive\r\n", 0},
-			{"waitaof 0 1 0", "-ERR WAITAOF is about the disk of this node only, numreplicas must be 0\r\n", 0},
+			{"waitaof 0 1 50", "*2\r\n:0\r\n:0\r\n", 50 * time.Millisecond},
 		} {
 			start := time.Now()
 			if got := n.run(s, c.line); got != c.want || time.Since(start) != c.takes {

@@ -3,10 +3,12 @@ package replication
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -116,7 +118,8 @@ func (f *sourceFollower) settle(ctx context.Context) error {
 	f.mu.Lock()
 	offset := f.at.Offset
 	f.mu.Unlock()
-	if err := f.s.o.Handler.Cluster.Sync(ctx); err != nil {
+	_, err := f.s.o.Handler.Cluster.Sync(ctx, cluster.Writes{}, math.MaxInt) // all disks that can
+	if err != nil {
 		return err
 	}
 	f.change(func(*Progress) { f.safe(offset) })

@@ -82,7 +82,7 @@ func finishDeferred(r *command.Request, d deferred) error {
 	}
 	err := second(r)
 	if err == nil && d.awaitsReplicas {
-		_, _ = r.Handler.Cluster.WaitReplicas(r.Ctx, math.MaxInt) // the transaction has succeeded either way
+		r.Handler.Cluster.WaitReplicas(r.Ctx, cluster.Writes{}, math.MaxInt) // it has succeeded with any number
 	}
 	return inDoubt(err)
 }
