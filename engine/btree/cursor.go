@@ -13,6 +13,7 @@ type position struct {
 	at           [usualDepth]uint16
 	depth        int
 	known, found bool
+	cold         bool // it has needed the disk
 
 	missed *node // the latest that was read from disk
 	whole  *page // its page, once it was needed again
@@ -22,7 +23,7 @@ type position struct {
 // take only one key of it, or nothing. So the second miss in a row reads the whole leaf, and keeps it.
 func (p *position) read(t *Tree, n *node, key string) *page {
 	if p.missed != n {
-		p.missed, p.whole = n, nil
+		p.missed, p.whole, p.cold = n, nil, true
 		return t.loadFor(n, &key)
 	}
 	if p.whole == nil {
@@ -47,7 +48,7 @@ func (p *position) end(key string, i int, found bool) {
 
 // restart forgets the latest read, and returns the position for the next.
 func (c *Cursor) restart() *position {
-	c.last.depth, c.last.known = 0, false
+	c.last.depth, c.last.known, c.last.cold = 0, false, false
 	return &c.last
 }
 
@@ -63,6 +64,9 @@ func (c *Cursor) take(key string) *position {
 
 // Get is Tree.Get. The key must not change before the cursor's next use.
 func (c *Cursor) Get(key string) (value []byte, ok bool) { return c.get(key, c.restart()) }
+
+// Missed reports whether the latest operation was a read that needed the disk.
+func (c *Cursor) Missed() bool { return c.last.cold }
 
 // At is Tree.At.
 func (c *Cursor) At(rank int64) (key string, value []byte, ok bool) { return c.at(rank, c.restart()) }

@@ -146,7 +146,7 @@ func (f *File) Commit(t *Tree) {
 		f.commitTails(t)
 	}
 	f.pool.Dirtied.Entries.Add(t.writes)
-	t.grown, t.writes, t.freed, t.replaced = 0, 0, nil, nil
+	t.grown, t.writes, t.freed, t.replaced, t.shedding = 0, 0, nil, nil, nil
 	f.current = t
 }
 
@@ -180,7 +180,7 @@ func (f *File) retire(o original) {
 	}
 	switch dirtied := &f.pool.Dirtied; {
 	case !checkpointed:
-	case o.tailed:
+	case o.tailed != nil:
 		dirtied.Leaves.Add(miniOverhead)
 		dirtied.Tails.Add(1)
 	case o.page.leaf():

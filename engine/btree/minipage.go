@@ -146,7 +146,7 @@ func (t *Tree) changeMiniPage(c change) bool {
 	cached := appendOthers(buf[1][:0], p.cached(), c.key)
 	next := newMiniPage(p.filter(), cached, live, tail{unsaved, stored + len(unsaved)})
 	next.filter().add(c.key)
-	t.replaceMiniPage(c.key, original{node: leaf.node, page: p, tailed: true}, next, added)
+	t.replaceMiniPage(c.key, original{node: leaf.node, page: p}, next, added)
 	return true
 }
 
@@ -165,6 +165,7 @@ func (t *Tree) replaceMiniPage(key string, old original, next *page, added int64
 		return
 	}
 	*at = t.newNode(leaf.id, next)
+	old.tailed = *at
 	t.replaced = append(t.replaced, old)
 	(*at).used.Store(true)
 }

@@ -62,13 +62,14 @@ type Tree struct {
 	replaced []original
 	tailed   []*node // leaves with a tail, whose entries were brought into memory
 	untailed int64   // the size of the leaves that have lost their tail
+	shedding *shedding
 }
 
 // original is a node that was copied, with the content that it had.
 type original struct {
 	node   *node
 	page   *page
-	tailed bool // the copy has a tail
+	tailed *node // the copy, if it began with a tail
 }
 
 // New returns an empty tree that belongs to no file.
@@ -87,7 +88,7 @@ func (t *Tree) load(n *node) *page { return t.loadFor(n, nil) }
 func (t *Tree) loadFor(n *node, only *string) *page {
 	p := n.page.Load()
 	if p.evicted() && (only == nil || !p.has(*only)) {
-		p = t.file.load(n, p, only)
+		p = t.loadEvicted(n, p, only)
 	} else if !n.used.Load() {
 		n.used.Store(true)
 	}
@@ -150,6 +151,9 @@ func (t *Tree) at(rank int64, way *position) (key string, value []byte, ok bool)
 			rank -= p.children[i].count
 		}
 		way.add(i)
+		if way != nil && p.children[i].page.Load().evicted() {
+			way.cold = true
+		}
 		p = t.load(p.children[i].node)
 	}
 	if rank < 0 || rank >= int64(len(p.slots)) {

@@ -105,9 +105,14 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 		}
 		pool := newPool(func() bool { return rng.IntN(3) > 0 })
 		f, want := pool.Open(1), map[string]string{}
+		changeAndShed := func(v version) {
+			for change(v, rng); rng.IntN(4) == 0; change(v, rng) {
+				v.tree.shed()
+			}
+		}
 		write := func() {
 			w := f.Writable()
-			change(version{w, want}, rng)
+			changeAndShed(version{w, want})
 			f.Commit(w)
 		}
 		var pinned []version
@@ -129,7 +134,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 				base := f.Pin()
 				fork := base.Fork()
 				pinned = append(pinned, version{base, maps.Clone(want)})
-				change(version{fork, want}, rng)
+				changeAndShed(version{fork, want})
 				f.Evict(1000)
 				f.Evict(1000)
 				f.Commit(fork)

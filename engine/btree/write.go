@@ -87,6 +87,9 @@ func addCount(path []level, n int64) {
 // ownPath makes the pages from the root to a key's leaf writable, and returns where the key is or belongs. It searches
 // unless the way is given.
 func (t *Tree) ownPath(path []level, key string, way *position) (_ []level, leaf *page, i int, found bool) {
+	if len(t.tailed) >= shedLeaves {
+		t.shed()
+	}
 	p := t.own(&t.root)
 	for !p.leaf() {
 		if way != nil {
@@ -120,10 +123,11 @@ func (t *Tree) own(at **node) *page {
 	out := p.clone()
 	out.tail = t.tailOfCopy(n, p)
 	*at = t.newNode(n.id, out)
-	t.replaced = append(t.replaced, original{node: n, page: p, tailed: out.tail != nil})
+	old := original{node: n, page: p}
 	if out.tail != nil {
-		t.tailed = append(t.tailed, *at)
+		old.tailed, t.tailed = *at, append(t.tailed, *at)
 	}
+	t.replaced = append(t.replaced, old)
 	return out
 }
 

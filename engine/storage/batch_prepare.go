@@ -6,7 +6,7 @@ import (
 )
 
 // Changes of a tree are worth a fork from forkBytes on. A fork copies every page that it touches, which fragments the
-// heap, and it cannot use mini-pages. From prefetchBytes on, their pages are read together.
+// heap, and has to read it whole. From prefetchBytes on, their pages are read together.
 const forkBytes, prefetchBytes = 128 << 10, 512
 
 // EditVersion is EditTree for a tree whose current version the caller has read, and keeps valid until Prepare.
