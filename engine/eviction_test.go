@@ -79,3 +79,33 @@ func TestPopsFromDisk(t *testing.T) {
 		})
 	}
 }
+
+func TestManyColdLookupsLeaveTheShard(t *testing.T) {
+	const fields, wanted = 8000, 400
+	o := testOptions(t, disktest.New())
+	o.CacheBytes = 64 << 20
+	s, key := open(t, o), object.Key{Name: "hash"}
+	do(t, s, key, func(access *Access) {
+		for i := range fields {
+			kind.SetField(access.Edit(key), fmt.Append(nil, i), make([]byte, 200))
+		}
+	})
+	closeStore(t, s)
+	s = open(t, o)
+	defer closeStore(t, s)
+	for _, cold := range []bool{true, false} {
+		var found int
+		var slow bool
+		do(t, s, key, func(access *Access) {
+			found, slow = 0, access.OnSlowPath()
+			for i := range wanted {
+				if kind.HasField(access.Object(key), fmt.Append(nil, i)) {
+					found++
+				}
+			}
+		})
+		if found != wanted || slow != cold {
+			t.Errorf("cold %t: %d fields were found, on the slow path: %t", cold, found, slow)
+		}
+	}
+}

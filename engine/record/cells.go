@@ -12,6 +12,8 @@ import (
 type Limit interface {
 	// Scan counts a cell of a scan, and reports whether the scan may continue.
 	Scan() bool
+	// Miss counts a lookup that has needed the disk, and reports whether another may follow.
+	Miss() bool
 	// MayRead reports whether so many bytes of a long string may be read.
 	MayRead(bytes int) bool
 	// MayReadLargeCell reports whether a cell above storage.MaxPacked may be read.
@@ -44,6 +46,9 @@ func CellsOf(o *object.Object) *Cells { return o.Outline.Tree.(*Cells) }
 // Versions implements object.Tree.
 func (c *Cells) Versions(name object.CellName) []causal.Version {
 	if name != c.lastName {
+		if !c.mayLookUp() {
+			return nil
+		}
 		value, _ := c.tree.Get(string(name))
 		c.found(string(name), value)
 	}
@@ -96,6 +101,8 @@ func (c *Cells) next(cell *object.Cell, start object.CellName, name string, valu
 	return cell.Name.Local() == start.Local() && c.mayScan(name)
 }
 
+func (c *Cells) mayLookUp() bool { return !c.tree.Missed() || c.limit == nil || c.limit.Miss() }
+
 func (c *Cells) mayScan(name string) bool {
 	return c.limit == nil || (c.limit.Scan() && (len(name) <= storage.MaxPacked || c.limit.MayReadLargeCell()))
 }
@@ -105,6 +112,9 @@ func (c *Cells) Rank(name object.CellName) int64 { return c.tree.Rank(string(nam
 
 // At implements object.Tree.
 func (c *Cells) At(rank int64) *object.Cell {
+	if !c.mayLookUp() {
+		return nil
+	}
 	name, value, ok := c.tree.At(rank)
 	if !ok || !c.mayScan(name) {
 		return nil

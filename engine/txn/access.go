@@ -51,6 +51,7 @@ type state struct {
 	steps   int         // see pace
 	named   int         // see Acquired
 	scanned int         // cells of large collections
+	misses  int         // lookups in them that have needed the disk
 
 	standalone   bool // the store was standalone at the start
 	replays      bool // see Replay

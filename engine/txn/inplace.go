@@ -82,7 +82,9 @@ func (p *InPlace) Run(n int, fn Func, writes bool, g *GroupCommit) bool {
 
 	access.opts.ReadOnly, access.opts.MayRestart, access.scanned = !writes, true, 0
 	access.ahead.next += n
-	if completed := p.call(fn); !completed {
+	completed := p.call(fn)
+	access.misses = 0 // the collection stays decoded, and must be readable
+	if !completed {
 		return false
 	}
 	if len(access.writes) == 0 {

@@ -60,8 +60,8 @@ func (access *Access) RequireShards() bool {
 	return !access.opts.Optimistic && !access.Stopped()
 }
 
-// Stopped reports whether the function is going to run again. Its scans end early from then on, so it must not loop
-// on their results.
+// Stopped reports whether the function is going to run again. Its scans end early from then on, and lookups may find
+// nothing, so it must not loop on their results.
 func (access *Access) Stopped() bool {
 	return access.failed == ErrRestart || access.failed == ErrNeedsShard
 }
@@ -92,6 +92,15 @@ func (l *limit) Scan() bool {
 		return access.mayContinue(l.scanned > ScanLimit)
 	}
 	return access.mayTouch(l.scanned)
+}
+
+// maxMisses is how many lookups may need the disk while others wait.
+const maxMisses = 64
+
+// Miss implements record.Limit.
+func (l *limit) Miss() bool {
+	l.misses++
+	return l.misses <= maxMisses || !l.opts.MayRestart || (*Access)(l).mayContinue(true)
 }
 
 // MayRead implements record.Limit.
