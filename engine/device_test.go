@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -79,4 +80,19 @@ func openWithPausedDisk(t *testing.T) (s *Store, resume func()) {
 	put(t, s, "hot", "cached")
 	paused.Store(true)
 	return s, func() { close(resumed) }
+}
+
+func TestViewAtOnceDoesNotWaitForTheDevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, resume := openWithPausedDisk(t)
+		defer closeStore(t, s)
+		resume()
+		for name, want := range map[string]bool{"hot": true, "7": false} {
+			key := object.Key{Name: name}
+			read := onKey{func(access *Access) { payloadOf(access, key) }, key}
+			if got := s.ViewAtOnce(slices.Values([]Func{read})); got != want {
+				t.Errorf("%s was read at once: %t", name, got)
+			}
+		}
+	})
 }

@@ -80,32 +80,39 @@ func TestPopsFromDisk(t *testing.T) {
 	}
 }
 
+// Removing members by their scores looks them up only when the result is encoded.
 func TestManyColdLookupsLeaveTheShard(t *testing.T) {
-	const fields, wanted = 8000, 400
-	o := testOptions(t, disktest.New())
-	o.CacheBytes = 64 << 20
-	s, key := open(t, o), object.Key{Name: "hash"}
-	do(t, s, key, func(access *Access) {
-		for i := range fields {
-			kind.SetField(access.Edit(key), fmt.Append(nil, i), make([]byte, 200))
-		}
-	})
-	closeStore(t, s)
-	s = open(t, o)
-	defer closeStore(t, s)
-	for _, cold := range []bool{true, false} {
-		var found int
-		var slow bool
+	const members, wanted = 4000, 400
+	key, member := object.Key{Name: "zset"}, func(i int) string { return fmt.Sprintf("%0200d", i) }
+	for name, remove := range map[string]func(*object.Edit, int){
+		"by name": func(e *object.Edit, i int) { kind.RemoveScored(e, []byte(member(i))) },
+		"by score": func(e *object.Edit, i int) {
+			kind.RemoveBySortKey(e, []kind.SortKey{kind.ScoreSortKey(float64(i), member(i))})
+		},
+	} {
+		o := testOptions(t, disktest.New())
+		o.CacheBytes = 64 << 20
+		s := open(t, o)
 		do(t, s, key, func(access *Access) {
-			found, slow = 0, access.OnSlowPath()
-			for i := range wanted {
-				if kind.HasField(access.Object(key), fmt.Append(nil, i)) {
-					found++
-				}
+			for i := range members {
+				kind.SetScore(access.Edit(key), []byte(member(i)), float64(i))
 			}
 		})
-		if found != wanted || slow != cold {
-			t.Errorf("cold %t: %d fields were found, on the slow path: %t", cold, found, slow)
+		closeStore(t, s)
+		s = open(t, o)
+		for round, cold := range []bool{true, false} {
+			slow, left := false, int64(0)
+			do(t, s, key, func(access *Access) {
+				slow = access.OnSlowPath()
+				for i := range wanted {
+					remove(access.Edit(key), round*wanted+i)
+				}
+			})
+			do(t, s, key, func(access *Access) { left = access.Object(key).Count(object.ZSet) })
+			if slow != cold || left != int64(members-(round+1)*wanted) {
+				t.Errorf("%s, cold %t: %d members are left, on the slow path: %t", name, cold, left, slow)
+			}
 		}
+		closeStore(t, s)
 	}
 }

@@ -79,14 +79,23 @@ func (all *Views) Run(fn txn.Func) error {
 	return v.Run(fn)
 }
 
-// RunAtOnce calls Run for each function, and reports whether all saw the same snapshot. It gives up at the first
-// concurrent commit.
+// RunAtOnce is Run for each function, and reports whether all saw the same snapshot. It gives up at the first
+// concurrent commit, and where a transaction would leave the caller's goroutine to read from disk.
 func (all *Views) RunAtOnce(fns iter.Seq[txn.Func]) bool {
-	began := all.base.DB.Sequence()
+	db, v, keys := all.base.DB, all.Open(), 0
+	defer v.Close()
+	v.opts.MayRestart = false
+	began, ahead := db.Sequence(), v.runner.Prefetch()
 	for fn := range fns {
-		if err := all.Run(fn); err != nil || all.base.DB.Sequence() != began {
+		ahead.AddFunc(fn)
+		if keys += ahead.Len(); (keys > txn.LargeKeys || db.UsesDevice()) && db.HasCold() && ahead.HasCold(db) {
 			return false
 		}
+		v.LookUp()
+		if err := v.Run(fn); err != nil || db.Sequence() != began {
+			return false
+		}
+		ahead.Clear()
 	}
 	return true
 }

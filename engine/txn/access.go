@@ -52,6 +52,8 @@ type state struct {
 	named   int         // see Acquired
 	scanned int         // cells of large collections
 	misses  int         // lookups in them that have needed the disk
+	// encodesInShard takes the place of Options.MayRestart while results are encoded, which only misses may stop.
+	encodesInShard bool
 
 	standalone   bool // the store was standalone at the start
 	replays      bool // see Replay

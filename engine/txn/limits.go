@@ -99,8 +99,11 @@ const maxMisses = 64
 
 // Miss implements record.Limit.
 func (l *limit) Miss() bool {
-	l.misses++
-	return l.misses <= maxMisses || !l.opts.MayRestart || (*Access)(l).mayContinue(true)
+	if l.misses++; l.misses > maxMisses && (l.opts.MayRestart || l.encodesInShard) {
+		(*Access)(l).fail(ErrRestart)
+		return false
+	}
+	return true
 }
 
 // MayRead implements record.Limit.

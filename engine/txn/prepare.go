@@ -35,12 +35,14 @@ func (r *Runner) prepare() {
 	if access.failed != nil || access.opts.Propose {
 		return
 	}
-	access.opts.MayRestart = false
+	access.encodesInShard, access.opts.MayRestart = access.opts.MayRestart, false
 	for _, e := range access.writes {
 		access.pace()
 		access.encode(e)
 	}
-	access.writer.Prepare()
+	if access.encodesInShard = false; access.failed == nil {
+		access.writer.Prepare()
+	}
 }
 
 // forgotten is the result of a key that is left without a record.
