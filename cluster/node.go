@@ -93,7 +93,7 @@ type Options struct {
 	Events func() pubsub.EventClass
 	// Regions lets the cluster be linked to others.
 	Regions region.Host
-	// Now is the wall clock.
+	// Now is the machine's wall clock. The node and its store go by [transport.Transport.Now].
 	Now    func() time.Time
 	Logger *slog.Logger
 }
@@ -140,6 +140,7 @@ type Node struct {
 
 // Start starts a node: standalone, or as a member of the cluster that its membership options name.
 func Start(o Options) (*Node, error) {
+	o.Transport.Now, o.Now = o.Now, o.Store.Now
 	n := &Node{store: o.Store, now: o.Now, logger: o.Logger, repairRate: o.RepairRate, runForwarded: o.ServeForwarded}
 	if err := n.initPeers(&o); err != nil {
 		return nil, err
@@ -278,7 +279,7 @@ func (n *Node) build(o *Options) (err error) {
 
 // connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
-	o.Transport.Handler, o.Transport.Now, o.Transport.Waits = n, o.Now, mayWait
+	o.Transport.Handler, o.Transport.Waits = n, mayWait
 	o.Transport.ProbeKind, o.Transport.Offline = coordinator.KindProbe, n.outliers.Hung
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	if o.Transport.Running == nil {
@@ -294,6 +295,7 @@ func (n *Node) connect(o *Options) (err error) {
 	if n.peers.Transport, err = transport.New(o.Transport); err != nil {
 		return fmt.Errorf("peer port: %w", err)
 	}
+	n.store.SetClock(n.peers.Now)
 	o.Membership.Events = membership.Events{
 		Changed:   n.peers.Changed,
 		Databases: n.databases.Install,

@@ -23,7 +23,9 @@ type Status struct {
 	Serves bool
 	// Settling says that a restart is not over, so that no other node should be stopped yet.
 	Settling bool
-	Stats    Stats
+	// ClockBehind is by how much this node corrects its machine's clock to the majority's.
+	ClockBehind time.Duration
+	Stats       Stats
 }
 
 // NodeStatus is one member.

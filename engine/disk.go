@@ -43,7 +43,7 @@ func (s *Store) Node() causal.Node { return s.db.Node() }
 func (s *Store) Epoch() uint64 { return s.db.Epoch() }
 
 // Now reads the store's wall clock.
-func (s *Store) Now() time.Time { return s.options.Now() }
+func (s *Store) Now() time.Time { return (*s.now.Load())() }
 
 // MaxDrift returns the maximum tolerated difference between the clocks of nodes.
 func (s *Store) MaxDrift() time.Duration { return s.options.MaxDrift }

@@ -25,6 +25,7 @@ type Store struct {
 	shards    *apply.Shards
 	views     *apply.Views
 
+	now          atomic.Pointer[func() time.Time]
 	verifying    sync.Mutex   // serializes Verify
 	memoryBound  atomic.Int64 // of a store in memory
 	pressure     chan struct{}
@@ -36,7 +37,10 @@ func Open(o Options) (*Store, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Store{options: o, pressure: make(chan struct{}, 1)}
+	s := &Store{pressure: make(chan struct{}, 1)}
+	s.SetClock(o.Now)
+	o.Now = s.Now
+	s.options = o
 	s.memoryBound.Store(unbounded)
 	o.RecoverLegacy = legacy.Recover
 	_, err := storage.Open(storage.Options{
@@ -100,8 +104,8 @@ func (s *Store) Standalone() bool { return s.base.Standalone() }
 // SetShared sets the function that reports whether other regions write a key too.
 func (s *Store) SetShared(shared func(object.Key) bool) { s.base.Shared.Store(&shared) }
 
-// SetClockLag sets what tells how far the wall clock lags behind most nodes, so that their writes are not refused.
-func (s *Store) SetClockLag(lag func() time.Duration) { s.base.ClockLag.Store(&lag) }
+// SetClock replaces Options.Now.
+func (s *Store) SetClock(now func() time.Time) { s.now.Store(&now) }
 
 // OpenOrQuarantine is Open for a node that can bootstrap from its peers: a broken store is moved away and replaced by
 // an empty one. quarantine is the directory that it was moved to, or empty.

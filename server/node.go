@@ -133,7 +133,8 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		Config: sharedConfig{n.live, n}, Settings: n.settings.Load, Stopper: &n.stopper,
 		MemoryFull: n.full, DiskFull: n.store.DiskNearlyFull, Evicting: n.needsBackpressure,
 		Usage: &n.usage, Renames: c.Renames,
-		Process: n.process(c, loaded.File), Store: n.storeFacts, Compact: n.store.Compact, Now: seams.Now, Logger: log,
+		Process: n.process(c, loaded.File), Store: n.storeFacts, Compact: n.store.Compact, Logger: log,
+		Now:      n.store.Now,
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
 	n.clients = frontend.NewServer(frontend.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,

@@ -55,7 +55,7 @@ func newClients(t testing.TB, config Config) *clients {
 			Clients:  frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
 			Store:    func() command.StoreFacts { return command.StoreFacts{} },
 			DiskFull: func() bool { return n.Store.DiskNearlyFull() },
-			Now:      n.now, Logger: slog.New(slog.DiscardHandler),
+			Now:      n.Store.Now, Logger: slog.New(slog.DiscardHandler),
 		})
 		c.handlers.Store(n, h)
 		return hookedRunner{StallingRunner{n, h}, c}

@@ -7,11 +7,8 @@ import (
 // clockInterval is how often this node's clock is compared with those of its peers.
 const clockInterval = time.Second
 
-// WatchClock lets the store know how far this node's clock is behind the majority's, and warns of it. Otherwise a
-// node whose clock jumped back would treat all other nodes' writes as coming from the future. The store's timestamps
-// never go back; whatever depends on the wall clock alone, such as expiry, is delayed by the offset.
+// WatchClock warns when this node's clock falls far behind the majority's.
 func (g *Guard) WatchClock() {
-	g.store.SetClockLag(g.peers.ClockBehind)
 	ticker := time.NewTicker(clockInterval)
 	defer ticker.Stop()
 	for warned := false; ; {

@@ -134,10 +134,6 @@ func (h handshaker) dial(conn net.Conn, id string) (to acceptorInfo, clock stopw
 	if reason := h.checkChallenge(hello, challenge); reason != 0 {
 		return to, clock, refuse(conn, reason)
 	}
-	if err := h.walls.check(id, challenge.wall); err != nil {
-		refuse(conn, reasonClock)
-		return to, clock, err
-	}
 	if err := writeMessage(conn, messageProof, h.proof(dialerLabel, sent, received)); err != nil {
 		return to, clock, err
 	}
@@ -147,6 +143,9 @@ func (h handshaker) dial(conn net.Conn, id string) (to acceptorInfo, clock stopw
 	}
 	if !hmac.Equal(proof, h.proof(acceptorLabel, sent, received)) {
 		return to, clock, refusal{reason: reasonSecret}
+	}
+	if err := h.walls.check(id, challenge.wall); err != nil {
+		return to, clock, err
 	}
 	if detail := h.duplicates(id, challenge.process, conn.RemoteAddr().String()); detail != "" {
 		return to, clock, refusal{reason: reasonDuplicate, detail: detail}
@@ -199,10 +198,6 @@ func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err
 	if reason := h.checkHello(hello); reason != 0 {
 		return from, clock, refuse(conn, reason)
 	}
-	if err := h.walls.check(hello.from, hello.wall); err != nil {
-		refuse(conn, reasonClock)
-		return from, clock, err
-	}
 	challenge := challenge{
 		version: min(maxVersion, hello.max), min: h.lowestVersion, max: maxVersion, id: h.id, process: h.process,
 		wall: h.walls.millis(), nonce: newNonce(),
@@ -218,6 +213,10 @@ func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err
 	}
 	if !hmac.Equal(proof, h.proof(dialerLabel, received, sent)) {
 		return from, clock, refuse(conn, reasonSecret)
+	}
+	if err := h.walls.check(hello.from, hello.wall); err != nil {
+		refuse(conn, reasonClock)
+		return from, clock, err
 	}
 	if detail := h.duplicates(from.id, from.process, from.address); detail != "" {
 		return from, clock, h.refuseDuplicate(conn, detail, received, sent)

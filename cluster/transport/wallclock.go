@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,11 +14,14 @@ import (
 // refusals.
 //
 // A peer is refused if it is too far ahead of the majority, not merely of this node. If all others are ahead, it is
-// this node's clock that has jumped back, which is harmless.
+// this node's clock that is wrong, and the node goes by theirs. So only authenticated peers may report.
 type wallClocks struct {
 	now   func() time.Time
 	begun time.Time
 	limit time.Duration // how far ahead a peer may be
+
+	// majority is the offset that a majority of all nodes has reached without this one, or 0 if there is none.
+	majority atomic.Int64
 
 	mu    sync.Mutex // guards the fields below
 	peers map[string]*peer
@@ -47,6 +51,7 @@ func (c *wallClocks) check(peer string, reported int64) error {
 	defer c.mu.Unlock()
 	if c.peers[peer] != nil {
 		c.offsets[peer] = reported - time.Since(c.begun).Milliseconds()
+		c.updateMajority()
 	}
 	if ahead := reported - own - c.reference(own); ahead > c.limit.Milliseconds() {
 		return refusal{reason: reasonClock, ahead: time.Duration(ahead) * time.Millisecond}
@@ -54,31 +59,55 @@ func (c *wallClocks) check(peer string, reported int64) error {
 	return nil
 }
 
-// reference returns how many milliseconds the majority of clocks is ahead of own: the lower median, but at least 0.
-// mu must be held.
-func (c *wallClocks) reference(own int64) int64 {
-	all, elapsed := []int64{0}, time.Since(c.begun).Milliseconds()
-	for _, offset := range c.offsets {
-		all = append(all, offset+elapsed-own)
+// updateMajority requires mu.
+func (c *wallClocks) updateMajority() {
+	known, needed := slices.Sorted(maps.Values(c.offsets)), (len(c.peers)+1)/2+1
+	if len(known) < needed {
+		c.majority.Store(0)
+	} else {
+		c.majority.Store(known[len(known)-needed])
 	}
-	slices.Sort(all)
-	return max(0, all[(len(all)-1)/2])
 }
 
-// follow sets the peers whose clocks count towards the median once they have reported.
+// reference returns how many milliseconds the majority of clocks is ahead of own, or 0.
+func (c *wallClocks) reference(own int64) int64 {
+	offset := c.majority.Load()
+	if offset == 0 {
+		return 0
+	}
+	return max(0, offset+time.Since(c.begun).Milliseconds()-own)
+}
+
+// toleratedLag is how far behind the majority's a clock is still used as it is.
+const toleratedLag = 500 * time.Millisecond
+
+func (c *wallClocks) correction(own time.Time) time.Duration {
+	if lag := time.Duration(c.reference(own.UnixMilli())) * time.Millisecond; lag > toleratedLag {
+		return lag
+	}
+	return 0
+}
+
+// follow sets the peers whose clocks count towards the majority once they have reported.
 func (c *wallClocks) follow(peers map[string]*peer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.peers = peers
 	maps.DeleteFunc(c.offsets, func(id string, _ int64) bool { return peers[id] == nil })
+	c.updateMajority()
 }
 
-// ClockBehind returns how far this node's clock is behind the majority's, or 0.
-func (t *Transport) ClockBehind() time.Duration {
-	t.walls.mu.Lock()
-	defer t.walls.mu.Unlock()
-	return time.Duration(t.walls.reference(t.walls.millis())) * time.Millisecond
+// Now returns this node's wall clock, or the majority's if that is ahead. It takes no lock.
+func (t *Transport) Now() time.Time {
+	own := t.walls.now()
+	if lag := t.walls.correction(own); lag > 0 {
+		return own.Round(0).Add(lag) // the monotonic clock has not jumped, so its reading must not
+	}
+	return own
 }
+
+// ClockBehind returns by how much Now corrects this node's clock.
+func (t *Transport) ClockBehind() time.Duration { return t.walls.correction(t.walls.now()) }
 
 // ClockAhead returns the clock offset of a peer that is refused for being ahead, and 0 for any other.
 func (t *Transport) ClockAhead(id string) time.Duration {

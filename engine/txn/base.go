@@ -46,10 +46,8 @@ type Base struct {
 
 	// WholeCells is the number of cells up to which replicas are sent the object instead of a delta.
 	WholeCells int
-	// MaxDrift is how far other nodes' times may be ahead of the wall clock. ClockLag, if set, returns how far the
-	// wall clock lags behind most nodes.
+	// MaxDrift is how far other nodes' times may be ahead of the wall clock.
 	MaxDrift time.Duration
-	ClockLag atomic.Pointer[func() time.Duration]
 	// MaxSiblings limits the versions of a cell that a write leaves; 0 means no limit. SiblingsDropped counts the
 	// versions dropped.
 	MaxSiblings     atomic.Int64
@@ -93,20 +91,7 @@ func (b *Base) dotAt(of *object.Object, now causal.Time) causal.Dot {
 }
 
 // Observe advances the clock past a time from another node.
-func (b *Base) Observe(t causal.Time) error {
-	if b.DB.Clock().Observe(t, b.MaxDrift) == nil {
-		return nil
-	}
-	return b.DB.Clock().Observe(t, b.allowedDrift())
-}
-
-// allowedDrift is MaxDrift from the clocks of most nodes. It is too slow for every change.
-func (b *Base) allowedDrift() time.Duration {
-	if lag := b.ClockLag.Load(); lag != nil {
-		return b.MaxDrift + (*lag)()
-	}
-	return b.MaxDrift
-}
+func (b *Base) Observe(t causal.Time) error { return b.DB.Clock().Observe(t, b.MaxDrift) }
 
 // limitSiblings drops the oldest excess siblings of the cells that an edit touched.
 func (b *Base) limitSiblings(e *object.Edit) {

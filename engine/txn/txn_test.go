@@ -151,9 +151,9 @@ func TestMerge(t *testing.T) {
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); !errors.Is(err, causal.ErrDrift) {
 		t.Errorf("a time from the future: %v", err)
 	}
-	w.base.ClockLag.Store(new(func() time.Duration { return 2 * time.Minute }))
+	w.base.MaxDrift = 2 * time.Minute
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); err != nil {
-		t.Errorf("the wall clock is known to be behind: %v", err)
+		t.Errorf("within the allowed drift: %v", err)
 	}
 	if err := w.do(func(access *Access) { access.Forget(key) }); err != nil || w.stored(key).OrNone() != nil {
 		t.Errorf("forgotten: %v, %v", w.stored(key), err)

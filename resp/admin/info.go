@@ -423,6 +423,7 @@ func infoKindred(w *infoWriter) {
 	w.field("zone", self.Zone)
 	w.field("weight", self.Weight)
 	infoMembers(w, s.Nodes)
+	w.field("clock_behind_ms", s.ClockBehind.Milliseconds())
 	w.field("replicas", settings.Replicas)
 	w.field("read_quorum", settings.ReadQuorum)
 	w.field("write_quorum", settings.WriteQuorum)

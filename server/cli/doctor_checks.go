@@ -33,6 +33,11 @@ type nodeFacts struct {
 
 func (p *nodeFacts) number(name string) int64 { return int64(number(p.info, name)) }
 
+// machineAhead is ahead without the node's correction of its clock.
+func (p *nodeFacts) machineAhead() time.Duration {
+	return p.ahead - time.Duration(p.number("clock_behind_ms"))*time.Millisecond
+}
+
 // finding is a current or imminent problem.
 type finding struct {
 	Check string `json:"check"`
@@ -211,17 +216,18 @@ func checkClocks(c *checkup) []finding {
 		if c.nodes[i].err != nil {
 			continue
 		}
-		if first < 0 || c.nodes[i].ahead < c.nodes[first].ahead {
+		if first < 0 || c.nodes[i].machineAhead() < c.nodes[first].machineAhead() {
 			first = i
 		}
-		if last < 0 || c.nodes[i].ahead > c.nodes[last].ahead {
+		if last < 0 || c.nodes[i].machineAhead() > c.nodes[last].machineAhead() {
 			last = i
 		}
 	}
-	if first >= 0 && c.nodes[last].ahead-c.nodes[first].ahead > maxClockSkew {
+	if first >= 0 && c.nodes[last].machineAhead()-c.nodes[first].machineAhead() > maxClockSkew {
 		out = append(out, finding{Node: c.nodes[last].ID,
 			What: fmt.Sprintf("its clock is %s ahead of that of %s: beyond max-clock-drift it is refused",
-				(c.nodes[last].ahead - c.nodes[first].ahead).Round(time.Millisecond), short(c.nodes[first].ID)),
+				(c.nodes[last].machineAhead() - c.nodes[first].machineAhead()).Round(time.Millisecond),
+				short(c.nodes[first].ID)),
 			Do: advice})
 	}
 	return out

@@ -54,6 +54,7 @@ func TestDoctor(t *testing.T) {
 		{"zones", "weight 4, the smallest 1", "smallest zone", func(c *checkup) { c.nodes[1].Weight = 4 }},
 		{"clocks", "not synchronized", "set-ntp", func(c *checkup) { *c.clock = false }},
 		{"clocks", "3s ahead of that of aaaaaaaa", "set-ntp", func(c *checkup) { c.nodes[2].ahead = 3 * time.Second }},
+		{"clocks", "1m0s ahead of that of bbbbbbbb", "set-ntp", set("clock_behind_ms", "60000")},
 		{"disk", "rejects writes that add data", "free disk space", set("disk_nearly_full", "1")},
 		{"disk", "compaction", "larger disk", set("disk_free_bytes", "500000000")},
 		{"memory", "swapped out", "more memory", func(c *checkup) { c.nodes[1].swapped = 1 << 30 }},
