@@ -15,6 +15,9 @@ import (
 //
 // A peer is refused if it is too far ahead of the majority, not merely of this node. If all others are ahead, it is
 // this node's clock that is wrong, and the node goes by theirs. So only authenticated peers may report.
+//
+// A node also ignores a jump of its own clock beyond the limit, until a majority has made it too. Its peers notice the
+// jump only with the next heartbeat, by when it would have expired their keys.
 type wallClocks struct {
 	now   func() time.Time
 	begun time.Time
@@ -22,6 +25,8 @@ type wallClocks struct {
 
 	// majority is the offset that a majority of all nodes has reached without this one, or 0 if there is none.
 	majority atomic.Int64
+	// confirmed is this node's latest offset that a majority would accept, or 0 while it has no peers.
+	confirmed atomic.Int64
 
 	mu    sync.Mutex // guards the fields below
 	peers map[string]*peer
@@ -67,6 +72,15 @@ func (c *wallClocks) updateMajority() {
 	} else {
 		c.majority.Store(known[len(known)-needed])
 	}
+
+	own := c.millis() - time.Since(c.begun).Milliseconds()
+	refusing, _ := slices.BinarySearch(known, own-c.limit.Milliseconds())
+	switch {
+	case len(c.peers) == 0:
+		c.confirmed.Store(0)
+	case c.confirmed.Load() == 0 || 1+len(known)-refusing >= needed:
+		c.confirmed.Store(own)
+	}
 }
 
 // reference returns how many milliseconds the majority of clocks is ahead of own, or 0.
@@ -81,11 +95,21 @@ func (c *wallClocks) reference(own int64) int64 {
 // toleratedLag is how far behind the majority's a clock is still used as it is.
 const toleratedLag = 500 * time.Millisecond
 
-func (c *wallClocks) correction(own time.Time) time.Duration {
-	if lag := time.Duration(c.reference(own.UnixMilli())) * time.Millisecond; lag > toleratedLag {
-		return lag
+// correction returns what to add to a reading of this node's clock.
+func (c *wallClocks) correction(now time.Time) time.Duration {
+	confirmed, majority := c.confirmed.Load(), c.majority.Load()
+	if confirmed == 0 {
+		return 0
 	}
-	return 0
+	own := now.UnixMilli() - time.Since(c.begun).Milliseconds()
+	right := own
+	if own-confirmed > c.limit.Milliseconds() {
+		right = confirmed
+	}
+	if majority-right > toleratedLag.Milliseconds() {
+		right = majority
+	}
+	return time.Duration(right-own) * time.Millisecond
 }
 
 // follow sets the peers whose clocks count towards the majority once they have reported.
@@ -97,17 +121,17 @@ func (c *wallClocks) follow(peers map[string]*peer) {
 	c.updateMajority()
 }
 
-// Now returns this node's wall clock, or the majority's if that is ahead. It takes no lock.
+// Now returns this node's wall clock, corrected if it is wrong by the majority's. It takes no lock.
 func (t *Transport) Now() time.Time {
 	own := t.walls.now()
-	if lag := t.walls.correction(own); lag > 0 {
-		return own.Round(0).Add(lag) // the monotonic clock has not jumped, so its reading must not
+	if by := t.walls.correction(own); by != 0 {
+		return own.Round(0).Add(by) // the monotonic clock has not jumped, so its reading must not
 	}
 	return own
 }
 
-// ClockBehind returns by how much Now corrects this node's clock.
-func (t *Transport) ClockBehind() time.Duration { return t.walls.correction(t.walls.now()) }
+// ClockBehind returns by how much Now advances this node's clock.
+func (t *Transport) ClockBehind() time.Duration { return max(0, t.walls.correction(t.walls.now())) }
 
 // ClockAhead returns the clock offset of a peer that is refused for being ahead, and 0 for any other.
 func (t *Transport) ClockAhead(id string) time.Duration {
