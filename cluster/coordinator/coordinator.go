@@ -31,6 +31,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -130,6 +132,7 @@ type Coordinator struct {
 	latestLoss atomic.Pointer[time.Time] // the latest of those times
 	remainders remainders
 	gaps       gaps
+	gapLog     rate.Sometimes // a replica with a full disk fails every catch-up
 	lag        lag
 	hintBudget throttle.RateLimiter // see hintOf
 	locks      LockTable
@@ -167,7 +170,7 @@ type Stats struct {
 
 // New returns a Coordinator.
 func New(o Options) *Coordinator {
-	c := &Coordinator{Options: o}
+	c := &Coordinator{Options: o, gapLog: rate.Sometimes{Interval: 10 * time.Second}}
 	c.replica.init(&c.Options, &c.Stats, &c.running, c.isSettled)
 	if c.Incomplete == nil {
 		c.Incomplete = func() bool { return false }
