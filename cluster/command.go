@@ -38,6 +38,7 @@ const PageBytes = coordinator.PageBytes
 var (
 	ErrClusterDown   = coordinator.ErrClusterDown
 	ErrNoQuorum      = coordinator.ErrNoQuorum
+	ErrLate          = coordinator.ErrLate
 	ErrIndeterminate = coordinator.ErrIndeterminate
 	ErrClosed        = coordinator.ErrClosed
 	ErrNoRoom        = coordinator.ErrNoRoom

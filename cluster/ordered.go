@@ -28,8 +28,10 @@ func (n *Node) ordersReads(choice ring.Quorum) bool {
 	return choice.Or(n.peers.Settings().Quorum).R > 1 && n.ordersWrites(choice)
 }
 
+// needsOrder includes every write of a replayed stream. After a failure another node repeats it, and a copy that only
+// the failed node had stored would then take effect again on its return.
 func needsOrder(c *Command) bool {
-	return c.Mode&(Read|Write|Replay) == Read|Write || c.Mode&Isolated != 0
+	return (c.Mode&Write != 0 && c.Mode&(Read|Replay) != 0) || c.Mode&Isolated != 0
 }
 
 // isBulky reports whether a command's change is known to be too large for a vote. One on a part of a string that

@@ -68,6 +68,27 @@ func (n *Node) AwaitRegister(ctx context.Context) bool {
 	}
 }
 
+// RefreshRegister pulls the shared settings from the members, and reports whether it has those of a majority.
+func (n *Node) RefreshRegister() bool {
+	members := n.peers.Ring().Nodes()
+	results := make(chan bool, len(members))
+	for _, m := range members {
+		n.peers.Go(func() { results <- m.ID == n.peers.Self || n.register.Pull(string(m.ID)) == nil })
+	}
+	pulled := 0
+	for i := 0; i < len(members) && 2*pulled <= len(members); i++ {
+		select {
+		case ok := <-results:
+			if ok {
+				pulled++
+			}
+		case <-n.peers.Context().Done():
+			return false
+		}
+	}
+	return 2*pulled > len(members)
+}
+
 // pullRegister tries to pull the shared settings from a member until ctx ends, and reports success to pulled.
 func (n *Node) pullRegister(ctx context.Context, member ring.NodeID, pulled chan<- struct{}) {
 	for n.register.Pull(string(member)) != nil {

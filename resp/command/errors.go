@@ -49,6 +49,8 @@ func ErrorText(err error) string {
 		return "CLUSTERDOWN " + err.Error()
 	case errors.Is(err, cluster.ErrNoQuorum), errors.Is(err, cluster.ErrIndeterminate):
 		return "NOQUORUM " + err.Error()
+	case errors.Is(err, cluster.ErrLate):
+		return "TRYAGAIN " + err.Error()
 	case errors.Is(err, ring.ErrImpossibleQuorum):
 		return "ERR " + err.Error()
 	default:

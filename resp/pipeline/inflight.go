@@ -3,10 +3,8 @@ package pipeline
 import (
 	"cmp"
 	"math"
-	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -181,8 +179,7 @@ func (p *pipeline) segmentPaused() bool {
 	if p.used == 0 {
 		return p.heldBy(mode, p.request.Args)
 	}
-	return mode == frontend.PauseAll || len(p.messages.list) > 0 ||
-		slices.ContainsFunc(p.commands[:p.used], func(c *cluster.Command) bool { return c.Mode&cluster.Write != 0 })
+	return mode == frontend.PauseAll || len(p.messages.list) > 0 || p.segmentWrites()
 }
 
 // readmit repeats admit after the pause. If the connection ends first, the segment is dropped.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/resp/command"
@@ -24,6 +25,9 @@ func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession
 // Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master. They use strict
 // quorums, so that each one supersedes the one before it, even if another node coordinates it.
 func (i *Inner) Replay() { i.s.Replay, i.s.Quorum.Strict = true, ring.Strict }
+
+// SetDeadline sets the time after which writes are refused with TRYAGAIN instead of started.
+func (i *Inner) SetDeadline(t time.Time) { i.s.Deadline = t }
 
 // Select sets the database of subsequent commands.
 func (i *Inner) Select(db uint8) { i.s.DB = db }

@@ -125,10 +125,10 @@ func (p *pipeline) run() flow {
 
 // execute submits the segment's keyed commands to the cluster, and then finishes the segment.
 func (p *pipeline) execute() flow {
-	var next flow
+	next := proceed
 	if p.used == 0 {
 		next = p.awaitFlush()
-	} else {
+	} else if fenced := p.fenceSegment(); !fenced {
 		p.addReplyCost()
 		next = flow(p.h.Cluster.Execute(p.commands[:p.used], p.onExecuted))
 	}
@@ -158,6 +158,9 @@ func (p *pipeline) finishSegment() flow {
 
 // dispatch runs the command that ended the segment.
 func (p *pipeline) dispatch() flow {
+	if fenced := p.fenceRequest(); fenced {
+		return proceed
+	}
 	if p.debugged {
 		go p.debug()
 		return suspended

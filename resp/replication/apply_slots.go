@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"errors"
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/pipeline"
@@ -24,14 +25,14 @@ func (a *Applier) flushSlots(ctx context.Context, h *pipeline.Handler, own slotR
 	if err := a.Wait(); err != nil {
 		return err
 	}
-	conn, current := NewLocalConn(h, "follow"), u.Database
+	conn, current := a.lanes[0].conn, u.Database // the lanes are idle
 	for _, args := range u.Commands {
 		if db, ok := selected(args); ok {
 			current = db
 			continue
 		}
 		if slots, ok := flushedSlots(own, args); ok {
-			flush := sweep{h: h, slots: slots}
+			flush := sweep{h: h, conn: conn, slots: slots}
 			if command.EqualFold(args[0], "flushdb") { // a Valkey cluster may have several databases
 				flush.db = &current
 			}
@@ -43,6 +44,9 @@ func (a *Applier) flushSlots(ctx context.Context, h *pipeline.Handler, own slotR
 		errs, err := conn.Run([]Command{{Database: current, Args: args}})
 		if err != nil {
 			return err
+		}
+		if transient := firstTransient(errs); transient != "" {
+			return errors.New(transient)
 		}
 		if errs[0] != "" {
 			a.o.Refused(&Unit{Database: current, Commands: [][][]byte{args}}, errs[0])

@@ -28,9 +28,9 @@
 // The Follower loads a snapshot and then applies every change. The cluster then holds what a Redis replica would, or
 // the progress names what is missing.
 //
-// The target and the progress are cluster-wide settings, and one node does the work. If it fails, another resumes: the
-// applied offset is saved every second, and checkpoints cover what was applied after it. Expiry is left to the source;
-// see Active.
+// The target and the progress are cluster-wide settings, and the node with the lease does the work (follow_lease.go).
+// If it fails, another resumes: the applied offset is saved every second, and checkpoints cover what was applied after
+// it. Expiry is left to the source; see Active.
 //
 //	Follower        the target, the node that does the work, and the progress
 //	supervisor      finds the masters, also after a failover or resharding, and runs a sourceFollower for each

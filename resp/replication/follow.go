@@ -28,6 +28,8 @@ type Cluster interface {
 	ID() string
 	// Claimant returns the node that runs cluster-wide tasks, or "" if this node cannot reach a majority.
 	Claimant() string
+	// RefreshRegister pulls the cluster-wide settings, and reports whether a majority has answered.
+	RefreshRegister() bool
 	// Replays reports whether all connected nodes can apply commands without expiry.
 	Replays() bool
 }
@@ -49,8 +51,10 @@ type FollowerOptions struct {
 
 // Follower is one node's part in following a Redis. It is safe for concurrent use.
 type Follower struct {
-	o    FollowerOptions
-	wake chan struct{}
+	o      FollowerOptions
+	wake   chan struct{}
+	lease  lease
+	others heartbeats // used only by Run
 	// noting is held from clearing the handler's write flag until it is stored in the register, and guards evicted.
 	noting  sync.Mutex
 	evicted uint64 // the node's evictions that are accounted for
@@ -140,11 +144,7 @@ func (s *Follower) target() *command.FollowTarget {
 	return t
 }
 
-const (
-	reconcileEvery = 200 * time.Millisecond
-	// heartbeatTimeout is how long the working node may be unresponsive before another takes over.
-	heartbeatTimeout = 5 * time.Second
-)
+const reconcileEvery = 200 * time.Millisecond
 
 // Run does this node's part until the context ends.
 func (s *Follower) Run(ctx context.Context) {
@@ -165,42 +165,30 @@ func (s *Follower) Run(ctx context.Context) {
 // reconcile starts or stops this node's work to match the cluster-wide settings.
 func (s *Follower) reconcile(ctx context.Context) {
 	s.noteEvictions()
-	t, all := s.saved()
+	t := s.target()
 	if t != nil {
 		s.noteWrites()
 	}
 	s.mu.Lock()
 	id := s.id
 	s.mu.Unlock()
-	mine := t != nil && s.ownsWork(all)
 	if id != "" && t == nil {
 		s.halt()
 		if err := s.clearCheckpoints(ctx); err != nil {
 			s.o.Logger.Warn("failed to remove the checkpoints of a followed Redis", "error", err)
 		}
-	} else if id != "" && (!mine || t.ID != id) {
+	} else if id != "" && (t.ID != id || !s.holdLease(id, true)) {
 		s.halt()
 		id = ""
 	}
-	if mine && id == "" {
-		s.start(ctx, t, all)
+	if t != nil && id == "" && s.holdLease(t.ID, false) {
+		s.start(ctx, t)
 	}
-}
-
-// ownsWork reports whether this node should do the work: it already does, or no live node does and it is the claimant.
-func (s *Follower) ownsWork(all []Progress) bool {
-	now, self := time.Now(), s.o.Cluster.ID()
-	for _, p := range all {
-		if p.Beat == 0 || now.Sub(time.UnixMilli(p.Beat)) > heartbeatTimeout {
-			continue
-		}
-		return p.Node == self && s.o.Cluster.Claimant() != ""
-	}
-	return s.o.Cluster.Claimant() == self
 }
 
 // start follows each master, from where the last node was.
-func (s *Follower) start(ctx context.Context, t *Target, all []Progress) {
+func (s *Follower) start(ctx context.Context, t *Target) {
+	_, all := s.saved()
 	inner, cancel := context.WithCancel(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -220,12 +208,13 @@ func (s *Follower) halt() {
 	s.running.Wait()
 }
 
-// saveProgress shares a follower's progress with all nodes, unless the target has changed.
+// saveProgress shares a follower's progress with all nodes, unless the target has changed. It is the heartbeat.
 func (s *Follower) saveProgress(f *sourceFollower) error {
 	f.saving.Lock()
 	defer f.saving.Unlock()
+	began := time.Now()
 	f.mu.Lock()
-	f.at.Beat = time.Now().UnixMilli()
+	f.at.Beat = began.UnixMilli()
 	if f.over {
 		f.at.Beat = 0 // another node may take over at once
 	}
@@ -234,7 +223,14 @@ func (s *Follower) saveProgress(f *sourceFollower) error {
 	if s.targetID() != f.target().ID {
 		return errNotWanted
 	}
-	return s.o.Register.Set(progressName+f.slots.name(), text)
+	if !s.lease.valid() {
+		return errNoLease
+	}
+	err := s.o.Register.Set(progressName+f.slots.name(), text)
+	if err == nil && s.o.Cluster.Claimant() != "" {
+		s.lease.renew(began)
+	}
+	return err
 }
 
 var errNotWanted = errors.New("the Redis is not followed any more")

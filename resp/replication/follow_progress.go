@@ -147,7 +147,7 @@ func (f *sourceFollower) begin(ctx context.Context, o ApplierOptions) (a *Applie
 	o.Table, o.Databases, o.Refused = h.Table(), h.Settings().Databases, f.refused
 	o.Waits = func(errText string) { f.change(func(p *Progress) { p.Error = errText }) }
 	for range lanes {
-		o.Conns = append(o.Conns, NewLocalConn(h, "follow"))
+		o.Conns = append(o.Conns, f.s.newConn())
 	}
 	a = NewApplier(o)
 	f.change(func(*Progress) { f.applier = a })

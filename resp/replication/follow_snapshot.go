@@ -22,7 +22,7 @@ func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from syncRe
 	var stale *sweep // nil: the cluster has nothing that the snapshot replaces
 	f.change(func(p *Progress) {
 		if p.Overwrites || p.Marks != "" || f.target().Replace {
-			stale = &sweep{h: f.s.o.Handler, slots: f.slots}
+			stale = &sweep{h: f.s.o.Handler, conn: f.s.newConn(), slots: f.slots}
 		}
 		p.Phase, p.ReplID, p.Offset, p.Error, p.Size, p.Lag = command.FollowSnapshot, "", from.offset, "", 0, 0
 		p.History, p.Overwrites, p.InDoubt, p.Refused, p.Reasons = from.replID, true, false, 0, nil

@@ -36,7 +36,7 @@ func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	f.acknowledge() // after a diskless snapshot the master waits for it
-	to := sourceStream{sourceFollower: f, applier: a, conn: NewLocalConn(f.s.o.Handler, "follow")}
+	to := sourceStream{sourceFollower: f, applier: a, conn: f.s.newConn()}
 	units := &Units{Commands: NewCommands(in), Database: db}
 	for {
 		u, err := units.Next()

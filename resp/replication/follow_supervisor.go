@@ -156,7 +156,7 @@ func (v *supervisor) launch(ctx context.Context, added []*sourceFollower) {
 		p, name := f.progress(), progressName+f.slots.name()
 		changes = append(changes, metadata.Change{Name: name, Value: encode(&p)})
 	}
-	if v.s.targetID() == v.probe.target.ID {
+	if v.s.targetID() == v.probe.target.ID && v.s.lease.valid() {
 		if err := v.s.o.Register.Apply(changes...); err != nil {
 			v.s.o.Logger.Warn("the progress of a followed Redis was not saved", "error", err)
 		}

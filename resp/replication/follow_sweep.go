@@ -20,6 +20,7 @@ import (
 // sweep knows the keys of a snapshot by their hashes.
 type sweep struct {
 	h     *pipeline.Handler
+	conn  Conn
 	slots slotRanges
 	db    *int // nil: all databases
 	seen  []uint64
@@ -38,7 +39,6 @@ const sweepBatch = 1000
 func (w *sweep) sweep(ctx context.Context) error {
 	slices.Sort(w.seen)
 	h := w.h
-	conn := NewLocalConn(h, "follow")
 	for db := range h.Settings().Databases {
 		if w.db != nil && *w.db != db {
 			continue
@@ -49,7 +49,7 @@ func (w *sweep) sweep(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if err := w.remove(conn, db, found.Keys); err != nil {
+			if err := w.remove(db, found.Keys); err != nil {
 				return err
 			}
 			request.Cursor = found.Next
@@ -59,7 +59,7 @@ func (w *sweep) sweep(ctx context.Context) error {
 }
 
 // remove removes those of some keys that the master does not have.
-func (w *sweep) remove(conn *LocalConn, db int, names []string) error {
+func (w *sweep) remove(db int, names []string) error {
 	var gone []Command
 	for _, name := range names {
 		key := []byte(name)
@@ -75,7 +75,7 @@ func (w *sweep) remove(conn *LocalConn, db int, names []string) error {
 			return err
 		}
 	}
-	errs, err := conn.Run(gone)
+	errs, err := w.conn.Run(gone)
 	if i := slices.IndexFunc(errs, func(errText string) bool { return errText != "" }); i >= 0 {
 		return errors.New(errs[i])
 	}

@@ -4,8 +4,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
@@ -285,4 +287,24 @@ func TestImportReplaysInIsolation(t *testing.T) {
 	c.want("v", "GET", "late")
 	c.want("[x]", "SMEMBERS", "c")
 	serve(t, dir, "--appendonly", "yes").client().want("[v (nil)]", "MGET", "session", "gone")
+}
+
+// A node that resumes after another has taken over still has the stream in its buffers.
+func TestPausedFollowerRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	from, nodes := source(t, testkit.Redis7, t.TempDir()), moveCluster(t)
+	nodes[0].cli(0, "follow", from.url(), "--wait")
+	at := slices.IndexFunc(nodes, func(n *node) bool { return n.logged("following a Redis") })
+	paused, other, c := nodes[at], nodes[(at+1)%len(nodes)], from.client()
+	paused.signal(syscall.SIGSTOP)
+	for i := range 200 {
+		key := "k" + strconv.Itoa(i)
+		c.all("SET " + key + " 0\nINCR " + key + "\nRPUSH list x")
+	}
+	to := other.client()
+	await(t, "another node takes over", func() bool { return to.do("LLEN", "list") == "200" })
+	paused.signal(syscall.SIGCONT)
+	await(t, "one node follows", func() bool { return strings.Contains(c.do("INFO"), "connected_slaves:1") })
+	other.cli(0, "follow", "--wait")
+	wantSame(t, "after the pause", other.conn(), from.conn())
 }
