@@ -283,7 +283,9 @@ func (n *Node) connect(o *Options) (err error) {
 	o.Transport.ProbeKind, o.Transport.Offline = coordinator.KindProbe, n.outliers.Hung
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
 	if o.Transport.Running == nil {
-		o.Transport.Running = func(id string) bool { return n.peers.Started() && n.peers.Members.Alive(ring.NodeID(id)) }
+		o.Transport.Running = func(id string) bool {
+			return n.peers.Started() && n.peers.Members.Alive(ring.NodeID(id))
+		}
 	}
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Closing: func(id string) { n.handover.Down(ring.NodeID(id)) }, Down: n.peerDown,

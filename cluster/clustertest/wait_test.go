@@ -48,7 +48,8 @@ func TestWaitAOFOutlastsAPowerFailure(t *testing.T) {
 	for _, write := range writesOfK {
 		for replicas := range 3 {
 			withFive(t, func(c trio) {
-				if got, _ := c.repeat(c.nodes[4], 0, write+";waitaof 1 "+itoa(replicas)+" 0"); strings.Contains(got, "error") {
+				got, _ := c.repeat(c.nodes[4], 0, write+";waitaof 1 "+itoa(replicas)+" 0")
+				if strings.Contains(got, "error") {
 					c.t.Fatal(got)
 				}
 				for i := range c.Nodes {

@@ -20,7 +20,7 @@ import (
 // The proxy only copies bytes (tunnel_proxy.go), so all guarantees of a connection hold from end to end.
 
 const (
-	// tunnelAfter is for how long direct attempts must have failed. A shorter outage is not worth the later switch back.
+	// tunnelAfter is for how long direct attempts must have failed. A shorter outage is not worth the switch back.
 	tunnelAfter = 250 * time.Millisecond
 	// maxProxies is how many are tried after each direct attempt.
 	maxProxies = 3

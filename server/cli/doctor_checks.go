@@ -113,8 +113,9 @@ func checkNodes(c *checkup) (out []finding) {
 			})
 		case p.number("members_tunneled") > 0:
 			out = append(out, finding{
-				Node: p.ID, What: "it reaches " + plural(int(p.number("members_tunneled")), "node") + " only through others",
-				Do: "check routes and firewalls; its log and RING NODES name those nodes",
+				Node: p.ID,
+				What: "it reaches " + plural(int(p.number("members_tunneled")), "node") + " only through others",
+				Do:   "check routes and firewalls; its log and RING NODES name those nodes",
 			})
 		}
 	}
