@@ -118,7 +118,7 @@ func (d *delivery) next() {
 		d.regroup()
 		return
 	}
-	if (d.attempts > 0 && time.Since(d.began) >= s.timeout()) || s.stopping() {
+	if (d.attempts > 0 && time.Since(d.began) >= d.timeout()) || s.stopping() {
 		d.giveUp()
 		return
 	}
@@ -140,6 +140,15 @@ func (d *delivery) next() {
 		d.tried, d.hopeful = nil, false
 		time.AfterFunc(s.backoff(d.attempts), d.next)
 	}
+}
+
+// timeout returns for how long attempts may begin. Before a node learns that it is the slow one, it takes its leaders
+// for silent, and can spend a whole timeout on taking over. Its commands must still get to another primary then.
+func (d *delivery) timeout() time.Duration {
+	if d.op == opRun && d.s.Peers.IsSlow(d.s.Self) {
+		return 2 * d.s.timeout()
+	}
+	return d.s.timeout()
 }
 
 // hopeless reports whether to stop after all primaries were tried. Nodes that are only unresponsive may be busy, and
