@@ -43,7 +43,7 @@ func killLocal(r *command.Request, eval bool) bool {
 	if victim == nil {
 		return false
 	}
-	victim.slow = false
+	victim.killed = true
 	victim.run.Stop(ErrScriptKilled)
 	r.Handler.Logger.Warn("a script was killed", "name", victim.name, "ran", r.Handler.Now().Sub(victim.began))
 	return true

@@ -49,6 +49,8 @@ func runScript(
 	})
 	switch {
 	case running.host.dropped:
+	case running.killed && (!started.Ended() || running.slow || started.QuotaExceeded()): // it must not run again
+		transaction.Of(r).Abort(errors.New(ErrScriptKilled + " script: " + name))
 	case started.Ended() && (running.slow || started.QuotaExceeded()):
 		transaction.Of(r).Abort(transaction.ErrSlowScript)
 	case started.Ended():
@@ -71,6 +73,7 @@ type runningScript struct {
 	// interruptible means that other commands may be waiting for the script's keys, so it is restarted on the slow path
 	// if it runs too long. slow means that it was stopped for that reason.
 	interruptible, slow bool
+	killed              bool
 	holdsLocks          bool // holds locks on its keys
 	ticks               int  // number of times watch has seen it
 }
@@ -142,6 +145,7 @@ func (s *runningScripts) watch() {
 		lockLimit := s.lockLimit()
 		for _, r := range s.list {
 			switch {
+			case r.killed:
 			case r.interruptible && r.ticks*int(tickInterval) >= int(transaction.MaxLockTime):
 				r.slow = true
 				r.run.Stop(transaction.ErrSlowScript.Error())
