@@ -137,7 +137,7 @@ func onCluster(t *testing.T, test func(*testing.T, *testCluster)) {
 
 func (c *testCluster) want(t *testing.T, verdicts int32, hung string) {
 	t.Helper()
-	time.Sleep(10 * time.Second)
+	time.Sleep(10 * time.Second) // fake time
 	got := slices.DeleteFunc(ids("abc"), func(id ring.NodeID) bool { return !c.detectors[id].Hung() })
 	if n := c.verdicts.Load(); n != verdicts || !slices.Equal(got, ids(hung)) {
 		t.Errorf("%d verdicts and hung nodes %v, want %d and %q", n, got, verdicts, hung)

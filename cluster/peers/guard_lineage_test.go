@@ -13,7 +13,7 @@ import (
 func TestCopyIsNotHeldAgainstTheOriginal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := lineages{startTime: time.Now()}
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		own := engine.Lineage{Node: 1, Run: 1, Found: 10, Ceiling: 30}
 		further := engine.Lineage{Node: 1, Run: 2, Found: 20, Ceiling: 40}
 		if l.isRestored(own, further, 59*time.Second) {

@@ -213,7 +213,7 @@ func TestEveryMessageArrivesOnce(t *testing.T) {
 					w.subscribe(c.node, &c.Subscriber, kinds[topic[0]], topic[1])
 					c.has[topic] = true
 				case 1:
-					time.Sleep(time.Duration(rng.IntN(2)*rng.IntN(12_000)) * time.Millisecond)
+					time.Sleep(time.Duration(rng.IntN(2)*rng.IntN(12_000)) * time.Millisecond) // fake time
 				default:
 					kind, channel := Channel, fmt.Sprint("ch", rng.IntN(4))
 					if rng.IntN(4) == 0 {
@@ -303,7 +303,7 @@ func TestBrokenConnections(t *testing.T) {
 				from := rng.IntN(3)
 				w.cut(from, (from+1+rng.IntN(2))%3, rng.IntN(2) == 0)
 				w.publish(0, Channel, "c", fmt.Sprint(i))
-				time.Sleep(time.Duration(rng.IntN(300)) * time.Millisecond)
+				time.Sleep(time.Duration(rng.IntN(300)) * time.Millisecond) // fake time
 				check()
 			}
 			for from := range 3 {
@@ -333,7 +333,7 @@ func TestStoppedNode(t *testing.T) {
 		w.subscribe(1, &there, Channel, "c")
 		w.publish(1, Channel, "c", "node 1 follows node 0 from here on")
 		w.publish(0, Channel, "c", "and node 0 node 1")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		w.mu.Lock()
 		w.stopped = nodeID(1)
 		w.mu.Unlock()
@@ -352,7 +352,7 @@ func TestStoppedNode(t *testing.T) {
 		w.mu.Lock()
 		w.stopped = ""
 		w.mu.Unlock()
-		time.Sleep(2 * lease)
+		time.Sleep(2 * lease) // fake time
 		if n := w.publish(0, Channel, "c", "x"); n != 2 {
 			t.Errorf("%d receivers after the pause", n)
 		}
@@ -365,7 +365,7 @@ func TestEndOfFollowing(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newHarness(t, uint64(after), 2)
 			w.publish(0, Channel, "c", "begins to follow")
-			time.Sleep(after)
+			time.Sleep(after) // fake time
 			var s Subscriber
 			w.subscribe(1, &s, Channel, "c")
 			if n := w.publish(0, Channel, "c", "x"); n != 1 {

@@ -64,7 +64,7 @@ func (c *wallClocks) check(peer string, reported int64) error {
 	return nil
 }
 
-// updateMajority requires mu.
+// updateMajority derives majority and confirmed from the offsets. mu must be held.
 func (c *wallClocks) updateMajority() {
 	known, needed := slices.Sorted(maps.Values(c.offsets)), (len(c.peers)+1)/2+1
 	if len(known) < needed {

@@ -45,7 +45,7 @@ func (l *lease) renew(from time.Time) {
 	}
 }
 
-// heartbeats watches those of other nodes. It compares no clocks.
+// heartbeats tracks when another node's heartbeat last changed, by this node's monotonic clock.
 type heartbeats struct {
 	sum     int64
 	changed time.Time

@@ -118,7 +118,7 @@ func (f *sourceFollower) settle(ctx context.Context) error {
 	f.mu.Lock()
 	offset := f.at.Offset
 	f.mu.Unlock()
-	_, err := f.s.o.Handler.Cluster.Sync(ctx, cluster.Writes{}, math.MaxInt) // all disks that can
+	_, err := f.s.o.Handler.Cluster.Sync(ctx, cluster.Writes{}, math.MaxInt) // on all reachable nodes
 	if err != nil {
 		return err
 	}
