@@ -170,24 +170,24 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 
 // reapBatch is the tombstones on which all nodes have agreed in phase 1.
 type reapBatch struct {
-	items    []item
-	votes    []*vote
-	indices  []int     // of the items in the votes
+	items    []byte    // encoded, because a full cache has little memory to spare
+	votes    []uint64  // their fingerprints
 	due      time.Time // the end of phase 2
 	returned uint64    // Repairer.returned before phase 1
 }
 
 // reap takes a batch of tombstones through phase 1, and starts the others.
-func (w *reapPass) reap(ctx context.Context, items []item) (err error) {
+func (w *reapPass) reap(ctx context.Context, items []item) error {
 	b := &reapBatch{returned: w.r.returned.Load()}
-	if b.votes, err = w.poll(ctx, items); err != nil {
+	votes, err := w.poll(ctx, items)
+	if err != nil {
 		return w.holdAll(items, err)
 	}
-	b.due = time.Now().Add(maxAgeFactor * oldestOf(b.votes))
-	if b.items, b.indices = w.agreed(items, b.votes); len(b.items) == 0 {
+	b.due = time.Now().Add(maxAgeFactor * oldestOf(votes))
+	if b.items, b.votes = w.agreed(items, votes); len(b.items) == 0 {
 		return nil
 	}
-	size := min(batchBytes(items, len(b.votes)), waitingBytes)
+	size := min(int64(cap(b.items)+8*cap(b.votes)), waitingBytes)
 	if err := w.room.Acquire(ctx, size); err != nil {
 		return err
 	}
@@ -198,21 +198,17 @@ func (w *reapPass) reap(ctx context.Context, items []item) (err error) {
 	return nil
 }
 
-// batchBytes returns about the memory of a reapBatch.
-func batchBytes(items []item, nodes int) (n int64) {
-	const itemBytes, stateBytes = 40, 16
-	for _, i := range items {
-		n += int64(itemBytes + len(i.key.Name) + nodes*stateBytes)
-	}
-	return n
+func (b *reapBatch) decode() []item {
+	items, _ := decodeItems(b.items, tombstonesAtOnce) // this node has encoded them
+	return items
 }
 
 // finish takes a batch through phases 2 to 4.
 func (w *reapPass) finish(ctx context.Context, b *reapBatch) error {
 	if w.r.o.Without&RuleLate != 0 {
-		return w.forget(ctx, b.items)
+		return w.forget(ctx, b.decode())
 	}
-	confirmed := w.askRegions(ctx, b.items)
+	confirmed := w.askRegions(ctx, b)
 	if err := throttle.Sleep(ctx, time.Until(b.due)); err != nil {
 		return err
 	}
@@ -220,20 +216,21 @@ func (w *reapPass) finish(ctx context.Context, b *reapBatch) error {
 		return err
 	}
 	defer w.ending.Release(1)
-	after, err := w.poll(ctx, b.items)
+	items := b.decode()
+	after, err := w.poll(ctx, items)
 	if err != nil {
-		return w.holdAll(b.items, err)
+		return w.holdAll(items, err)
 	}
-	var last []item
-	for i := range b.items {
+	last := items[:0]
+	for i := range items {
 		held, ok := verdict(after, i, w.r.o.Without)
 		switch {
 		case !ok:
 			w.held[held].Add(1)
-		case !steady(b.votes, after, b.indices[i], i) || !confirmed[i]:
+		case fingerprint(after, i) != b.votes[i] || !confirmed[i]:
 			w.held[HeldDiffers].Add(1)
 		default:
-			last = append(last, b.items[i])
+			last = append(last, items[i])
 		}
 	}
 	if reason, ok := w.blocked(); ok || w.r.returned.Load() != b.returned {
@@ -244,13 +241,13 @@ func (w *reapPass) finish(ctx context.Context, b *reapBatch) error {
 }
 
 // askRegions reports for each tombstone whether the other regions agree.
-func (w *reapPass) askRegions(ctx context.Context, items []item) []bool {
+func (w *reapPass) askRegions(ctx context.Context, b *reapBatch) []bool {
 	if w.r.o.Regions == nil {
-		return slices.Repeat([]bool{true}, len(items))
+		return slices.Repeat([]bool{true}, len(b.votes))
 	}
-	keys := make([]object.Key, len(items))
-	for i := range items {
-		keys[i] = items[i].key
+	keys := make([]object.Key, len(b.votes))
+	for i, item := range b.decode() {
+		keys[i] = item.key
 	}
 	return w.r.o.Regions.ConfirmReap(ctx, keys)
 }
@@ -265,17 +262,18 @@ func (w *reapPass) holdAll(items []item, err error) error {
 	return err
 }
 
-// agreed returns the tombstones on which all nodes agree, with their indices.
-func (w *reapPass) agreed(items []item, votes []*vote) (out []item, indices []int) {
+// agreed returns the tombstones on which all nodes agree, as a reapBatch has them.
+func (w *reapPass) agreed(items []item, votes []*vote) (encoded []byte, fingerprints []uint64) {
 	for i := range items {
 		held, ok := verdict(votes, i, w.r.o.Without)
 		if !ok {
 			w.held[held].Add(1)
 			continue
 		}
-		out, indices = append(out, items[i]), append(indices, i)
+		encoded = appendItem(encoded, items[i].key, items[i].digest)
+		fingerprints = append(fingerprints, fingerprint(votes, i))
 	}
-	return out, indices
+	return slices.Clone(encoded), slices.Clone(fingerprints) // without spare capacity
 }
 
 func oldestOf(votes []*vote) time.Duration {
@@ -326,10 +324,7 @@ func (w *reapPass) forget(ctx context.Context, items []item) error {
 	if len(items) == 0 {
 		return nil
 	}
-	var message []byte
-	for _, i := range items {
-		message = appendItem(message, i.key, i.digest)
-	}
+	message := appendItems(nil, items)
 	for _, id := range w.nodes {
 		var err error
 		for try := range forgetTries {

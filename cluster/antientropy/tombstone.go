@@ -2,6 +2,7 @@ package antientropy
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 	"time"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -18,7 +19,10 @@ const (
 )
 
 func appendAgreeRequest(ring uint64, items []item) []byte {
-	b := binary.BigEndian.AppendUint64(nil, ring)
+	return appendItems(binary.BigEndian.AppendUint64(nil, ring), items)
+}
+
+func appendItems(b []byte, items []item) []byte {
 	for _, i := range items {
 		b = appendItem(b, i.key, i.digest)
 	}
@@ -96,16 +100,16 @@ func verdict(votes []*vote, i int, without Rule) (held Reason, reap bool) {
 	return 0, true
 }
 
-// steady reports whether every node's state of a tombstone is the same in both polls. On a node without the key the
-// whole slot must be unchanged, because it might otherwise have received an old object in between and passed it on.
-func steady(before, after []*vote, was, is int) bool {
-	for n := range after {
-		if before[n].states[was] != after[n].states[is] {
-			return false
-		}
+// fingerprint hashes every node's state of tombstone i, which must be the same in both polls. On a node without the key
+// the whole slot must be unchanged, because it might otherwise have received an old object in between and passed it on.
+func fingerprint(votes []*vote, i int) (sum uint64) {
+	for _, o := range votes {
+		sum = maphash.Comparable(fingerprintSeed, [...]uint64{sum, uint64(o.states[i].state), o.states[i].changed})
 	}
-	return true
+	return sum
 }
+
+var fingerprintSeed = maphash.MakeSeed()
 
 // forgetTxn erases a tombstone on its shard, if it is unchanged.
 type forgetTxn struct{ item }
