@@ -154,6 +154,7 @@ func Start(o Options) (*Node, error) {
 	n.peers.Members.Notify()
 	n.peers.Go(n.sweeper.Expire)
 	n.peers.Go(n.sweeper.Evict)
+	n.peers.Go(n.sweeper.KeepReserve)
 	n.peers.Go(n.guard.WatchClock)
 	n.peers.Go(n.guard.WatchLineages)
 	for _, run := range []func(context.Context){

@@ -18,7 +18,7 @@ func (n *Node) newRepairer(
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
 		ReapPause: o.ReapPause, Without: brokenRules(),
 		InDoubt: n.coordinator.InDoubt,
-		CatchUp: catchUp,
+		CatchUp: catchUp, AwaitRoom: n.sweeper.AwaitRoom,
 		Copies: antientropy.LargeObject{
 			Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push,
 		},

@@ -13,24 +13,6 @@ import (
 // ExpiryCursor is a position in the expiry index. The zero value is the start.
 type ExpiryCursor []byte
 
-// ExpiryCursorAt returns the position of the first deadline at or after a Unix millisecond.
-func ExpiryCursorAt(deadline int64) ExpiryCursor {
-	return record.AppendIndexKey(nil, deadline, object.Key{})
-}
-
-// DeadlineRange returns the earliest and the latest time in the expiry index; ok is false if it is empty.
-func (s *Store) DeadlineRange() (first, last int64, ok bool, err error) {
-	index := s.db.Tree(0, storage.IndexTree)
-	defer index.Unpin()
-	low, _, hasLow := index.At(0)
-	high, _, hasHigh := index.At(index.Len() - 1)
-	if hasLow && hasHigh {
-		first, _ = record.SplitIndexKey(low)
-		last, _ = record.SplitIndexKey(high)
-	}
-	return first, last, hasLow && hasHigh, s.db.Flush()
-}
-
 // Deadlines returns the number of entries in the expiry index.
 func (s *Store) Deadlines() int64 {
 	index := s.db.Tree(0, storage.IndexTree)

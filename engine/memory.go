@@ -3,6 +3,8 @@ package engine
 import (
 	"cmp"
 
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/internal/defrag"
 )
 
@@ -45,11 +47,43 @@ func (s *Store) UsedMemory() int64 {
 	return s.db.Resident()
 }
 
-// MemoryPressure returns a channel that is signalled when the store exceeds its memory limit.
+// TombstoneReserve is the memory that eviction keeps free for the tombstones that it leaves.
+type TombstoneReserve struct {
+	Bytes int64
+	// Fixed means that tombstones beyond Bytes are no reason to evict.
+	Fixed bool
+}
+
+// SetTombstoneReserve replaces the reserve, which is zero at first.
+func (s *Store) SetTombstoneReserve(r TombstoneReserve) {
+	s.reserve.Store(&r)
+	s.checkMemory()
+}
+
+// Footprint estimates the memory of a key, and that of the tombstone that deleting it would leave.
+func Footprint(key object.Key, o *object.Object) (live, deleted int) { return record.Footprint(key, o) }
+
+// ExcessMemory returns how many bytes eviction should free, if it is positive. It is cheap.
+func (s *Store) ExcessMemory() int64 {
+	excess := -s.FreeMemory()
+	if r := s.reserve.Load(); r != nil {
+		if unused := r.Bytes - s.db.TombstoneBytes(); unused > 0 || r.Fixed {
+			excess += unused
+		}
+	}
+	return excess
+}
+
+// CrowdedByTombstones reports whether tombstones take a tenth of the memory limit, and more than is free.
+func (s *Store) CrowdedByTombstones() bool {
+	return s.db.TombstoneBytes() > max(s.memoryBound.Load()/10, s.FreeMemory())
+}
+
+// MemoryPressure returns a channel that is signalled when the store has ExcessMemory.
 func (s *Store) MemoryPressure() <-chan struct{} { return s.pressure }
 
 func (s *Store) checkMemory() {
-	if s.FreeMemory() < 0 {
+	if s.ExcessMemory() > 0 {
 		select {
 		case s.pressure <- struct{}{}:
 		default:

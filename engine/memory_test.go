@@ -65,8 +65,8 @@ func TestMemoryAccount(t *testing.T) {
 		do(t, s, key, func(access *Access) { access.Forget(key) })
 		return true
 	}))
-	if s.UsedMemory() != 0 {
-		t.Errorf("%d held without keys", s.UsedMemory())
+	if s.UsedMemory() != 0 || s.db.TombstoneBytes() != 0 {
+		t.Errorf("%d held without keys, %d of it by tombstones", s.UsedMemory(), s.db.TombstoneBytes())
 	}
 	writeFields(t, s, object.Key{Name: "hash"}, 1000)
 	s.SetMemoryBound(0)
@@ -93,5 +93,26 @@ func TestNoMemoryLimitOnDisk(t *testing.T) {
 	do(t, s, key, func(access *Access) { access.Edit(key).Put(cell, []byte("v")) })
 	if s.FreeMemory() < 0 {
 		t.Error("a store on disk holds too much")
+	}
+}
+
+func TestExcessMemory(t *testing.T) {
+	s := openInMemory(t)
+	putDeleted(t, s, 100)
+	tombstones := s.UsedMemory()
+	put(t, s, "live", "v")
+	s.SetMemoryBound(s.UsedMemory())
+	for reserve, want := range map[TombstoneReserve]int64{
+		{}: 0, {tombstones + 9, false}: 9, {tombstones + 9, true}: 9, {tombstones - 9, false}: 0,
+		{tombstones - 9, true}: -9,
+	} {
+		if s.SetTombstoneReserve(reserve); s.ExcessMemory() != want {
+			t.Errorf("%+v beside %d bytes of tombstones: %d, want %d", reserve, tombstones, s.ExcessMemory(), want)
+		}
+	}
+	for bound, want := range map[int64]bool{0: false, 3 * tombstones: false, 2 * tombstones: true} {
+		if s.SetMemoryBound(bound); s.CrowdedByTombstones() != want {
+			t.Errorf("%d of %d bytes: crowded is not %t", tombstones, bound, want)
+		}
 	}
 }

@@ -123,45 +123,6 @@ func (s *Store) scan(in storage.Scanner, space storage.Space, slots *SlotSet, fr
 		func(r *record.Stored) bool { return visit(r.Cursor(), r.Key.Key, r.Object) })
 }
 
-// Sample is like Scan, but visits a few objects from each of several cursors. It wraps around after the last slot.
-func (s *Store) Sample(slots *SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
-	return s.sample(s.db, slots, cursors, false, few, visit)
-}
-
-// SampleInPlace is a faster Sample of the objects in memory. visit must not block, use the store, read an object's
-// tree or keep the key.
-//
-// Each cursor is advanced to the last key that it has visited.
-func (s *Store) SampleInPlace(slots *SlotSet, cursors []Cursor, few int, visit func(object.Key, *object.Object)) error {
-	return s.sample(storage.InPlace{DB: s.db}, slots, cursors, true, few, visit)
-}
-
-func (s *Store) sample(
-	in storage.Scanner, slots *SlotSet, cursors []Cursor, advance bool, few int, visit func(object.Key, *object.Object),
-) error {
-	var left int
-	var last Cursor
-	next := func(r *record.Stored) bool {
-		visit(r.Key.Key, r.Object)
-		left, last = left-1, r.Cursor()
-		return left > 0
-	}
-	for i, from := range cursors {
-		left = few
-		err := record.Scan(s.db, in, storage.Objects, slots, from, next)
-		if err == nil && left > 0 {
-			err = record.Scan(s.db, in, storage.Objects, slots, Cursor{}, next)
-		}
-		if err != nil {
-			return err
-		}
-		if advance {
-			cursors[i] = last
-		}
-	}
-	return nil
-}
-
 // SharesLongString reports whether a key that other regions write too holds a string that is long enough for patches.
 func (s *Store) SharesLongString(key object.Key) bool {
 	if !s.base.IsShared(key) {

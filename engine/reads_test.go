@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -48,38 +47,5 @@ func TestSampleWrapsAround(t *testing.T) {
 	must(t, s.Sample(nil, []Cursor{{}, end}, 3, func(object.Key, *object.Object) { n++ }))
 	if n != 6 {
 		t.Errorf("%d keys, want 3 from each of two cursors", n)
-	}
-}
-
-func TestSampleInPlaceFindsTheSameKeys(t *testing.T) {
-	s := open(t, testOptions(t, disktest.New()))
-	defer closeStore(t, s)
-	for i := range 50 {
-		put(t, s, fmt.Sprint(i), fmt.Sprint(i))
-	}
-	cursors := []Cursor{{}, {Slot: object.Slots/2 - 500}, {Slot: object.Slots - 500}}
-	var got, want string
-	must(t, s.Sample(nil, cursors, 9, func(key object.Key, o *object.Object) { want += fmt.Sprint(key, o.Cells) }))
-	err := s.SampleInPlace(nil, cursors, 9, func(key object.Key, o *object.Object) { got += fmt.Sprint(key, o.Cells) })
-	if err != nil || got != want {
-		t.Errorf("got %s, %v; want %s", got, err, want)
-	}
-}
-
-// Eviction must reach all keys of a slot that has more than one sample.
-func TestSampleInPlaceGoesRound(t *testing.T) {
-	s := open(t, testOptions(t, disktest.New()))
-	defer closeStore(t, s)
-	for i := range 100 {
-		put(t, s, fmt.Sprint("{tag}", i), "v")
-	}
-	hands, seen := []Cursor{{}}, map[string]bool{}
-	for range 10 {
-		must(t, s.SampleInPlace(nil, hands, 11, func(key object.Key, _ *object.Object) {
-			seen[strings.Clone(key.Name)] = true
-		}))
-	}
-	if len(seen) != 100 {
-		t.Errorf("%d of 100 keys were sampled", len(seen))
 	}
 }

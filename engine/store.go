@@ -28,6 +28,7 @@ type Store struct {
 	now          atomic.Pointer[func() time.Time]
 	verifying    sync.Mutex   // serializes Verify
 	memoryBound  atomic.Int64 // of a store in memory
+	reserve      atomic.Pointer[TombstoneReserve]
 	pressure     chan struct{}
 	defragmented atomic.Uint64
 }

@@ -67,6 +67,12 @@ func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, b
 // Keys returns the number of keys in slots over all databases, including tombstones.
 func (s *Store) Keys(slots *SlotSet) int64 { return s.Total(slots).Keys() }
 
+// LiveKeys returns the number of keys without the tombstones.
+func (s *Store) LiveKeys() int64 {
+	total := s.Total(nil)
+	return total.Keys() - total.Tombstones
+}
+
 // Tree returns a copy of a slot's Merkle tree.
 func (s *Store) Tree(slot object.Slot) (tree object.MerkleTree) {
 	s.db.Summary(storage.Objects, slot, func(sum *storage.Summary) { tree = sum.Tree })

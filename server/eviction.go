@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/server/config"
@@ -73,21 +74,33 @@ func (n *Node) warnOfPolicy(c *config.Config) {
 	}
 }
 
-// full reports whether to reject commands that may need memory: the store is over its limit and nothing can be evicted.
-// Writers that merely outpace eviction wait instead; see needsBackpressure.
+// full reports whether to reject commands that may need memory: the store is over its limit, and eviction will not
+// change that. Writers that merely outpace eviction or reaping wait instead; see needsBackpressure.
 func (n *Node) full() bool {
 	if n.store.FreeMemory() >= 0 {
 		return false
 	}
-	b := n.bound.Load()
-	return b.bytes > 0 && n.store.UsedMemory() > b.bytes+b.slack && !n.cluster.Evicting()
+	b, used := n.bound.Load(), n.store.UsedMemory()
+	if n.cluster.Evicting() {
+		used -= max(0, n.store.ExcessMemory()) + b.bytes/overshootShare
+	}
+	return b.bytes > 0 && used > b.bytes+b.slack
 }
 
-// needsBackpressure reports whether commands that may need memory should wait for eviction.
+// overshootShare limits what writers may add after they have waited in vain for tombstones to be reaped.
+const overshootShare = 16
+
+// needsBackpressure reports whether commands that may need memory should wait for eviction or reaping.
 func (n *Node) needsBackpressure() bool {
-	available := n.store.FreeMemory()
-	return available < 0 && available < -n.bound.Load().slack/2 && n.cluster.Evicting()
+	over := n.memoryOverLimit()
+	wait := over > 0 && over > n.bound.Load().slack/2 && n.cluster.Evicting()
+	if !wait && n.sizing.yielding.Load() {
+		n.sizing.yielding.Store(false)
+	}
+	return wait
 }
+
+func (n *Node) memoryOverLimit() int64 { return max(n.store.ExcessMemory(), -n.store.FreeMemory()) }
 
 // sizing is what the store's memory limits derive from. CONFIG SET and the heap's manager both change them.
 type sizing struct {
@@ -95,6 +108,8 @@ type sizing struct {
 	config  *config.Config
 	total   int64 // see totalMemory
 	yielded int64
+	// yielding lasts from a step until writers may proceed. Further steps meanwhile could keep them waiting for good.
+	yielding atomic.Bool
 }
 
 // fitBeside adjusts the store's memory limits to the other bytes on the heap.
@@ -108,7 +123,10 @@ func (n *Node) fitBeside(other int64) {
 		n.store.SetCacheBytes(defaultCacheBeside(s.total, other))
 	}
 	b := n.bound.Load()
-	s.yielded = b.yield(s.yielded, other, n.store.FreeMemory())
+	next := b.yield(s.yielded, other, -n.memoryOverLimit())
+	if next <= s.yielded || !n.needsBackpressure() || !s.yielding.Swap(true) {
+		s.yielded = next
+	}
 	n.store.SetMemoryBound(b.bytes - s.yielded)
 }
 

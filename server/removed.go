@@ -77,7 +77,7 @@ func (n *Node) autoRemoval() rebalance.AutoRemoval {
 	}
 	return rebalance.AutoRemoval{
 		After: c.AutoRemoveAfter, AnyMinority: c.AutoRemove == config.RemoveMinority,
-		Evicts: n.bound.Load().eviction.Evicts,
+		Evicts: n.bound.Load().eviction.Evicts, Urgent: n.store.CrowdedByTombstones(),
 	}
 }
 

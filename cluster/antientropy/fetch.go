@@ -43,7 +43,7 @@ func (r *Repairer) compare(
 // pull fetches and merges the peer's objects of the differing keys.
 func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Difference) error {
 	for len(found) > 0 {
-		if err := r.limiter.Wait(ctx); err != nil {
+		if err := r.awaitFetch(ctx); err != nil {
 			return err
 		}
 		n := min(len(found), objectsAtOnce)
@@ -72,5 +72,13 @@ func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Differenc
 // Spend charges n bytes of other traffic to the Repairer's throttle, and waits until the throttle admits them.
 func (r *Repairer) Spend(ctx context.Context, n int) error {
 	r.spend(n)
+	return r.awaitFetch(ctx)
+}
+
+// awaitFetch waits until more objects may be fetched.
+func (r *Repairer) awaitFetch(ctx context.Context) error {
+	if r.o.AwaitRoom != nil {
+		r.o.AwaitRoom()
+	}
 	return r.limiter.Wait(ctx)
 }

@@ -76,6 +76,8 @@ type Options struct {
 	Hints func(object.Key) bool
 	// InDoubt reports whether this node's version of a key must not be sent to other nodes yet. It may be nil.
 	InDoubt func(object.Key) bool
+	// AwaitRoom is called before more objects are fetched, and may delay that. It may be nil.
+	AwaitRoom func()
 	// Regions must agree to reaping. It may be nil.
 	Regions Regions
 	// ReapPause is the mean pause between two passes over the tombstones. 0 means 5 s.

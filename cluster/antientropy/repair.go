@@ -79,7 +79,7 @@ func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) er
 		return err
 	}
 	for len(found) > 0 {
-		if err := r.limiter.Wait(ctx); err != nil {
+		if err := r.awaitFetch(ctx); err != nil {
 			return err
 		}
 		n := min(len(found), objectsAtOnce)

@@ -408,3 +408,22 @@ func TestOneRefusedObjectStopsNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestFetchingWaitsForRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, room, done := newHarness(t, 2, false), make(chan struct{}), make(chan error, 2)
+		full, other := w.nodes[0], w.nodes[1]
+		full.o.AwaitRoom = func() { <-room }
+		other.set("k", "v")
+		go func() { done <- full.exchangeWith(other) }()
+		go func() { done <- full.Spend(t.Context(), 1) }()
+		time.Sleep(time.Second) // fake time
+		if len(done) > 0 || full.get("k") != nil {
+			t.Error("a transfer did not wait")
+		}
+		close(room)
+		if first, second := <-done, <-done; first != nil || second != nil || full.value("k") != "v" {
+			t.Errorf("the value is %s after %v and %v", full.value("k"), first, second)
+		}
+	})
+}

@@ -55,7 +55,7 @@ type Sweeper struct {
 	reports    useReports
 }
 
-// NewSweeper returns a Sweeper. The caller runs its Expire and Evict loops.
+// NewSweeper returns a Sweeper. The caller runs its Expire, Evict and KeepReserve loops.
 func NewSweeper(o SweeperOptions) *Sweeper {
 	s := &Sweeper{
 		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage,

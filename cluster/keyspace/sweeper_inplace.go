@@ -21,20 +21,16 @@ type writerEviction struct {
 }
 
 // EvictInPlace evicts from one sample if a standalone store is over its limit. Its caller may hold the store, so it
-// must not wait for a task, as a scan of the expiry index may. It leaves the volatile policies to Evict for that
-// reason, and also tombstones, keyspace events and further samples.
+// must not wait for a task. It leaves tombstones, keyspace events and further samples to Evict.
 func (w *Sweeper) EvictInPlace() {
 	if w.store.FreeMemory() >= 0 {
 		return
 	}
 	e, policy := &w.byWriters, w.policy()
-	if policy.Volatile || !w.Evicting() || w.events.Wants(pubsub.EvictedEvents) || !e.TryLock() {
+	if !w.Evicting() || w.events.Wants(pubsub.EvictedEvents) || !e.TryLock() {
 		return
 	}
 	keys := w.choose(&e.sample, w.ownSlots(), policy, true)
-	if len(e.sample.tombstones) > 0 {
-		keys = nil
-	}
 	for more := true; more && len(keys) > 0; {
 		some := keys[:min(len(keys), evictTogether)]
 		ran := e.forget.each(w.store, some, &e.flush, &w.Evicted)

@@ -18,6 +18,18 @@ type AutoRemoval struct {
 	AnyMinority bool
 	// Evicts says that the nodes make room for the data that they take over.
 	Evicts bool
+	// Urgent says that tombstones displace keys already. After is then divided by urgentFactor.
+	Urgent bool
+}
+
+const urgentFactor = 10
+
+// due reports whether an outage has lasted long enough.
+func (a AutoRemoval) due(lasted time.Duration) bool {
+	if a.Urgent {
+		lasted *= urgentFactor
+	}
+	return a.After > 0 && lasted >= a.After
 }
 
 // Why nodes are not removed automatically.
@@ -108,12 +120,12 @@ func (b *Rebalancer) autoRemoveLoop() {
 	for ; b.peers.Context().Err() == nil; b.peers.Sleep(autoRemoveInterval) {
 		policy, c := b.autoRemoval(), takeCensus(b.peers.Records(), b.planner.isAlive)
 		lasted := current.observe(c, time.Now())
-		if policy.After == 0 || lasted < policy.After || !b.peers.IsClaimant(b.peers.Ring()) {
+		if !policy.due(lasted) || !b.peers.IsClaimant(b.peers.Ring()) {
 			continue
 		}
 		err := policy.obstacle(c, b.peers.Settings().Quorum)
 		if err == nil {
-			err = b.removeAll(c.down)
+			err = b.removeAll(c.down, lasted)
 		}
 		if err != nil && time.Since(logged) >= obstacleLogInterval {
 			logged = time.Now()
@@ -123,14 +135,15 @@ func (b *Rebalancer) autoRemoveLoop() {
 	}
 }
 
-func (b *Rebalancer) removeAll(nodes []ring.NodeID) error {
+func (b *Rebalancer) removeAll(nodes []ring.NodeID, downFor time.Duration) error {
 	var changes []Change
 	for _, id := range nodes {
 		changes = append(changes, Change{Kind: Remove, Node: string(id), automatic: true})
 	}
 	err := b.planner.begin(changes)
 	if err == nil {
-		b.logger.Warn("removing in-memory nodes that have been down for auto-remove-after", "nodes", nodes)
+		b.logger.Warn("removing in-memory nodes that are down, so that tombstones can be reaped (auto-remove)",
+			"nodes", nodes, "down_for", downFor.Round(time.Second))
 	}
 	return err
 }

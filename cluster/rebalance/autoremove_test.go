@@ -80,3 +80,16 @@ func TestAnOutageBeginsAgainWhenNodesComeOrGo(t *testing.T) {
 		}
 	}
 }
+
+func TestWhenARemovalIsDue(t *testing.T) {
+	for _, c := range []struct {
+		after, lasted time.Duration
+		urgent, want  bool
+	}{
+		{60, 59, false, false}, {60, 60, false, true}, {60, 5, true, false}, {60, 6, true, true}, {0, 99, true, false},
+	} {
+		if got := (AutoRemoval{After: c.after, Urgent: c.urgent}).due(c.lasted); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

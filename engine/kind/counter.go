@@ -33,6 +33,16 @@ func counterOf(o *object.Object) counterState {
 	return t
 }
 
+// Increments returns the number of running totals of a counter, and 0 for any other object.
+func Increments(o *object.Object) (n int) {
+	for i := range o.Cells {
+		if name := o.Cells[i].Name; len(name) == nameSize && name[:1] == stringPrefix {
+			n++
+		}
+	}
+	return n
+}
+
 // numberOf is counterOf for arithmetic, and accepts nil. Of a long string it reads enough to show that it is no number.
 func numberOf(o *object.Object) counterState {
 	switch {

@@ -23,6 +23,10 @@ func (o *Object) Deadline() int64 {
 }
 
 func (o *Object) latestDeadline() int64 {
+	if c := o.Cells; len(c) == 2 && c[0].Name == ExpiryCell && len(c[0].Versions) == 1 && len(c[1].Versions) == 1 &&
+		c[0].Versions[0].Dot == c[1].Versions[0].Dot { // as after SET EX
+		return decodeDeadline(c[0].Versions[0].Payload)
+	}
 	c := o.Cell(ExpiryCell)
 	if c == nil || o.outlives(c) {
 		return NoDeadline

@@ -89,6 +89,15 @@ func appendPackedCell(b []byte, c *Cell, context causal.Context, short bool) []b
 
 // DecodePacked is the inverse of AppendPacked. The object is in the arena, and shares names and payloads with b.
 func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
+	return decodePacked(arena, b, self, true)
+}
+
+// DecodePackedContext is DecodePacked without the cells.
+func DecodePackedContext(arena *Arena, b []byte, self causal.Node) (*Object, error) {
+	return decodePacked(arena, b, self, false)
+}
+
+func decodePacked(arena *Arena, b []byte, self causal.Node, withCells bool) (*Object, error) {
 	room, d := arena.Room(), decoder{Reader: wire.NewReader(b), arena: arena}
 	o, plain, short := &room.object, false, false
 	n := d.Count(1 + 2*8)
@@ -107,11 +116,14 @@ func DecodePacked(arena *Arena, b []byte, self causal.Node) (*Object, error) {
 			room.versions[0].Dot, plain = causal.Dot(*e), true
 		}
 	}
-	if plain {
+	switch {
+	case !withCells:
+		d.Rest()
+	case plain:
 		room.versions[0].Payload = d.Rest()
 		room.cells[0].Name, room.cells[0].Versions = ValueCell, room.versions[:]
 		o.Cells = room.cells[:]
-	} else {
+	default:
 		d.context = o.Context
 		o.Cells = d.packedCells(room, short)
 	}

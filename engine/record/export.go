@@ -16,7 +16,7 @@ func (c Codec) Export(record []byte) []byte {
 // Import decodes an exported record.
 func Import(exported []byte, tree *btree.Tree, arena *Arena, limit Limit) (*object.Object, error) {
 	r := wire.NewReader(exported)
-	c := Codec{causal.Node(r.Uint64LE()), causal.Time(r.Uint64LE())}
+	c := Codec{node: causal.Node(r.Uint64LE()), started: causal.Time(r.Uint64LE())}
 	if r.Failed() || r.Len() == 0 {
 		return nil, errCorrupt
 	}

@@ -52,12 +52,15 @@ type Header struct {
 
 // Codec encodes and decodes the records of one store.
 type Codec struct {
+	// ContextOnly lets Decode leave out everything else.
+	ContextOnly bool
+
 	node    causal.Node
 	started causal.Time
 }
 
 // CodecOf returns the codec of a store.
-func CodecOf(db *storage.DB) Codec { return Codec{db.Node(), db.StartTime()} }
+func CodecOf(db *storage.DB) Codec { return Codec{node: db.Node(), started: db.StartTime()} }
 
 // Append appends the record of an object. Its outline must have no pending changes.
 func (c Codec) Append(b []byte, o *object.Object, h *Header) []byte {
@@ -153,6 +156,9 @@ func (c Codec) Decode(r storage.Record, h *Header, arena *Arena, limit Limit) (*
 		for range in.Count(2) {
 			h.Debts = append(h.Debts, Debt{Owner(in.Text()), int64(in.Uvarint())})
 		}
+	}
+	if c.ContextOnly {
+		return object.DecodePackedContext(arena.objects(), in.Rest(), c.node)
 	}
 	o, err := object.DecodePacked(arena.objects(), in.Rest(), c.node)
 	if err != nil {

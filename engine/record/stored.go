@@ -43,6 +43,14 @@ func Scan(
 	db *storage.DB, in storage.Scanner, space storage.Space, slots *object.SlotSet, from object.Cursor,
 	visit func(*Stored) bool,
 ) error {
+	return CodecOf(db).Scan(db, in, space, slots, from, visit)
+}
+
+// Scan is the function Scan with this codec.
+func (c Codec) Scan(
+	db *storage.DB, in storage.Scanner, space storage.Space, slots *object.SlotSet, from object.Cursor,
+	visit func(*Stored) bool,
+) error {
 	var corrupt error
 	memory := scanMemories.Get().(*scanMemory)
 	defer memory.recycle()
@@ -50,7 +58,9 @@ func Scan(
 	err := in.Scan(space, slots, from, func(key *storage.Key, r storage.Record) bool {
 		arena.Clear()
 		s.Key, s.Record, s.Header = *key, r, Header{}
-		corrupt = s.Decode(db, arena, nil)
+		if s.Object, corrupt = c.Decode(r, &s.Header, arena, nil); corrupt != nil {
+			db.Fail(corrupt)
+		}
 		return corrupt == nil && visit(s)
 	})
 	return cmp.Or(corrupt, err)

@@ -146,13 +146,16 @@ func (d *dataset) put(key *Key, value []byte, before Flags, leaf, sequence uint6
 	g.Replace(key, before, FlagsOf(value), leaf)
 	p.totals[key.Group/object.Slots].count(key, before, FlagsOf(value))
 	g.Changed = sequence
-	bytes := p.table.Bytes()
+	bytes, tombstones := p.table.Bytes(), p.table.tombstoneBytes
 	if onDisk := d.db.disk != nil; onDisk || len(value) > 0 {
 		p.table.Put(key, value, onDisk) // an empty record hides the row until a checkpoint deletes it
 	} else {
 		p.table.Remove(key)
 	}
 	d.accountTable(p, bytes)
+	if grown := p.table.tombstoneBytes - tombstones; grown != 0 && d.db.disk == nil {
+		d.tombstones.Add(grown)
+	}
 }
 
 // treeToChange reads the slot and id of an operation, and returns that tree, or nil if they are malformed.

@@ -20,6 +20,7 @@ type dataset struct {
 	partitions []*partition
 	blocks     [Groups / blockGroups]*groupBlock // each guarded by its partition's latch; nil until first written
 	pool       btree.Pool                        // its Resident includes the tables and filters
+	tombstones atomic.Int64                      // their bytes, in a store without a disk
 
 	// saves counts the parts of checkpoints that are on disk. A row that was read without the latch is current if its
 	// key is not in the table and saves has not changed.

@@ -185,6 +185,9 @@ func (db *DB) MultiKeySequence() uint64 { return db.multiKey.Load() }
 // Resident returns the bytes of records, pages and filters in memory.
 func (db *DB) Resident() int64 { return db.data.Load().pool.Resident.Load() }
 
+// TombstoneBytes returns the part of Resident that is tombstones, or 0 for a store on disk.
+func (db *DB) TombstoneBytes() int64 { return db.data.Load().tombstones.Load() }
+
 // Unsaved returns the number of records that are in the log, but not yet in a checkpoint.
 func (db *DB) Unsaved() (n int) {
 	for _, p := range db.data.Load().partitions {

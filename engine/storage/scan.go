@@ -102,7 +102,7 @@ func (d liveRows) pin(r *row, read diskVersion) (Record, error) {
 	return d.db.GetAhead(&r.key, nil, &ahead)
 }
 
-// InPlace scans the records that are in memory without copying them.
+// InPlace scans the records that are in memory, except tombstones, without copying them.
 type InPlace struct{ DB *DB }
 
 // Scan is DB.Scan for a few short visits. They hold a latch, and get no trees. A key is valid only during its visit.
@@ -113,7 +113,7 @@ func (s InPlace) Scan(space Space, slots *object.SlotSet, from object.Cursor, vi
 	for slot := range used.From(from.Slot) {
 		p, start := d.partition(slot), space.startOf(slot, from)
 		d.lockBetweenCommits(s.DB.latchOf(slot))
-		p.table.Ascend(&start, func(key Key, value []byte) bool {
+		p.table.ascend(&start, tombstoneBit, func(key Key, value []byte) bool {
 			current = key
 			more = len(value) == 0 || visit(&current, Record{Value: value})
 			return more

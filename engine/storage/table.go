@@ -238,6 +238,11 @@ func (t *hashTable) fill(e indexEntry) {
 
 // Ascend visits the records of a group from a key on, until visit returns false.
 func (t *hashTable) Ascend(from *tableKey, visit func(key tableKey, value []byte) bool) {
+	t.ascend(from, 0, visit)
+}
+
+// ascend is Ascend without the records whose entries have any bit of skip.
+func (t *hashTable) ascend(from *tableKey, skip indexEntry, visit func(key tableKey, value []byte) bool) {
 	x := t.indexes.of(from.Group)
 	if x == nil {
 		return
@@ -248,8 +253,13 @@ func (t *hashTable) Ascend(from *tableKey, visit func(key tableKey, value []byte
 		entries := s.entries[s.seek(max(tag, s.low)):]
 		for i, e := range entries {
 			for j := i; i%ahead == 0 && j < min(i+ahead, len(entries)); j++ {
-				cell := t.cell(entries[j])
-				mem.PrefetchSlice(cell[:min(len(cell), usualHead)])
+				if entries[j]&skip == 0 {
+					cell := t.cell(entries[j])
+					mem.PrefetchSlice(cell[:min(len(cell), usualHead)])
+				}
+			}
+			if e&skip != 0 {
+				continue
 			}
 			if key, value := t.record(e); key.Compare(from) >= 0 && !visit(key, value) {
 				return

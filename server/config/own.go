@@ -103,7 +103,8 @@ func ownRows() []Directive {
 				"all their writes, and room. minority: whenever most nodes are up.")),
 		mutable(row("auto-remove-after", "1m", duration(time.Second, 365*24*time.Hour),
 			func(c *Config) *time.Duration { return &c.AutoRemoveAfter },
-			"How long an in-memory node must be down before auto-remove applies.")),
+			"How long an in-memory node must be down before auto-remove applies; a tenth of it while tombstones "+
+				"displace keys.")),
 		mutable(row("hint-max-bytes", "1gb", memory(0, math.MaxInt64),
 			func(c *Config) *int64 { return &c.HintMaxBytes },
 			"Maximum size of the hints that this node keeps for primaries that are down. Further hints are dropped "+

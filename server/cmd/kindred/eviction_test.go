@@ -264,3 +264,15 @@ func TestLargeValuesAreEvictedToo(t *testing.T) {
 	}
 	c.want("0", exists...)
 }
+
+func TestFewLargeKeysAreEvictedOneByOne(t *testing.T) {
+	t.Parallel()
+	c := serve(t, "", "--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru").client()
+	written, value := 0, strings.Repeat("x", 50_000)
+	for ; c.info("evicted_keys") == 0; written++ {
+		c.want("OK", "SET", strconv.Itoa(written), value)
+	}
+	if evicted := c.info("evicted_keys"); evicted > written/8 {
+		t.Errorf("%d of %d keys were evicted at once", evicted, written)
+	}
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -140,5 +141,50 @@ func TestOneFullNodeEvictsFromAllSlots(t *testing.T) {
 	await(t, "the keys fit", func() bool { return c.number("DBSIZE")*len(value) < 8<<20 })
 	if found := c.number(exists...); found < recent*8/10 {
 		t.Errorf("%d of the latest %d keys are left", found, recent)
+	}
+}
+
+// Evicting a small key leaves a tombstone of the same size, so a full cache must not evict until there is room. Nor
+// can it wait long for a dead node.
+func TestAFullCacheOfSmallKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills two clusters")
+	}
+	t.Parallel()
+	for policy, write := range map[string]string{
+		"allkeys-lru": "SET @ 1\r\n", "volatile-lru": "INCR @\r\nEXPIRE @ 1000\r\n",
+	} {
+		t.Run(policy, func(t *testing.T) {
+			nodes, _ := inMemoryCluster(t, binary,
+				"--maxmemory", "8mb", "--maxmemory-policy", policy, "--auto-remove", "no")
+			nodes[2].kill()
+			c, written := nodes[0].client(), 0
+			for ; c.info("repair_tombstones") <= written/7; written += 100 {
+				c.forKeys(write, written, 100)
+			}
+			c.want("OK", "CONFIG", "SET", "auto-remove", "safe")
+			nodes[1].client().want("OK", "CONFIG", "SET", "auto-remove", "safe")
+			await(t, "the node is removed in less than a minute", func() bool {
+				return regexp.MustCompile(`down_for=\d+s`).MatchString(nodes[0].log.String() + nodes[1].log.String())
+			})
+			if left := c.number("DBSIZE"); left < written/2 {
+				t.Errorf("%d of %d keys are left", left, written)
+			}
+		})
+	}
+}
+
+// forKeys pipelines inline commands for n numbered keys, whose names replace @. All must succeed.
+func (c *client) forKeys(commands string, from, n int) {
+	c.t.Helper()
+	var pipeline strings.Builder
+	for i := range n {
+		pipeline.WriteString(strings.ReplaceAll(commands, "@", "key:"+strconv.Itoa(from+i)))
+	}
+	c.send(pipeline.String())
+	for range n * strings.Count(commands, "\n") {
+		if reply, err := c.r.reply(); err != nil || strings.HasPrefix(reply, "-") {
+			c.t.Fatal(reply, err)
+		}
 	}
 }
