@@ -48,6 +48,10 @@ const (
 	recordsAtOnce = 1 << 17
 )
 
+// futilePolls limits the time spent on tombstones that are held back. A node that has returned lacks nearly all, and
+// polling would slow down the repair that they are waiting for.
+var futilePolls = throttle.DutyCycle{RestRatio: 20, MaxRest: 2 * time.Second}
+
 // reapLoop reaps tombstones until ctx ends. It pauses between passes unless there are many.
 func (r *Repairer) reapLoop(ctx context.Context) {
 	for pause := r.jittered(r.o.ReapPause); throttle.Sleep(ctx, pause) == nil && r.limiter.Wait(ctx) == nil; {
@@ -63,11 +67,12 @@ func (r *Repairer) reapLoop(ctx context.Context) {
 
 // reapPass is one pass over the tombstones of the slots whose first primary is this node.
 type reapPass struct {
-	r     *Repairer
-	table *ring.Table
-	nodes []ring.NodeID // all other nodes
-	from  engine.Cursor
-	held  [reasons]atomic.Int64
+	r      *Repairer
+	table  *ring.Table
+	nodes  []ring.NodeID // all other nodes
+	from   engine.Cursor
+	held   [reasons]atomic.Int64
+	futile time.Duration // the share of the latest phase 1 that went to those
 
 	batches errgroup.Group      // those past phase 1
 	room    *semaphore.Weighted // of waitingBytes
@@ -119,6 +124,10 @@ func (w *reapPass) reapSlots(ctx context.Context, slots *engine.SlotSet) error {
 		if err == nil && len(items) > 0 {
 			err = w.reap(ctx, items)
 		}
+		if err == nil && more {
+			err = throttle.Sleep(ctx, futilePolls.RestAfter(w.futile))
+		}
+		w.futile = 0
 		if err != nil {
 			return err
 		}
@@ -178,13 +187,15 @@ type reapBatch struct {
 
 // reap takes a batch of tombstones through phase 1, and starts the others.
 func (w *reapPass) reap(ctx context.Context, items []item) error {
-	b := &reapBatch{returned: w.r.returned.Load()}
+	b, began := &reapBatch{returned: w.r.returned.Load()}, time.Now()
 	votes, err := w.poll(ctx, items)
 	if err != nil {
 		return w.holdAll(items, err)
 	}
 	b.due = time.Now().Add(maxAgeFactor * oldestOf(votes))
-	if b.items, b.votes = w.agreed(items, votes); len(b.items) == 0 {
+	b.items, b.votes = w.agreed(items, votes)
+	w.futile = time.Since(began) * time.Duration(len(items)-len(b.votes)) / time.Duration(len(items))
+	if len(b.items) == 0 {
 		return nil
 	}
 	size := min(int64(cap(b.items)+8*cap(b.votes)), waitingBytes)

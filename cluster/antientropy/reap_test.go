@@ -107,6 +107,30 @@ func TestManyTombstonesWaitOnce(t *testing.T) {
 	})
 }
 
+func TestReapingRestsWhileAReplicaIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newHarness(t, 3, false)
+		first, _, _ := w.coordinator("{k}")
+		for i := range tombstonesAtOnce {
+			key := fmt.Sprint("{k}", i)
+			first.set(key, "v")
+			first.del(key)
+		}
+		old()
+		var polling time.Duration
+		w.intercept = func(_, _ ring.NodeID, _ uint8) error {
+			time.Sleep(10 * time.Millisecond) // fake time
+			polling += 10 * time.Millisecond
+			return nil
+		}
+		began := time.Now()
+		first.reapOnce()
+		if took := time.Since(began); first.Stats().Held[HeldDiffers] != tombstonesAtOnce || took < 10*polling {
+			t.Errorf("polled for %s of %s in fake time, and held %v", polling, took, first.Stats().Held)
+		}
+	})
+}
+
 // TestReapingRules constructs, for each rule, a case in which a deleted value survives somewhere. With the rule it
 // stays deleted; without, it is resurrected.
 func TestReapingRules(t *testing.T) {

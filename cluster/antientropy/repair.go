@@ -110,16 +110,13 @@ func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) er
 // unchanged returns the keys whose local digest has not changed and that are not in doubt.
 func (r *Repairer) unchanged(found []Difference) ([]Difference, error) {
 	var still []Difference
-	for _, d := range found {
-		own, err := r.o.Store.Peek(d.Key)
-		if err != nil {
-			return nil, err
+	key := func(i int) object.Key { return found[i].Key }
+	err := r.o.Store.PeekEach(len(found), key, func(i int, own *object.Object) {
+		if digestOf(own) == found[i].Own && !r.o.InDoubt(key(i)) {
+			still = append(still, found[i])
 		}
-		if digestOf(own) == d.Own && !r.o.InDoubt(d.Key) {
-			still = append(still, d)
-		}
-	}
-	return still, nil
+	})
+	return still, err
 }
 
 func digestOf(o *object.Object) causal.Digest {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -46,10 +47,38 @@ func (a *ReadAhead) Fill(db *DB, keys []Key) {
 	if len(a.rows) == 0 {
 		return
 	}
-	slices.SortFunc(a.rows, func(x, y aheadRow) int { return compareRow(x, &y.key) })
+	compare := func(x, y aheadRow) int { return compareRow(x, &y.key) }
+	scanned := len(a.rows) >= minScanned && slices.IsSortedFunc(a.rows, compare)
+	slices.SortFunc(a.rows, compare)
 	a.rows = slices.CompactFunc(a.rows, func(x, y aheadRow) bool { return x.key == y.key })
 	a.bytes.Store(0)
-	db.disk.Overlap(len(a.rows), a.read)
+	if scanned && !db.UsesDevice() {
+		a.readInOrder()
+	} else {
+		db.disk.Overlap(len(a.rows), a.read)
+	}
+}
+
+// If minScanned keys come in the order of the disk, a scan has found them, and they are probably close together.
+const minScanned = 16
+
+// readInOrder reads all rows with one iterator, which keeps its blocks from row to row. That is slower for random keys.
+func (a *ReadAhead) readInOrder() {
+	rows, err := a.data.db.disk.Iterate(nil)
+	if a.data.failRead(err) != nil {
+		return
+	}
+	var name []byte
+	for i := 0; i < len(a.rows) && err == nil && a.bytes.Load() < aheadBytes; i++ {
+		r := &a.rows[i]
+		if name = a.data.recordRow(name[:0], &r.key); rows.SeekPrefixGE(name) {
+			r.value = mem.Append([]byte{}, rows.Value())
+		}
+		err = rows.Error()
+		r.read = err == nil
+		a.bytes.Add(int64(len(r.value)))
+	}
+	_ = a.data.failRead(cmp.Or(err, rows.Close())) // the functions notice a failed store
 }
 
 func compareRow(r aheadRow, key *Key) int { return compareStored(&r.key, key) }

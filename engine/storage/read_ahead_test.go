@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,11 @@ import (
 
 // Records that were read ahead are used until they change, even if the change is saved and evicted.
 func TestReadAheadIsNeverStale(t *testing.T) {
+	t.Run("random", func(t *testing.T) { testReadAhead(t, func(_, _ Key) int { return 0 }) })
+	t.Run("scanned", func(t *testing.T) { testReadAhead(t, func(a, b Key) int { return compareStored(&a, &b) }) })
+}
+
+func testReadAhead(t *testing.T, order func(a, b Key) int) {
 	synctest.Test(t, func(t *testing.T) {
 		db := open(t, disktest.New(), 2)
 		defer func() { must(t, db.Close()) }()
@@ -45,7 +51,7 @@ func TestReadAheadIsNeverStale(t *testing.T) {
 
 		write(0)
 		evict()
-		ahead.Fill(db, append(keys[:3:3], keys...))
+		ahead.Fill(db, slices.SortedStableFunc(slices.Values(append(keys[:3:3], keys...)), order))
 		for i := range keys {
 			if value, _ := ahead.get(db.data.Load(), &keys[i]); string(value) != want[i] {
 				t.Fatalf("key %d was not read ahead", i)
