@@ -36,17 +36,33 @@ func killScript(r *command.Request, eval bool) {
 
 // killLocal kills a script on this node and reports whether there was one.
 func killLocal(r *command.Request, eval bool) bool {
-	s := &Of(r.Handler).scripts.running
+	victim := Of(r.Handler).scripts.running.kill(eval)
+	if victim != nil {
+		r.Handler.Logger.Warn("a script was killed", "name", victim.name, "ran", r.Handler.Now().Sub(victim.began))
+	}
+	return victim != nil
+}
+
+// rerunTimeout is how long a kill waits for a slow script to run again.
+const rerunTimeout = time.Second
+
+// kill stops the longest-running script or function, and returns a copy of it, or nil.
+func (s *runningScripts) kill(eval bool) *runningScript {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	victim := s.oldest(func(r *runningScript) bool { return r.eval == eval })
-	if victim == nil {
-		return false
+	for began := time.Now(); ; {
+		if victim := s.oldest(func(r *runningScript) bool { return r.eval == eval }); victim != nil {
+			victim.killed = true
+			victim.run.Stop(ErrScriptKilled)
+			return &runningScript{name: victim.name, began: victim.began}
+		}
+		if max(time.Since(s.interrupted), time.Since(began)) >= rerunTimeout {
+			return nil
+		}
+		s.mu.Unlock()
+		time.Sleep(tickInterval)
+		s.mu.Lock()
 	}
-	victim.killed = true
-	victim.run.Stop(ErrScriptKilled)
-	r.Handler.Logger.Warn("a script was killed", "name", victim.name, "ran", r.Handler.Now().Sub(victim.began))
-	return true
 }
 
 // killOnPeers forwards the request to one peer after another until one kills a script. unreachable is the number of

@@ -93,9 +93,10 @@ type runningScripts struct {
 	now       func() time.Time
 	lockLimit func() time.Duration // how long a script may hold locks; 0 means no limit
 
-	mu      sync.Mutex // guards list, its elements and watched
-	list    []*runningScript
-	watched bool // the watch goroutine is running
+	mu          sync.Mutex // guards the fields below, and the elements of list
+	list        []*runningScript
+	watched     bool      // the watch goroutine is running
+	interrupted time.Time // when a slow script has ended that has yet to run again
 }
 
 // during keeps r in the set until run returns or panics.
@@ -109,6 +110,9 @@ func (s *runningScripts) add(r *runningScript) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.list = append(s.list, r)
+	if !r.interruptible {
+		s.interrupted = time.Time{}
+	}
 	if !s.watched {
 		s.watched = true
 		go s.watch()
@@ -118,6 +122,9 @@ func (s *runningScripts) add(r *runningScript) {
 func (s *runningScripts) remove(r *runningScript) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.slow && !r.killed {
+		s.interrupted = time.Now()
+	}
 	last := len(s.list) - 1
 	for i := range s.list {
 		if s.list[i] == r {
