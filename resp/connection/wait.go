@@ -155,15 +155,18 @@ type syncResult struct {
 	err   error
 }
 
+// maxSyncPause is the longest pause between attempts, each of which has all nodes sync.
+const maxSyncPause = time.Second
+
 // keepSyncing reports the result of each attempt to get writes onto some number of disks, until ctx ends.
 func keepSyncing(ctx context.Context, c command.Cluster, writes cluster.Writes, want int, results chan<- syncResult) {
-	for ctx.Err() == nil {
+	for pause := command.WaitRetry; ctx.Err() == nil; pause = min(2*pause, maxSyncPause) {
 		disks, err := c.Sync(ctx, writes, want)
 		select {
 		case results <- syncResult{disks, err}:
 		case <-ctx.Done():
 		}
-		command.Sleep(ctx, command.WaitRetry)
+		command.Sleep(ctx, pause)
 	}
 }
 
