@@ -22,7 +22,7 @@ func (n *Node) newRegions(o *Options) (*region.Service, error) {
 		Copy: func(ctx context.Context, from ring.NodeID, key object.Key) error {
 			return n.copies.Fetch(ctx, from, key, nil)
 		},
-		Channels: n.channels, Events: n.events, Coordinates: n.coordinates,
+		Channels: n.channels, Events: n.events, Coordinates: n.coordinates, Serving: n.Serving,
 		SerialKeys: func() []string { return n.SerialStatus().Patterns },
 		Swapped:    func() bool { return n.Databases().Swapped() },
 	})

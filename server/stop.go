@@ -193,6 +193,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	if cut != nil {
 		n.log.Warn("clients were cut off", "error", cut)
 	}
+	n.cluster.Regions().Drain(ctx)
 	n.file.remove()
 	n.cancelUsersWait()
 	n.halt()

@@ -24,6 +24,8 @@ import (
 const (
 	// heartbeat is the longest pause between responses, and silenceLimit how long a dialer waits for a byte.
 	heartbeat, silenceLimit = time.Second, 4 * time.Second
+	// firstHeartbeat is the longest pause before the first.
+	firstHeartbeat = 100 * time.Millisecond
 	// stallLimit is how long the other end may leave data unread.
 	stallLimit = time.Minute
 	// dialTimeout bounds connecting and the TLS handshake.
@@ -69,12 +71,22 @@ func tlsConfig(secrets []string) (*tls.Config, error) {
 // socket counts the bytes that it moves, and fails a write that makes no progress.
 type socket struct {
 	net.Conn
-	moved atomic.Int64
+	moved   atomic.Int64
+	opened  time.Time
+	movedAt atomic.Int64 // the time from then until the latest bytes
 }
+
+func (s *socket) count(n int) {
+	s.moved.Add(int64(n))
+	s.movedAt.Store(int64(time.Since(s.opened)))
+}
+
+// idle returns for how long no byte has moved.
+func (s *socket) idle() time.Duration { return time.Since(s.opened) - time.Duration(s.movedAt.Load()) }
 
 func (s *socket) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
-	s.moved.Add(int64(n))
+	s.count(n)
 	return n, err
 }
 
@@ -83,7 +95,7 @@ func (s *socket) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	n, err := s.Conn.Write(b)
-	s.moved.Add(int64(n))
+	s.count(n)
 	return n, err
 }
 
@@ -100,7 +112,7 @@ type conn[In any] struct {
 func open[In any](
 	life context.Context, raw net.Conn, secrets []string, side func(net.Conn, *tls.Config) *tls.Conn,
 ) (*conn[In], error) {
-	c := &conn[In]{socket: &socket{Conn: raw}, messages: make(chan *In)}
+	c := &conn[In]{socket: &socket{Conn: raw, opened: time.Now()}, messages: make(chan *In)}
 	c.ctx, c.close = context.WithCancelCause(life)
 	context.AfterFunc(c.ctx, func() { raw.Close() })
 	config, err := tlsConfig(secrets)
@@ -141,21 +153,20 @@ func (c *conn[In]) read(decoder *gob.Decoder) {
 	}
 }
 
-// receive waits for the next message while bytes arrive at least once in a period.
+var errSilent = errors.New("nothing has arrived")
+
+// receive waits for the next message while bytes move at least once in a period.
 func (c *conn[In]) receive(period time.Duration) (*In, error) {
-	for {
-		moved := c.socket.moved.Load()
+	for left := period; left > 0; left = period - c.socket.idle() {
 		select {
 		case m := <-c.messages:
 			return m, nil
 		case <-c.ctx.Done():
 			return nil, context.Cause(c.ctx)
-		case <-time.After(period):
-			if c.socket.moved.Load() == moved {
-				return nil, fmt.Errorf("nothing has arrived for %s", period)
-			}
+		case <-time.After(left):
 		}
 	}
+	return nil, fmt.Errorf("%w for %s", errSilent, c.socket.idle().Round(time.Second/10))
 }
 
 // next waits for the next message for as long as ctx lasts, which must end with the connection.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -47,12 +48,12 @@ func requestFor(run []*coordinator.Command) request {
 	if f := run[0].Forwarded; f != nil {
 		return request{Method: methodRunAs, User: f.User, Body: f.Commands}
 	}
-	var body []byte
+	r := request{Method: methodExecute, impatient: true}
 	for _, c := range run {
 		c.Mode &^= coordinator.Paged
-		body = coordinator.AppendCommand(body, c)
+		r.Body, r.impatient = coordinator.AppendCommand(r.Body, c), r.impatient && c.Mode&coordinator.Write == 0
 	}
-	return request{Method: methodExecute, Body: body}
+	return r
 }
 
 // RunAt runs RESP commands in another region as a user. They may block until the context ends.
@@ -70,8 +71,8 @@ func (s *Service) callHome(ctx context.Context, home string, requests []request,
 	if !ok {
 		return fmt.Errorf("%w: the home region %s is not linked", coordinator.ErrClusterDown, home)
 	}
-	switch err := s.streamAll(ctx, to, requests, visit); {
-	case errors.Is(err, errNotSent):
+	switch err := s.tryNodes(ctx, to, requests, visit); {
+	case errors.Is(err, errNotSent), errors.Is(err, errDeclined):
 		return fmt.Errorf("%w: the home region %s: %w", coordinator.ErrClusterDown, home, err)
 	case err != nil:
 		return fmt.Errorf("%w: the home region %s: %w", coordinator.ErrNoQuorum, home, err)
@@ -79,9 +80,32 @@ func (s *Service) callHome(ctx context.Context, home string, requests []request,
 	return nil
 }
 
+// tryNodes is streamAll, and repeats it at other nodes while it has had no effect. A write that a node has left
+// unanswered is not repeated, because no other can tell whether it ran.
+func (s *Service) tryNodes(ctx context.Context, to member, requests []request, visit func(*response) error) error {
+	first := &requests[0]
+	for left := to.attempts(); ; left-- {
+		first.MayDecline, first.impatient = left > 0, first.impatient && left > 0 && len(requests) == 1
+		visited := false
+		err := s.streamAll(ctx, to, requests, func(m *response) error {
+			visited = true
+			return visit(m)
+		})
+		_, refused := errors.AsType[refusal](err)
+		switch {
+		case err == nil || visited || ctx.Err() != nil || first.next != nil: // its updates are used up
+			return err
+		case errors.Is(err, errDeclined) && first.MayDecline:
+		case !first.impatient || refused || errors.Is(err, errNotSent):
+			return err
+		}
+	}
+}
+
 // serveHome runs another region's commands. The user, script or placement that they need may be newer than this region
 // knows, so the settings come first.
 func (s *Service) serveHome(ctx context.Context, r *request) ([]byte, error) {
+	s.home.usedAt.Store(time.Now().UnixNano())
 	from, _ := s.topology.Load().other(r.ID)
 	if err := s.pullSettings(ctx, from, r.Settings); err != nil {
 		return nil, err

@@ -92,23 +92,37 @@ func (s *Service) serveConn(c *conn[request]) error {
 		if err != nil {
 			return err
 		}
-		r.next = c.next
-		responses := make(chan *response)
-		s.o.Peers.Go(func() { s.respond(c.ctx, r, responses) })
-		for m := (&response{}); !m.End; {
-			select {
-			case m = <-responses:
-			case <-time.After(heartbeat):
-				m = &response{Heartbeat: true}
-			case <-c.ctx.Done():
-				return nil
-			}
-			m.Wall = s.o.Store.Now().UnixMilli()
-			if err := c.encoder.Encode(m); err != nil {
-				return err
-			}
+		if r.MayDecline && !s.fitForCommands() {
+			return decline(c)
+		}
+		if err := s.serveRequest(c, r); err != nil {
+			return err
 		}
 	}
+}
+
+func (s *Service) serveRequest(c *conn[request], r *request) error {
+	r.next = c.next
+	responses, began := make(chan *response), time.Now()
+	s.o.Peers.Go(func() { s.respond(c.ctx, r, responses) })
+	for m, pause := (&response{}), firstHeartbeat; !m.End; pause = heartbeat {
+		select {
+		case m = <-responses:
+		case <-time.After(pause):
+			m = &response{Heartbeat: true}
+		case <-c.ctx.Done():
+			return context.Cause(c.ctx)
+		}
+		waits := r.Method == methodSubscribe || (m.Heartbeat && time.Since(began) > silenceLimit)
+		if r.MayDecline && waits && !s.majority(s.o.Peers.IsReachable) {
+			return errMinority // the messages or elements that it waits for go to the others
+		}
+		m.Wall = s.o.Store.Now().UnixMilli()
+		if err := c.encoder.Encode(m); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Service) respond(ctx context.Context, r *request, responses chan<- *response) {

@@ -40,6 +40,8 @@ type request struct {
 	Wall         int64
 	// Topology is the sender's topology.digest, and Settings the checksum of its shared settings.
 	Topology, Settings uint64
+	// MayDecline says that the sender can turn to another node with this request and those behind it.
+	MayDecline bool
 
 	Since      causal.Time
 	From       engine.Cursor
@@ -52,12 +54,16 @@ type request struct {
 
 	// next waits for the next update of a request that lasts as long as its connection. It is not sent.
 	next func(context.Context) (*request, error)
+	// impatient is set if the request will be repeated at another node when it fails.
+	impatient bool
 }
 
 // response is one of the messages that answer a request.
 type response struct {
 	// Heartbeat means that there is nothing to say yet, and End that nothing follows.
 	Heartbeat, End bool
+	// Declined means that nothing more is run on this connection.
+	Declined bool
 	// Error ends a request that failed. Removed is the id of one of the two regions, if its removal is the reason.
 	Error, Removed string
 	Wall           int64

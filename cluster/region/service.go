@@ -59,6 +59,8 @@ type Options struct {
 	Register    *metadata.Register
 	Channels    *pubsub.Service
 	Events      *pubsub.Announcer
+	// Serving returns why this node should get no clients, or nil.
+	Serving func() error
 	// Coordinates reports whether this node is the coordinator of a slot.
 	Coordinates func(object.Slot) bool
 	// Journal has the writes that this node coordinates, and ReplicaJournal those that it accepts from others.
@@ -92,6 +94,7 @@ type Service struct {
 	pulled     sync.Map // region id → the checksum of its settings when they were last pulled
 	dialer     dialer
 	listener   listener
+	home       homeState
 	codec      codec
 	checkpoint checkpoint
 	progress   progress

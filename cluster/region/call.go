@@ -3,111 +3,12 @@ package region
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
-	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
-
-// idleLimit is how long a dialer keeps an unused connection. The other end waits twice as long.
-const idleLimit = time.Minute
-
-// errNotSent means that the other region has not received a request.
-var errNotSent = errors.New("no connection")
-
-// dialer keeps a node's connections to other regions.
-type dialer struct {
-	mu     sync.Mutex
-	routes map[string]*route // by region id
-}
-
-// route is the connections to one region.
-type route struct {
-	next  atomic.Uint32 // selects the address to dial; it moves on after a failure
-	bytes atomic.Int64  // on the wire, in both directions
-
-	mu   sync.Mutex
-	idle []idleConn
-}
-
-type idleConn struct {
-	*conn[response]
-	expiry *time.Timer
-}
-
-func (d *dialer) route(id string) *route {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.routes == nil {
-		d.routes = map[string]*route{}
-	}
-	if d.routes[id] == nil {
-		d.routes[id] = &route{}
-		d.routes[id].next.Store(rand.Uint32())
-	}
-	return d.routes[id]
-}
-
-// take returns an idle connection, or nil.
-func (r *route) take() *conn[response] {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for len(r.idle) > 0 {
-		c := r.idle[len(r.idle)-1]
-		r.idle = r.idle[:len(r.idle)-1]
-		if stopped := c.expiry.Stop(); stopped && c.ctx.Err() == nil {
-			return c.conn
-		}
-	}
-	return nil
-}
-
-func (r *route) put(c *conn[response]) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.idle = slices.DeleteFunc(r.idle, func(c idleConn) bool { return c.ctx.Err() != nil })
-	r.idle = append(r.idle, idleConn{c, time.AfterFunc(idleLimit, func() { c.close(nil) })})
-}
-
-// failed makes later requests try another node.
-func (r *route) failed(at uint32) {
-	r.next.CompareAndSwap(at, at+1)
-	for c := r.take(); c != nil; c = r.take() {
-		c.close(nil)
-	}
-}
-
-// connect returns a connection to any node of a region.
-func (s *Service) connect(ctx context.Context, to member, r *route) (*conn[response], error) {
-	if c := r.take(); c != nil {
-		return c, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	err := errors.New("its address is not known")
-	for i := 0; i < len(to.addresses) && ctx.Err() == nil; i++ {
-		at := r.next.Load()
-		address := to.addresses[at%uint32(len(to.addresses))]
-		var raw net.Conn
-		if raw, err = s.o.Network.Dial(ctx, address); err == nil {
-			var c *conn[response]
-			if c, err = open[response](s.o.Peers.Context(), raw, s.o.Settings().Secrets, tls.Client); err == nil {
-				return c, nil
-			}
-		}
-		if errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("%s: no answer within %s", address, dialTimeout)
-		}
-		r.failed(at)
-	}
-	return nil, fmt.Errorf("%w: %w", errNotSent, err)
-}
 
 // refusal is an error that the other region has returned.
 type refusal string
@@ -129,7 +30,7 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 	if err != nil {
 		return err
 	}
-	at := route.next.Load()
+	requests[0].MayDecline = requests[0].MayDecline && !route.insists()
 	stop := context.AfterFunc(ctx, func() { c.close(context.Cause(ctx)) })
 	var sending sync.WaitGroup // the other node reads no further while its responses are not read
 	defer sending.Wait()
@@ -137,19 +38,25 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 		for _, r := range requests {
 			r.ID, r.Name, r.To, r.Wall = t.self.id, t.self.name, to.id, s.o.Store.Now().UnixMilli()
 			r.Topology, r.Settings = t.digest, s.shared.Sum()
-			if err := r.sendOn(c); err != nil {
+			if err := r.sendOn(c.conn); err != nil {
 				c.close(err)
 				return
 			}
 		}
 	})
-	for left := len(requests); err == nil && left > 0; {
+	for left, first := len(requests), true; err == nil && left > 0; first = false {
 		var m *response
-		if m, err = c.receive(silenceLimit); err != nil {
+		if m, err = route.await(c, first, requests[0].impatient); err != nil {
 			break
 		}
 		route.bytes.Add(c.socket.moved.Swap(0))
-		if err = s.received(m, visit); m.End {
+		if m.Declined {
+			route.noteDecline(c, to.attempts())
+			err = errDeclined
+		} else if err = s.received(m, visit); err == nil {
+			route.noteResponse(c)
+		}
+		if m.End {
 			left--
 		}
 	}
@@ -159,10 +66,32 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 	}
 	c.close(err)
 	if ctx.Err() == nil {
-		route.failed(at)
+		route.leave(c)
 	}
 	return err
 }
+
+// await returns the next response. The first is late after the route's patience, and an impatient caller gives up then
+// if the route has left the node.
+func (r *route) await(c *dialed, first, impatient bool) (*response, error) {
+	if !first {
+		return c.receive(silenceLimit)
+	}
+	for waited := time.Duration(0); ; {
+		patience := min(r.patience(), silenceLimit-waited)
+		m, err := c.receive(patience)
+		if !errors.Is(err, errSilent) {
+			return m, err
+		}
+		r.noteSilence(c)
+		if waited = c.socket.idle(); waited >= silenceLimit || (impatient && c.at != r.next.Load()) {
+			return nil, err
+		}
+	}
+}
+
+// attempts returns how many nodes of a region are worth trying. One address may be that of a load balancer.
+func (m member) attempts() int { return max(len(m.addresses), 3) }
 
 // sendOn sends a request and its updates.
 func (r *request) sendOn(c *conn[response]) error {
