@@ -115,6 +115,9 @@ func (n *Node) Flush(ctx context.Context, db int) error { return n.keyspace.Flus
 // Evicting reports whether eviction is in progress, so that memory will become available.
 func (n *Node) Evicting() bool { return n.sweeper.Evicting() }
 
+// HeldByReplica reports whether writers should wait for the eviction of another node.
+func (n *Node) HeldByReplica() bool { return n.sweeper.HeldByReplica() }
+
 // PublishEvents publishes the keyspace events of a command whose keys had several coordinators.
 func (n *Node) PublishEvents(list []pubsub.Event) { n.events.PublishEvents(list) }
 

@@ -97,7 +97,7 @@ func (n *Node) needsBackpressure() bool {
 	if !wait && n.sizing.yielding.Load() {
 		n.sizing.yielding.Store(false)
 	}
-	return wait
+	return wait || n.cluster.HeldByReplica()
 }
 
 func (n *Node) memoryOverLimit() int64 { return max(n.store.ExcessMemory(), -n.store.FreeMemory()) }

@@ -63,6 +63,9 @@ var peerAddress = &net.UnixAddr{Name: command.PeerAddress, Net: "pipe"}
 
 // serveForwarded runs a request forwarded by another node.
 func (n *Node) serveForwarded(user string, commands []byte, timeout time.Duration) ([]byte, error) {
+	if !n.joined.Load() {
+		return nil, errors.New("this node is starting")
+	}
 	if user == cluster.NodeUser {
 		return n.handler.ServeNode(commands)
 	}

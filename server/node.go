@@ -51,6 +51,7 @@ type Node struct {
 	store     *engine.Store
 	snapshots *backup.Snapshots
 	cluster   *cluster.Node
+	joined    atomic.Bool // cluster is set; peers can send requests before that
 	handler   *pipeline.Handler
 	clients   *frontend.Server
 	web       *http.Server
@@ -146,6 +147,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		return fail(n.explainJoin(c, err))
 	}
 	n.handler.Cluster = n.cluster
+	n.joined.Store(true)
 	undo = append(undo, func() { _ = n.cluster.Close() })
 	if err := n.shareUsers(stop, c); err != nil {
 		return fail(err)

@@ -51,6 +51,8 @@ type Sweeper struct {
 	unfinished bool                        // the current pass has left expired fields of a hash
 	exhausted  atomic.Bool                 // the store is full, and samples have found no evictable key
 	sampling   chan *sample                // holds the sample of evictSome while it is not in use
+	holding    atomic.Bool                 // see holdOtherWriters
+	heldSince  atomic.Pointer[time.Time]   // see HeldByReplica
 	byWriters  writerEviction
 	reports    useReports
 }

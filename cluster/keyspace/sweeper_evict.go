@@ -53,6 +53,7 @@ func (w *Sweeper) Evict() {
 		case <-w.store.MemoryPressure():
 		}
 		for missed := 0; w.peers.Context().Err() == nil && w.store.ExcessMemory() > 0; {
+			w.holdOtherWriters()
 			if w.makeRoom(&s) {
 				missed = 0
 				w.exhausted.Store(false)

@@ -89,11 +89,16 @@ func weightedOrder(weights map[ring.NodeID]int64, exponential func() float64) []
 	return nodes
 }
 
-// ServeEvict evicts from one sample of the slots that a full peer names, under this node's policy.
+// ServeEvict evicts from one sample of the slots that a full peer names, under this node's policy. A flag may
+// follow them: see holdOtherWriters.
 func (w *Sweeper) ServeEvict(payload []byte) ([]byte, error) {
-	slots, _, err := peers.DecodeSlots(payload)
+	slots, rest, err := peers.DecodeSlots(payload)
 	if err != nil {
 		return nil, err
+	}
+	if r := wire.NewReader(rest); r.Bool() {
+		w.heldSince.Store(new(time.Now()))
+		return nil, nil
 	}
 	return wire.AppendBool(nil, w.evictSome(intersection(w.ownSlots(), slots))), nil
 }

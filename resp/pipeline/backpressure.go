@@ -66,8 +66,8 @@ func (p *pipeline) waitReader(unread int64) {
 	p.resume()
 }
 
-// Clients can write faster than keys are evicted, so a segment that starts with a DenyOOM command waits for eviction to
-// catch up. The wait never fails the command: after the timeout it runs, and maxmemory may be slightly exceeded.
+// Clients can write faster than keys are evicted, so a segment that may need memory waits for eviction to catch up. The
+// wait never fails a command: after the timeout it runs, and maxmemory may be slightly exceeded.
 const (
 	evictionPollInterval = time.Millisecond
 	evictionTimeout      = 2 * time.Second
@@ -78,8 +78,12 @@ func (p *pipeline) mustAwaitEviction() bool {
 	if p.waited || !p.h.Evicting() {
 		return false
 	}
-	spec := p.h.TableFor(p.s).Find(p.batch[p.next])
-	return spec != nil && spec.Flags&command.DenyOOM != 0
+	rest := p.batch[p.next:]
+	return slices.ContainsFunc(rest[:min(len(rest), p.segmentLimit())], func(args [][]byte) bool {
+		spec := p.h.TableFor(p.s).Find(args)
+		return spec != nil && (spec.Flags&command.DenyOOM != 0 || (spec.IsScript && !spec.ChangesNothing()) ||
+			(spec.Inner != nil && p.h.DeniesOOM(args)))
+	})
 }
 
 // waitEviction resumes when eviction has caught up or evictionTimeout has passed. One client polls for all.

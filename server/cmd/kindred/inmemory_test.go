@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -159,7 +160,7 @@ func TestAFullCacheOfSmallKeys(t *testing.T) {
 				"--maxmemory", "8mb", "--maxmemory-policy", policy, "--auto-remove", "no")
 			nodes[2].kill()
 			c, written := nodes[0].client(), 0
-			for ; c.info("repair_tombstones") <= written/7; written += 100 {
+			for ; c.info("repair_tombstones") <= written/7 && !t.Failed(); written += 100 {
 				c.forKeys(write, written, 100)
 			}
 			c.want("OK", "CONFIG", "SET", "auto-remove", "safe")
@@ -184,7 +185,32 @@ func (c *client) forKeys(commands string, from, n int) {
 	c.send(pipeline.String())
 	for range n * strings.Count(commands, "\n") {
 		if reply, err := c.r.reply(); err != nil || strings.HasPrefix(reply, "-") {
-			c.t.Fatal(reply, err)
+			c.t.Error(reply, err)
+			return
 		}
+	}
+}
+
+func TestWritersWaitForTheSmallestNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it keeps both processors busy for 10 s")
+	}
+	nodes, _ := inMemoryCluster(t, binary,
+		"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru", "--slow-node-threshold", "0")
+	small := nodes[2].client()
+	small.want("OK", "CONFIG", "SET", "maxmemory", "16mb")
+	const writers, each, size = 16, 6400, 1000
+	var all sync.WaitGroup
+	for i := range writers {
+		c := nodes[0].client()
+		all.Go(func() {
+			for from := 0; from < each; from += 128 {
+				c.forKeys("SET @ "+strings.Repeat("x", size)+"\r\n", i*each+from, 128)
+			}
+		})
+	}
+	all.Wait()
+	if used := small.info("used_memory_dataset"); used > 40<<20 {
+		t.Errorf("the node has %d MB", used>>20)
 	}
 }
