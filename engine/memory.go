@@ -74,6 +74,14 @@ func (s *Store) ExcessMemory() int64 {
 	return excess
 }
 
+// TombstonesBeyondReserve returns the bytes that ExcessMemory leaves out, since only reaping can free them.
+func (s *Store) TombstonesBeyondReserve() int64 {
+	if r := s.reserve.Load(); r != nil && r.Fixed {
+		return max(0, s.db.TombstoneBytes()-r.Bytes)
+	}
+	return 0
+}
+
 // CrowdedByTombstones reports whether tombstones take a tenth of the memory limit, and more than is free.
 func (s *Store) CrowdedByTombstones() bool {
 	return s.db.TombstoneBytes() > max(s.memoryBound.Load()/10, s.FreeMemory())

@@ -109,6 +109,9 @@ func TestExcessMemory(t *testing.T) {
 		if s.SetTombstoneReserve(reserve); s.ExcessMemory() != want {
 			t.Errorf("%+v beside %d bytes of tombstones: %d, want %d", reserve, tombstones, s.ExcessMemory(), want)
 		}
+		if got := s.TombstonesBeyondReserve(); got != max(0, -want) {
+			t.Errorf("%d of %d bytes are beyond %+v", got, tombstones, reserve)
+		}
 	}
 	for bound, want := range map[int64]bool{0: false, 3 * tombstones: false, 2 * tombstones: true} {
 		if s.SetMemoryBound(bound); s.CrowdedByTombstones() != want {

@@ -80,11 +80,12 @@ func (n *Node) full() bool {
 	if n.store.FreeMemory() >= 0 {
 		return false
 	}
-	b, used := n.bound.Load(), n.store.UsedMemory()
-	if n.cluster.Evicting() {
-		used -= max(0, n.store.ExcessMemory()) + b.bytes/overshootShare
+	b := n.bound.Load()
+	over := n.store.UsedMemory() - b.bytes - b.slack
+	if b.bytes == 0 || over <= 0 {
+		return false
 	}
-	return b.bytes > 0 && used > b.bytes+b.slack
+	return !n.cluster.Evicting() || min(over, n.store.TombstonesBeyondReserve()) > b.bytes/overshootShare
 }
 
 // overshootShare limits what writers may add after they have waited in vain for tombstones to be reaped.

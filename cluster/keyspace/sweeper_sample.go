@@ -15,8 +15,8 @@ const (
 	evictShare = 4
 	// These are at most maxEvicted, and one in storeShare of the store's keys, since a store may have few large ones.
 	maxEvicted, storeShare = 128, 128
-	// minSample is the least size of a sample.
-	minSample = 16
+	// A sample has at least minSample keys. If none of them may be evicted, it is repeated with maxSample.
+	minSample, maxSample = 16, 2048
 	// A sample is evictRuns runs of adjacent keys. Keys are in hash order, so those are as random as any, and cheaper
 	// to find.
 	evictRuns = 4
@@ -124,6 +124,15 @@ func (w *Sweeper) choose(s *sample, slots *engine.SlotSet, policy Eviction, stan
 		Slots: slots, Keys: max(evictShare*limit, minSample), Hands: s.hands,
 		Volatile: policy.Volatile, Earliest: policy.By == SoonestDeadline, ContextOnly: policy.By != SoonestDeadline,
 	}
+	if w.findCandidates(s, wanted, policy); len(s.live) == 0 {
+		wanted.Keys = maxSample
+		w.findCandidates(s, wanted, policy)
+	}
+	w.addUsage(policy, s.live)
+	return s.worst(limit)
+}
+
+func (w *Sweeper) findCandidates(s *sample, wanted engine.Sampling, policy Eviction) {
 	err := w.store.SampleInPlace(wanted, func(key object.Key, o *object.Object) {
 		if !w.keyspace.isSerial(key, o) {
 			key.Name = mem.AsString(append(s.names.Take(len(key.Name))[:0], key.Name...))
@@ -131,8 +140,6 @@ func (w *Sweeper) choose(s *sample, slots *engine.SlotSet, policy Eviction, stan
 		}
 	})
 	w.logSample(err)
-	w.addUsage(policy, s.live)
-	return s.worst(limit)
 }
 
 func (w *Sweeper) findTombstones(s *sample, slots *engine.SlotSet) {

@@ -276,3 +276,13 @@ func TestFewLargeKeysAreEvictedOneByOne(t *testing.T) {
 		t.Errorf("%d of %d keys were evicted at once", evicted, written)
 	}
 }
+
+func TestEvictionLooksPastSerialKeys(t *testing.T) {
+	t.Parallel()
+	c := serve(t, "", "--maxmemory", "4mb", "--maxmemory-policy", "volatile-ttl", "--serial-keys", "lock*").client()
+	errors := append(c.fill("lock%d", 0, 600, "EX", "1000"), c.fill("k%d", 0, 20_000, "EX", "2000")...)
+	if len(errors) > 0 {
+		t.Fatal(errors[0])
+	}
+	c.want("2", "EXISTS", "lock0", "lock599")
+}
