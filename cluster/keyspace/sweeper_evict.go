@@ -85,26 +85,28 @@ func (w *Sweeper) purges() bool {
 	return len(w.peers.Ring().Nodes()) == 1 && !w.keyspace.coordinator.Journal.On()
 }
 
-// evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
+// evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed meanwhile:
+// under volatile-ttl, a concurrent eviction chooses the same keys.
 func (w *Sweeper) evictSome(slots *engine.SlotSet) bool {
-	standalone, s := w.purges(), <-w.sampling
+	standalone, before, s := w.purges(), w.Evicted.Load(), <-w.sampling
 	keys := s.keepAll(slices.Clone(w.choose(s, slots, w.policy(), standalone)))
 	if !standalone {
 		w.sampling <- s // the next sample need not wait for the replicas
-		return w.evicted(w.deleteEach(keys))
+		w.evicted(w.deleteEach(keys))
+		return w.Evicted.Load() != before
 	}
 	defer func() { w.sampling <- s }()
 	if len(s.tombstones) > 0 {
 		return len(w.purge(s, s.tombstones)) > 0
 	}
-	return w.evicted(w.purge(s, keys))
+	w.evicted(w.purge(s, keys))
+	return w.Evicted.Load() != before
 }
 
-// evicted counts evicted keys and publishes their events. It reports whether there were any.
-func (w *Sweeper) evicted(gone []object.Key) bool {
+// evicted counts evicted keys and publishes their events.
+func (w *Sweeper) evicted(gone []object.Key) {
 	w.Evicted.Add(uint64(len(gone)))
 	w.events.Ended(pubsub.EvictedEvents, "evicted", gone)
-	return len(gone) > 0
 }
 
 // deleteEach deletes keys as DEL does, and returns those that existed. A key whose delete fails is left for a later
