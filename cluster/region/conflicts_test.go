@@ -50,14 +50,14 @@ func TestConcurrentWritesAcrossACut(t *testing.T) {
 					w.t.Errorf("%s: %s", names[i], reply)
 				}
 			}
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // fake time
 		}
 		run(a, 0)
 		b.receive(a)
 		w.cut(a, b)
 		run(a, 1)
 		run(b, 2)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		w.net.HealAll()
 		w.settle()
 		for i, c := range cases {

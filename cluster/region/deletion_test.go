@@ -16,7 +16,7 @@ func TestTombstonesWaitForAllRegions(t *testing.T) {
 		w.cut(a, b)
 		a.configure(func(s *region.Settings) { s.Backlog = 0 })
 		a.expect("DEL k gone", "2")
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // fake time
 		b.expect("HSET k kept 1", "1")
 		w.net.HealAll()
 		w.settle()
@@ -54,7 +54,7 @@ func TestExtensionBeatsExpiry(t *testing.T) {
 		b.receive(a)
 		w.cut(a, b)
 		b.expect("EXPIRE session 1000; HEXPIRE h 1000 FIELDS 1 f", "[1]")
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		a.expect("GET session", "nil")
 		a.expect("DBSIZE", "3")
 		w.net.HealAll()
@@ -74,7 +74,7 @@ func TestContextsAreNotPruned(t *testing.T) {
 		b.kill(100, 0)
 		for range causal.PruneAbove + 1 { // each run of a node is another actor
 			a.kill(100, 0)
-			time.Sleep(time.Hour)
+			time.Sleep(time.Hour) // fake time
 			a.restart(0)
 			a.expect("SET k new", "OK")
 		}

@@ -40,7 +40,7 @@ type route struct {
 	idle        []idleConn
 	handshake   time.Duration // of the latest connection, with connecting
 	heard       time.Time     // the latest response of that node
-	declines    int           // since then
+	declines    int           // in a row, without a response in between
 	insistUntil time.Time
 }
 
