@@ -53,8 +53,10 @@ func (c *Checkpoint) Archive(from Source) {
 func (c *Checkpoint) Write(write, extend func(id PageID, row []byte)) {
 	c.collect(c.tree.root)
 	slices.SortFunc(c.nodes, func(a, b *node) int { return cmp.Compare(a.id, b.id) })
-	freed := slices.Sorted(slices.Values(c.freed))
-	var buf []byte
+	freed := slices.Clone(c.freed)
+	slices.Sort(freed)
+	buf := rowBuffers.Get().(*rowBuffer)
+	defer rowBuffers.Put(buf)
 	for _, n := range c.nodes {
 		for ; len(freed) > 0 && freed[0] < n.id; freed = freed[1:] {
 			write(freed[0], nil)
@@ -64,12 +66,11 @@ func (c *Checkpoint) Write(write, extend func(id PageID, row []byte)) {
 			extend(n.id, p.tail.unsaved)
 			continue
 		}
-		buf = buf[:0]
+		row := buf[:0]
 		if n.id == rootID {
-			buf = binary.LittleEndian.AppendUint64(buf, c.tree.file.lastStored.Load())
+			row = binary.LittleEndian.AppendUint64(row, c.tree.file.lastStored.Load())
 		}
-		buf = appendPage(buf, p)
-		write(n.id, buf)
+		write(n.id, appendPage(row, p))
 	}
 	for _, id := range freed {
 		write(id, nil)

@@ -14,6 +14,7 @@ var ErrCorrupt = errors.New("corrupt page")
 // appendPage appends the stored form of a page: the numbers of entries and of children (one byte each), the id and the
 // count of each child (8 bytes each), and the entries in key order.
 func appendPage(b []byte, p *page) []byte {
+	p.prefetchData()
 	b = append(b, byte(len(p.slots)), byte(len(p.children)))
 	for _, c := range p.children {
 		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(c.id)), uint64(c.count))

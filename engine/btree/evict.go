@@ -1,5 +1,7 @@
 package btree
 
+import "slices"
+
 // Evict continues a CLOCK sweep over about limit nodes: it evicts what is saved of the pages that were not used since
 // the previous sweep, and leaves a mini-page of a leaf until the next. It reports whether it has reached the end.
 func (f *File) Evict(limit int) (end bool) {
@@ -45,3 +47,13 @@ func (f *File) sweep(n *node, rank int64, left *int) bool {
 
 // Idle reports whether the file has nothing in memory and no reader, so that it can be forgotten and opened again.
 func (f *File) Idle() bool { return !f.Pinned() && f.current.root.page.Load() == nil }
+
+// Cached reports whether the tree has only a few leaves, and all of them in memory.
+func (f *File) Cached() bool {
+	const few = 16
+	root := f.current.root.page.Load()
+	return root != nil && len(root.children) <= few && !slices.ContainsFunc(root.children, func(c child) bool {
+		p := c.page.Load()
+		return p.evicted() || !p.leaf()
+	})
+}

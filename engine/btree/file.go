@@ -79,9 +79,15 @@ type File struct {
 
 // Open returns a stored file. One that was never saved is empty.
 func (p *Pool) Open(id uint64) *File {
-	f := &File{pool: p, id: id}
-	f.current = &Tree{root: storedNode(rootID), file: f, version: versions.Add(1)}
+	f := &File{}
+	f.Init(p, id)
 	return f
+}
+
+// Init is Pool.Open for a File within another struct.
+func (f *File) Init(p *Pool, id uint64) {
+	f.pool, f.id = p, id
+	f.current = &Tree{root: storedNode(rootID), file: f, version: versions.Add(1)}
 }
 
 // Pin returns the current version, which does not change until Unpin. The writer copies pages only while a version is
@@ -118,10 +124,12 @@ func (f *File) IsCurrent(t *Tree) bool { return f.current == t }
 // Writable returns a version to change and then pass to Commit.
 func (f *File) Writable() *Tree {
 	t := f.current
-	if t.version == f.taken || t.Pinned() {
+	if t.Pinned() {
 		t = t.Fork()
+	} else if t.version == f.taken {
+		t.version = versions.Add(1)
 	}
-	t.changesMiniPages = f.pool.short()
+	t.successor, t.exclusive, t.changesMiniPages = true, !f.Pinned(), f.pool.short()
 	return t
 }
 
@@ -146,7 +154,7 @@ func (f *File) Commit(t *Tree) {
 		f.commitTails(t)
 	}
 	f.pool.Dirtied.Entries.Add(t.writes)
-	t.grown, t.writes, t.freed, t.replaced, t.shedding = 0, 0, nil, nil, nil
+	t.grown, t.writes, t.expected, t.freed, t.replaced, t.shedding = 0, 0, 0, nil, nil, nil
 	f.current = t
 }
 
@@ -178,8 +186,13 @@ func (f *File) retire(o original) {
 	if counted := o.node.page.Swap(kept); counted != nil {
 		f.account(-counted.size())
 	}
+	f.countDirtied(o)
+}
+
+// countDirtied counts the first change of a page since a checkpoint.
+func (f *File) countDirtied(o original) {
 	switch dirtied := &f.pool.Dirtied; {
-	case !checkpointed:
+	case o.node.owner > f.taken:
 	case o.tailed != nil:
 		dirtied.Leaves.Add(miniOverhead)
 		dirtied.Tails.Add(1)

@@ -182,6 +182,13 @@ func (p *page) fits(size int) bool {
 	return len(p.slots) == 0 || (len(p.slots) < maxEntries && p.live+size <= maxBytes)
 }
 
+// reserve gives an empty page room for as many of some bytes as it can hold, in entries of about a size.
+func (p *page) reserve(bytes, size int) {
+	if bytes = min(bytes, maxBytes, maxEntries*(size+1)); bytes > cap(p.data) {
+		p.slots, p.data, p.wide = make([]slot, 0, min(bytes/size, maxEntries)), mem.Uninitialized(bytes), false
+	}
+}
+
 // insert adds an entry at index i.
 func (p *page) insert(i int, key string, value []byte) {
 	size := entrySize(key, value)
@@ -255,7 +262,7 @@ func (p *page) compact(spare int) {
 		p.data = mem.Append(data, p.data)
 		return
 	}
-	mem.PrefetchSlice(p.data[:min(len(p.data), 2*maxBytes)])
+	p.prefetchData()
 	heads := ^p.offsetMask()
 	if wide {
 		heads = 0

@@ -97,12 +97,17 @@ func (l *Lookup) descend() {
 		return
 	}
 	l.page = nil
-	const usualEntry = 128
-	mem.PrefetchSlice(p.data[len(p.data):min(cap(p.data), len(p.data)+usualEntry)])
+	p.prefetchAt(len(p.data))
 	if i := p.firstWithHead(p.headOf(strings.TrimPrefix(l.Key, p.sharedPrefix()))); i < len(p.slots) {
 		mem.Prefetch(&p.data[p.offset(i)])
 	}
 }
+
+// prefetchAt loads an entry of a usual size, or the place for one.
+func (p *page) prefetchAt(offset int) { mem.PrefetchSlice(p.data[offset:min(cap(p.data), offset+128)]) }
+
+// prefetchData precedes a pass over all entries, which are not stored in order.
+func (p *page) prefetchData() { mem.PrefetchSlice(p.data[:min(len(p.data), 2*maxBytes)]) }
 
 // readAhead lets the reads of a long scan overlap. It never reads ahead more leaves than the scan has already needed.
 type readAhead struct {

@@ -56,3 +56,22 @@ func TestSortedLookupsReadEachPageOnce(t *testing.T) {
 		t.Errorf("%d readers made %d reads of %d pages", readers, reads, len(f.rows))
 	}
 }
+
+func TestASmallTreeIsCachedOnceAllLeavesWereRead(t *testing.T) {
+	f := newColdFile(t, 200)
+	f.admits = true
+	for _, read := range []func(*Tree){
+		func(tree *Tree) { tree.Len() },
+		func(tree *Tree) { tree.At(0) },
+		func(tree *Tree) { tree.Ascend("", func(string, []byte) bool { return true }) },
+	} {
+		reads := f.reads.Load()
+		if PrefetchRoots([]*File{f.File}, true); f.Cached() || f.reads.Load() != reads {
+			t.Fatalf("after %d reads: cached %v, and %d after prefetching", reads, f.Cached(), f.reads.Load())
+		}
+		read(f.Current())
+	}
+	if !f.Cached() {
+		t.Error("it is not cached after a scan")
+	}
+}

@@ -6,7 +6,8 @@
 //
 // Invariants:
 //
-//  1. A version changes only nodes that it created, and only while nobody else can see them. It copies all others.
+//  1. A version changes a node only while nobody else can see it: because it has created it, or because nothing is
+//     pinned. It copies all others.
 //  2. A copy keeps the id of the original, so a checkpoint overwrites its row. Older versions read the original
 //     from a snapshot of the disk from then on, unless it stays in memory.
 //  3. The ancestors of an unsaved node are unsaved, and only saved nodes are evicted entirely: see miniPage.
@@ -31,7 +32,7 @@ const rootID PageID = 0
 type node struct {
 	page  atomic.Pointer[page] // see page.evicted
 	id    PageID
-	owner uint64      // the version that created it
+	owner uint64      // the version that last changed it
 	saved atomic.Bool // the disk has this content
 	used  atomic.Bool // read since eviction last passed it
 }
@@ -52,8 +53,13 @@ type Tree struct {
 	file    *File // nil for a tree that exists only in memory
 	version uint64
 	pins    atomic.Int32
-	// changesMiniPages is set by Writable while memory is short. Another fork might outlive the rows that they need.
-	changesMiniPages bool
+
+	// Writable sets these.
+	successor        bool // it is certain to be committed, so it inherits the free space of the pages that it copies
+	exclusive        bool // no other version is in use
+	changesMiniPages bool // memory is short; another fork might outlive the rows that they need
+
+	expected int // see Expect
 
 	// What File.Commit has yet to account for.
 	grown    int64
@@ -185,8 +191,8 @@ func (t *Tree) ascend(n *node, from string, ahead *readAhead, visit func(string,
 	rest := p.children[p.childFor(from):]
 	for i, c := range rest {
 		ahead.step(t, rest, i, 1)
-		if next := c.page.Load(); i > 0 && next != nil { // the scan is long, and entries are not stored in order
-			mem.PrefetchSlice(next.data[:min(len(next.data), maxBytes)])
+		if next := c.page.Load(); i > 0 && next != nil { // the scan is long
+			next.prefetchData()
 		}
 		if !t.ascend(c.node, from, ahead, visit) {
 			return false

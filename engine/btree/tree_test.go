@@ -60,6 +60,7 @@ func (v version) change(rng *rand.Rand) {
 	}
 	n, stride := rng.IntN(10_000), []int{1, -1, 7919}[rng.IntN(3)]
 	padding := strings.Repeat("5", []int{0, 0, 50, 1500, 5000}[rng.IntN(5)])
+	v.tree.Expect(n % 2 * n)
 	for range rng.IntN(300) {
 		n = (n + stride + 10_000) % 10_000
 		key, value := fmt.Sprintf("%s%04d", padding, n), strings.Repeat("v", rng.IntN(40))
@@ -158,6 +159,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 			default:
 				write()
 			}
+			PrefetchRoots([]*File{f}, true)
 			if _, size := measure(f.current.root); size != pool.Resident.Load() {
 				t.Fatalf("seed %d: %d bytes are resident, %d accounted for", seed, size, pool.Resident.Load())
 			}

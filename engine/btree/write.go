@@ -15,6 +15,9 @@ type level struct {
 // usualDepth is the length of a path that needs no allocation.
 const usualDepth = 6
 
+// Expect announces about so many bytes of changes. A leaf that they start then gets its final size at once.
+func (t *Tree) Expect(bytes int) { t.expected = bytes }
+
 // Set adds an entry or replaces its value. Both are copied.
 func (t *Tree) Set(key string, value []byte) { t.set(key, value, nil) }
 
@@ -33,6 +36,10 @@ func (t *Tree) set(key string, value []byte, way *position) {
 		}
 		if p.fits(size) {
 			t.grown -= p.size()
+			if len(p.slots) == 0 && t.expected >= 2*size {
+				p.reserve(t.expected, size)
+			}
+			t.expected -= size + 1
 			p.insert(i, key, value)
 			p.trim(i)
 			t.grown += p.size()
@@ -108,7 +115,7 @@ func (t *Tree) ownPath(path []level, key string, way *position) (_ []level, leaf
 	return path, p, i, found
 }
 
-// own returns the page of a node for writing, replacing the node with a copy if another version created it.
+// own returns the page of a node for writing, replacing the node with a copy if another version may read it.
 func (t *Tree) own(at **node) *page {
 	n := *at
 	p := t.load(n)
@@ -120,10 +127,18 @@ func (t *Tree) own(at **node) *page {
 		}
 		return p
 	}
+	old, tail := original{node: n, page: p}, t.tailOfCopy(n, p)
+	if t.exclusive && tail == nil && p.tail == nil && n.page.Load() == p {
+		t.file.countDirtied(old)
+		n.owner = t.version
+		n.saved.Store(false)
+		return p
+	}
 	out := p.clone()
-	out.tail = t.tailOfCopy(n, p)
+	if out.tail = tail; t.successor {
+		out.data = p.data
+	}
 	*at = t.newNode(n.id, out)
-	old := original{node: n, page: p}
 	if out.tail != nil {
 		old.tailed, t.tailed = *at, append(t.tailed, *at)
 	}
@@ -163,7 +178,7 @@ func (t *Tree) splitLeaf(path []level, p *page, i int, key string, size int) {
 	old, empty := *p, &page{}
 	if sequential && p.live <= maxBytes {
 		room := int(min(int64(n), t.Len()/spareShare))
-		empty.slots, empty.data = make([]slot, 0, room), mem.Uninitialized(p.live*room/n)
+		empty.reserve(max(p.live*room/n, t.expected), p.live/n)
 	}
 	switch at {
 	case 0:

@@ -124,6 +124,7 @@ func (b *Builder) entries() *storage.Batch {
 		runtime.Gosched() // for those who waited for the latch
 	}
 	if !b.selected {
+		b.batch.Borrow(builderBytes)
 		b.batch.EditTree(b.slot, b.cells.id)
 		b.selected = true
 	}
@@ -135,6 +136,7 @@ func (b *Builder) commit() {
 		b.err = b.batch.Commit()
 	}
 	b.batch.Reset()
+	b.batch.Free()
 	b.selected = false
 }
 

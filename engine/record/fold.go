@@ -2,7 +2,6 @@ package record
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/kind"
@@ -17,6 +16,7 @@ type folder struct {
 	outline            object.Outline
 	value              []byte
 	oldIndex, newIndex []byte
+	indexes            unsorted
 }
 
 // fold writes the pending changes of an object's outline, and returns the object with updated counts and none pending.
@@ -25,15 +25,15 @@ func (f *folder) fold(to storage.Entries, o *object.Object) *object.Object {
 	k, out, cells := o.Outline, &f.outline, CellsOf(o)
 	out.Counts, out.Bytes, out.Tree, out.Changed = append(out.Counts[:0], k.Counts...), k.Bytes, cells, nil
 	indexes := to
-	if len(k.Changed) >= manyCells {
-		indexes = &unsorted{}
+	if len(k.Changed) >= manyCells || len(k.Counts) == 0 {
+		indexes = &f.indexes
 	}
 	for i := range k.Changed {
 		c := &k.Changed[i]
 		f.replace(to, indexes, out, &object.Cell{Name: c.Name, Versions: k.Stored(c.Name)}, c)
 	}
-	if u, ok := indexes.(*unsorted); ok {
-		u.writeSorted(to)
+	if len(f.indexes.changes) > 0 {
+		f.indexes.writeSorted(to)
 	}
 	f.object.Context, f.object.Cells, f.object.Birth, f.object.Outline = o.Context, o.Cells, o.Birth, nil
 	if len(out.Counts) > 0 {
@@ -74,30 +74,42 @@ func (f *folder) write(to, indexes storage.Entries, dictionary *actors, before, 
 }
 
 // manyCells is the number of changed cells from which the changes of their indexes are sorted. In the order of the
-// cells each goes to a random leaf, which may be on disk.
+// cells each goes to a random leaf, which may be on disk. Those of a new tree are always sorted, which fills its pages.
 const manyCells = 1024
 
 // unsorted collects changes of index entries, which have distinct keys and no values.
-type unsorted []indexChange
+type unsorted struct {
+	changes []indexChange
+	keys    mem.Arena[byte]
+}
 
 type indexChange struct {
 	key     string
 	deleted bool
 }
 
-func (u *unsorted) Set(key string, _ []byte) {
-	*u = mem.Push(*u, indexChange{strings.Clone(key), false})
-}
-func (u *unsorted) Delete(key string) { *u = mem.Push(*u, indexChange{strings.Clone(key), true}) }
+func (u *unsorted) Set(key string, _ []byte) { u.add(key, false) }
+func (u *unsorted) Delete(key string)        { u.add(key, true) }
 
+func (u *unsorted) add(key string, deleted bool) {
+	u.changes = mem.Push(u.changes, indexChange{mem.AsString(append(u.keys.Take(len(key))[:0], key...)), deleted})
+}
+
+// writeSorted writes the changes, and forgets them.
 func (u *unsorted) writeSorted(to storage.Entries) {
-	slices.SortFunc(*u, func(a, b indexChange) int { return strings.Compare(a.key, b.key) })
-	for _, c := range *u {
+	mem.SortByPrefix(u.changes, func(c indexChange) uint64 { return mem.PrefixOf(c.key) },
+		func(a, b indexChange) int { return strings.Compare(a.key, b.key) })
+	for _, c := range u.changes {
 		if c.deleted {
 			to.Delete(c.key)
 		} else {
 			to.Set(c.key, nil)
 		}
+	}
+	clear(u.changes)
+	u.keys.Clear()
+	if u.changes = u.changes[:0]; cap(u.changes) > manyCells {
+		u.changes = nil
 	}
 }
 

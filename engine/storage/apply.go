@@ -187,6 +187,7 @@ func (d *dataset) applyEntries(t *tree, entries []byte, prepared *span) bool {
 		return true
 	}
 	version := t.Writable()
+	version.Expect(len(entries))
 	ok := applyEntries(version, entries)
 	t.Commit(version)
 	return ok

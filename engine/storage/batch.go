@@ -66,6 +66,15 @@ func (b *Batch) Len() int { return len(b.ops) }
 // maxKept is the size up to which a batch reuses its buffer.
 const maxKept = 1 << 20
 
+// Borrow makes room for so many more bytes in a buffer from a pool, until Free.
+func (b *Batch) Borrow(bytes int) { b.ops = mem.GrowShared(b.ops, bytes) }
+
+// Free returns the buffer of an empty batch to the pool.
+func (b *Batch) Free() {
+	mem.Free(b.ops)
+	b.ops = nil
+}
+
 // Reset empties the batch.
 func (b *Batch) Reset() {
 	b.resetIndex()

@@ -1,16 +1,17 @@
 package storage
 
 import (
-	"container/list"
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // dataset is all records and trees of one generation. Clearing the store replaces it, in constant time.
@@ -21,6 +22,7 @@ type dataset struct {
 	blocks     [Groups / blockGroups]*groupBlock // each guarded by its partition's latch; nil until first written
 	pool       btree.Pool                        // its Resident includes the tables and filters
 	tombstones atomic.Int64                      // their bytes, in a store without a disk
+	openTrees  atomic.Int64
 
 	// saves counts the parts of checkpoints that are on disk. A row that was read without the latch is current if its
 	// key is not in the table and saves has not changed.
@@ -45,7 +47,7 @@ type partition struct {
 	totals [2]Summary        // their counts
 
 	trees   map[TreeID]*tree
-	clock   list.List              // the trees in the order of eviction
+	clock   []*tree                // the trees in the order of eviction
 	orphans map[TreeID]object.Slot // trees that are being built, and that no record refers to yet
 
 	// The work of the next checkpoint.
@@ -55,9 +57,9 @@ type partition struct {
 
 // tree is an open tree.
 type tree struct {
-	*btree.File
+	btree.File
 	id       TreeID
-	position *list.Element // in partition.clock
+	position int           // in partition.clock
 	home     atomic.Uint32 // its slot; changes under the latches of both
 	dirty    bool          // it is in dirtyTrees
 	stored   bool          // it may have rows
@@ -149,7 +151,8 @@ func (d *dataset) lockTree(t *tree) *partition {
 func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
 	t := d.partition(slot).trees[id]
 	if t == nil {
-		t = &tree{File: d.pool.Open(uint64(id)), id: id, stored: true}
+		t = &tree{id: id, stored: true}
+		t.Init(&d.pool, uint64(id))
 		d.addTree(slot, t)
 	}
 	return t
@@ -158,7 +161,8 @@ func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
 func (d *dataset) addTree(slot object.Slot, t *tree) {
 	p := d.partition(slot)
 	t.home.Store(uint32(slot))
-	p.trees[t.id], t.position = t, p.clock.PushBack(t)
+	p.trees[t.id], t.position, p.clock = t, len(p.clock), mem.Push(p.clock, t)
+	d.openTrees.Add(1)
 	d.pool.Resident.Add(treeBytes)
 }
 
@@ -173,7 +177,10 @@ func (d *dataset) touchTree(t *tree) {
 func (d *dataset) closeTree(t *tree) {
 	p := d.partition(t.slot())
 	delete(p.trees, t.id)
-	p.clock.Remove(t.position)
+	last := len(p.clock) - 1
+	p.clock[t.position], p.clock[last].position = p.clock[last], t.position
+	p.clock = slices.Delete(p.clock, last, last+1)
+	d.openTrees.Add(-1)
 	d.pool.Resident.Add(-treeBytes)
 }
 

@@ -117,16 +117,15 @@ func (d *dataset) evictPages() {
 	p := d.partitions[c.partition]
 	p.Lock()
 	defer p.Unlock()
-	if c.trees >= p.clock.Len() {
+	if c.trees >= len(p.clock) {
 		c.partition, c.trees = c.partition+1, 0
 		return
 	}
-	t := p.clock.Front().Value.(*tree)
+	t := p.clock[c.trees]
 	switch end := t.Evict(evictNodes); {
 	case t.Idle() && !t.dirty:
 		d.closeTree(t)
 	case end:
-		p.clock.MoveToBack(t.position)
 		c.trees++
 	}
 }

@@ -3,7 +3,6 @@ package storage
 import (
 	"bytes"
 	"fmt"
-	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/object"
@@ -137,21 +136,6 @@ func (db *DB) Tree(slot object.Slot, id TreeID) *btree.Tree {
 	return d.tree(slot, id).Pin()
 }
 
-// Prefetch loads what reads or writes of keys will touch into the CPU cache.
-func (db *DB) Prefetch(keys []Key, writes bool) {
-	if !writes {
-		db.byPartition(keys, false, func(*dataset, *partition, int) {})
-		return
-	}
-	db.byPartition(keys, true, func(d *dataset, _ *partition, i int) {
-		if b := d.block(keys[i].Group); b != nil {
-			g := &b.groups[keys[i].Group%blockGroups]
-			mem.Prefetch(&g.Tree[keys[i].Position().Bucket()])
-			mem.Prefetch(&g.Changed)
-		}
-	})
-}
-
 // GetResident looks up many keys at once, without their trees. values[i] becomes empty if key i has no record, and nil
 // if it takes Get to find out.
 func (db *DB) GetResident(keys []Key, values [][]byte, arena *mem.Arena[byte]) {
@@ -166,29 +150,4 @@ func (db *DB) GetResident(keys []Key, values [][]byte, arena *mem.Arena[byte]) {
 			values[i] = []byte{}
 		}
 	})
-}
-
-// byPartition visits keys under their latches, after prefetching their records.
-func (db *DB) byPartition(keys []Key, writes bool, visit func(d *dataset, p *partition, i int)) {
-	start := 0
-	for chunk := range slices.Chunk(keys, MaxPrefetch) {
-		var done latchSet
-		for i := range chunk {
-			slot := SlotOf(chunk[i].Group)
-			if done&db.latchOf(slot) != 0 {
-				continue
-			}
-			done |= db.latchOf(slot)
-			d := db.lock(db.latchOf(slot))
-			p := d.partition(slot)
-			p.table.Prefetch(chunk[i:], writes) // it has no index for the keys of other partitions
-			for j := i; j < len(chunk); j++ {
-				if d.partition(SlotOf(chunk[j].Group)) == p {
-					visit(d, p, start+j)
-				}
-			}
-			p.Unlock()
-		}
-		start += len(chunk)
-	}
 }

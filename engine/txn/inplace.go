@@ -61,7 +61,7 @@ func (p *InPlace) Begin(writes bool, origin uint64) {
 	if keys := ahead.keys; slices.ContainsFunc(keys, func(k storage.Key) bool { return k.Hash != keys[0].Hash }) {
 		db.Prefetch(keys, writes)
 	}
-	ahead.elements.warm(db, &p.store.Latched, ahead.elements.all)
+	ahead.elements.warm(db, &p.store.Latched, ahead.keys, ahead.elements.all)
 	p.device = db.UsesDevice()
 }
 

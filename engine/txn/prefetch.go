@@ -15,7 +15,8 @@ import (
 type Prefetch struct {
 	keys     []storage.Key
 	next     int
-	popped   int // see Access.PrefetchPops
+	popped   int  // see Access.PrefetchPops
+	funcs    bool // AddFunc was called; otherwise only the records are wanted
 	elements elements
 	cold     storage.ReadAhead
 	add      func(object.Key) bool // Add, allocated once
@@ -41,6 +42,7 @@ func (p *Prefetch) Add(key object.Key) bool {
 // AddFunc adds the keys and the element that a function declares.
 func (p *Prefetch) AddFunc(fn Func) {
 	first := len(p.keys)
+	p.funcs = true
 	switch fn := fn.(type) {
 	case ElementKeyed:
 		fn.Keys(p.add)
@@ -85,7 +87,7 @@ func (p *Prefetch) Warm(db *storage.DB, from, to Mark) {
 	if to.keys-from.keys > 1 {
 		db.Prefetch(p.keys[from.keys:to.keys], true)
 	}
-	p.elements.warm(db, nil, p.elements.all[from.elements:to.elements])
+	p.elements.warm(db, nil, p.keys[from.keys:to.keys], p.elements.all[from.elements:to.elements])
 }
 
 // Read reads the records, for read-only functions. These see them, or newer ones.
@@ -96,7 +98,9 @@ func (p *Prefetch) Read(db *storage.DB) {
 	if db.HasCold() && slices.ContainsFunc(p.values, func(value []byte) bool { return value == nil }) {
 		p.ReadCold(db)
 	}
-	p.elements.warm(db, nil, p.elements.all)
+	if p.funcs {
+		p.elements.warm(db, nil, p.keys, p.elements.all)
+	}
 	_ = db.Flush() // the functions notice a failed store
 }
 
@@ -117,7 +121,7 @@ func (p *Prefetch) Value(db *storage.DB, i int) ([]byte, error) {
 // Clear forgets all keys.
 func (p *Prefetch) Clear() {
 	p.keys, p.values, p.next = reuse(p.keys), reuse(p.values), 0
-	p.elements.all, p.popped = reuse(p.elements.all), 0
+	p.elements.all, p.popped, p.funcs = reuse(p.elements.all), 0, false
 	p.arena.Clear()
 	p.cold.Clear()
 }

@@ -34,13 +34,35 @@ type element struct {
 // Prefetching pays from minElements on, for names up to maxElementName bytes.
 const minElements, maxElementName = 4, 128
 
-// warm loads the elements of large collections into the CPU cache. It pins their trees, unless it is given a latch to
-// keep: a pin would make another thread that writes in place copy pages.
-func (e *elements) warm(db *storage.DB, latch *storage.Latched, some []element) {
-	if len(some) >= minElements && !db.UsesDevice() { // see DryRuns
-		e.findTrees(db, latch, some)
-		e.lookUp()
+// warm loads the trees of some keys into the CPU cache: their elements, or if most name none, their ends. It pins the
+// trees, unless it is given a latch to keep: a pin would make another thread that writes in place copy pages.
+func (e *elements) warm(db *storage.DB, latch *storage.Latched, keys []storage.Key, some []element) {
+	if len(keys) >= minElements {
+		db.PrefetchTrees(keys, 2*len(some) < len(keys))
 	}
+	for len(some) >= minElements && !db.UsesDevice() { // see DryRuns
+		n := len(some)
+		if latch != nil {
+			n = coverFirst(latch, some)
+		}
+		e.findTrees(db, latch, some[:n])
+		e.lookUp()
+		some = some[n:]
+	}
+}
+
+// coverFirst takes the latch of the first element, moves all that it covers to the front, and returns their number.
+func coverFirst(latch *storage.Latched, some []element) (n int) {
+	latch.Cover([]storage.Key{some[0].key})
+	for i := range some {
+		if latch.Covers(&some[i].key) {
+			if i != n {
+				some[i], some[n] = some[n], some[i]
+			}
+			n++
+		}
+	}
+	return n
 }
 
 // lookUp prefetches the lookups, and forgets them.
@@ -83,10 +105,6 @@ func (e *elements) treeOf(db *storage.DB, latch *storage.Latched, key *storage.K
 			e.pinned = append(e.pinned, r.Tree)
 		}
 		return r
-	}
-	if !latch.Covers(key) {
-		e.lookUp()
-		latch.Cover([]storage.Key{*key})
 	}
 	if found := latch.Get(key, &r); !found || r.Tree == nil {
 		return storage.Record{}

@@ -1,0 +1,90 @@
+package btree
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"testing"
+)
+
+// allocated returns the bytes that run allocates.
+func allocated(run func()) int64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	run()
+	runtime.ReadMemStats(&after)
+	return int64(after.TotalAlloc - before.TotalAlloc)
+}
+
+// cachedFile returns a file that has all its pages in memory.
+func cachedFile(t *testing.T) *coldFile {
+	f := newColdFile(t, 0)
+	f.admits, f.pool.Short = true, nil
+	for i := range 20_000 {
+		f.set(i, 0)
+	}
+	return f
+}
+
+func TestWritesRarelyCopyTheirLeaf(t *testing.T) {
+	const writes = 100
+	for name, before := range map[string]func(f *File){
+		"during a checkpoint": func(f *File) { f.Checkpoint() },
+		"after a checkpoint": func(f *File) {
+			c := f.Checkpoint()
+			c.Write(func(PageID, []byte) {}, nil)
+			f.EndCheckpoint(c, true)
+		},
+	} {
+		f := cachedFile(t)
+		before(f.File)
+		root, dirtied := f.current.root, f.pool.Dirtied.Leaves.Load()
+		bytes := allocated(func() {
+			for i := range writes {
+				f.set(i, 1)
+			}
+		})
+		if dirtied = f.pool.Dirtied.Leaves.Load() - dirtied; bytes > dirtied/2 || !f.Dirty() {
+			t.Errorf("%s: %d bytes were allocated to change leaves of %d", name, bytes, dirtied)
+		}
+		if copied := f.current.root != root; copied != f.Pinned() {
+			t.Errorf("%s: the root was copied: %v", name, copied)
+		}
+	}
+}
+
+func TestAForkAndTheWriterShareNoFreeSpace(t *testing.T) {
+	f := cachedFile(t)
+	base := f.Pin()
+	fork := base.Fork()
+	for i := range 1000 {
+		f.set(i, 1)
+		fork.Set(coldKey(i), bytes.Repeat([]byte{2}, coldValue))
+	}
+	for fill, tree := range []*Tree{base, f.Current(), fork} {
+		for i := range 1000 {
+			if value, _ := tree.Get(coldKey(i)); bytes.Count(value, []byte{byte(fill)}) != coldValue {
+				t.Fatalf("version %d has %v", fill, value)
+			}
+		}
+	}
+}
+
+func TestExpectedEntriesAreAllocatedOnce(t *testing.T) {
+	for _, entries := range []int{30, 150, 1000} {
+		tree, value, keys := New(), make([]byte, 100), make([]string, entries)
+		for i := range keys {
+			keys[i] = fmt.Sprintf("%010d", i)
+		}
+		size := entries * (1 + entrySize(keys[0], value))
+		bytes := allocated(func() {
+			tree.Expect(size)
+			for _, key := range keys {
+				tree.Set(key, value)
+			}
+		})
+		if _, resident := measure(tree.root); bytes > int64(size)*3/2 || resident != tree.grown {
+			t.Errorf("%d bytes of entries: %d allocated, %d resident, %d counted", size, bytes, resident, tree.grown)
+		}
+	}
+}
