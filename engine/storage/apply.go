@@ -179,8 +179,8 @@ func (d *dataset) changeTree(slot object.Slot, id TreeID) *tree {
 
 func (d *dataset) applyEntries(t *tree, entries []byte, prepared *span) bool {
 	if q := d.db.replay; q != nil {
-		q.selected = t
-		return applyEntries(q, entries)
+		q.redo.selected = t
+		return applyEntries(&q.redo, entries)
 	}
 	if prepared != nil && prepared.fork != nil && t.IsCurrent(prepared.base) {
 		t.Commit(prepared.fork)
@@ -202,16 +202,20 @@ type Entries interface {
 func applyEntries(to Entries, entries []byte) bool {
 	r := wire.NewReader(entries)
 	for r.Len() > 0 {
-		switch op, key := r.Byte(), mem.AsString(r.Bytes()); op {
-		case opSet:
-			to.Set(key, r.Bytes())
-		case opDelete:
-			to.Delete(key)
-		default:
-			return false
-		}
+		applyEntry(to, &r)
 	}
 	return !r.Failed()
+}
+
+func applyEntry(to Entries, r *wire.Reader) {
+	switch op, key := r.Byte(), mem.AsString(r.Bytes()); op {
+	case opSet:
+		to.Set(key, r.Bytes())
+	case opDelete:
+		to.Delete(key)
+	default:
+		r.Fail()
+	}
 }
 
 func (d *dataset) applyLifecycle(op byte, t *tree) {
@@ -245,6 +249,9 @@ func (d *dataset) applyClear() {
 	next := d.db.newDataset(d.generation + 1)
 	next.pool.Dirtied.Set(&d.pool.Dirtied)
 	d.cleared = true
+	if q := d.db.replay; q != nil {
+		q.redo.reset()
+	}
 	d.db.multiKey.Add(1)
 	if d.db.disk != nil {
 		d.db.checkpoints.retire(d)

@@ -60,6 +60,7 @@ type tree struct {
 	btree.File
 	id       TreeID
 	position int           // in partition.clock
+	queued   int           // its changes in treeRedo
 	home     atomic.Uint32 // its slot; changes under the latches of both
 	dirty    bool          // it is in dirtyTrees
 	stored   bool          // it may have rows

@@ -33,6 +33,10 @@ func (db *DB) MayMiss(key *Key, writes bool, ahead *ReadAhead) bool {
 
 // mayMissPages is MayMiss for a record's tree and the expiry index.
 func (d *dataset) mayMissPages(slot object.Slot, value []byte, writes bool) bool {
-	id := TreeOf(value)
-	return (id != 0 && stillCold(&d.tree(slot, id).UsesSinceRead)) || (writes && stillCold(&d.indexUses))
+	if id := TreeOf(value); id != 0 {
+		if t := d.tree(slot, id); !t.Cached() && stillCold(&t.UsesSinceRead) {
+			return true
+		}
+	}
+	return writes && stillCold(&d.indexUses)
 }

@@ -123,7 +123,7 @@ func (d *dataset) evictPages() {
 	}
 	t := p.clock[c.trees]
 	switch end := t.Evict(evictNodes); {
-	case t.Idle() && !t.dirty:
+	case t.Idle() && !t.dirty && t.queued == 0:
 		d.closeTree(t)
 	case end:
 		c.trees++

@@ -66,17 +66,14 @@ func (db *DB) recover() error {
 		return err
 	}
 	db.replay = &replayQueue{db: db}
-	db.log, err = db.disk.OpenLog(m.position, func(ops []byte) error {
-		if err := cmp.Or(db.apply(ops, nil, 1), db.replay.flushPuts()); err != nil {
-			return err
-		}
-		return db.replay.spillIfFull()
-	})
+	log, err := db.disk.OpenLog(m.position, db.replay.apply)
 	if err != nil {
 		return err
 	}
-	db.replay.flushChanges()
-	db.replay = nil
+	if err := db.replay.flushChanges(); err != nil {
+		return err
+	}
+	db.log, db.replay = log, nil
 	if err := db.identify(); err != nil {
 		return err
 	}

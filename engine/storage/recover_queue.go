@@ -1,10 +1,8 @@
 package storage
 
 import (
-	"slices"
+	"cmp"
 
-	"github.com/kindredkv/kindred/engine/btree"
-	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -16,10 +14,7 @@ type replayQueue struct {
 	puts []queuedPut
 	last []byte // the result of a patch
 
-	selected *tree // for Set and Delete
-	changes  []queuedChange
-	lookups  []btree.Lookup
-	bytes    []byte // the keys and values
+	redo treeRedo
 
 	spilled    bool
 	afterSpill int64 // the memory that the latest spill has left in use
@@ -31,6 +26,17 @@ type queuedPut struct {
 	isPatch bool
 	before  Flags
 	leaf    uint64
+}
+
+// apply replays entries of the log.
+func (q *replayQueue) apply(ops []byte) error {
+	if err := cmp.Or(q.db.apply(ops, nil, 1), q.flushPuts()); err != nil {
+		return err
+	}
+	if q.redo.size() >= q.redoLimit() {
+		return q.flushChanges()
+	}
+	return q.spillIfFull()
 }
 
 func (q *replayQueue) flushPuts() error {
@@ -54,45 +60,4 @@ func (q *replayQueue) flushPuts() error {
 	}
 	q.keys, q.puts = q.keys[:0], q.puts[:0]
 	return nil
-}
-
-type queuedChange struct {
-	tree    *tree
-	key     string
-	value   []byte
-	deletes bool
-}
-
-// The pages of maxQueued changes keep a device busy, but only those of MaxPrefetch fit into the CPU cache.
-const maxQueued, maxQueuedBytes = 256, 1 << 20
-
-func (q *replayQueue) Set(key string, value []byte) { q.add(key, value, false) }
-func (q *replayQueue) Delete(key string)            { q.add(key, nil, true) }
-
-func (q *replayQueue) add(key string, value []byte, deletes bool) {
-	q.bytes = append(append(q.bytes, key...), value...)
-	own := q.bytes[len(q.bytes)-len(key)-len(value):]
-	q.changes = append(q.changes, queuedChange{q.selected, mem.AsString(own[:len(key)]), own[len(key):], deletes})
-	n := len(q.changes)
-	if n >= maxQueued || (n == MaxPrefetch && !q.db.UsesDevice()) || len(q.bytes) >= maxQueuedBytes {
-		q.flushChanges()
-	}
-}
-
-func (q *replayQueue) flushChanges() {
-	q.changes = slices.DeleteFunc(q.changes, func(c queuedChange) bool { return c.tree.dropped })
-	for _, c := range q.changes {
-		q.lookups = append(q.lookups, btree.Lookup{Tree: c.tree.Current(), Key: c.key})
-	}
-	btree.Prefetch(q.lookups)
-	for _, c := range q.changes {
-		version := c.tree.Writable()
-		if c.deletes {
-			version.Delete(c.key)
-		} else {
-			version.Set(c.key, c.value)
-		}
-		c.tree.Commit(version)
-	}
-	q.changes, q.lookups, q.bytes = q.changes[:0], q.lookups[:0], q.bytes[:0]
 }

@@ -15,7 +15,6 @@ func (q *replayQueue) spillIfFull() error {
 	if limit := db.cacheBytes.Load(); db.Resident()-limit/4 <= max(limit, q.afterSpill) {
 		return nil
 	}
-	q.flushChanges()
 	q.spilled = true
 	c := db.beginCheckpoint()
 	err := c.writeData()
