@@ -53,12 +53,13 @@ var contests = map[string]func(*fleet) contest{
 	"disk": (*fleet).beyondMemory, "hash": (*fleet).hashBeyondMemory, "restart": (*fleet).restartTime,
 	"locks": (*fleet).serialLocks, "failover": (*fleet).serialFailover, "ordered": (*fleet).orderedWrites,
 	"small": (*fleet).smallCollections, "reads": (*fleet).readsAcrossSlots, "mixed": (*fleet).mixedPipelines,
+	"medium": (*fleet).mediumCollections,
 }
 
 // briefSections take ten minutes together; each of longSections takes several.
 const (
 	briefSections = "one,three,external,memory,cache"
-	longSections  = "small,disk,hash,restart,ordered,reads,mixed,locks,failover"
+	longSections  = "small,medium,disk,hash,restart,ordered,reads,mixed,locks,failover"
 )
 
 // measureBrief prints the given sections. It continues after a section that fails.
