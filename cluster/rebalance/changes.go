@@ -3,6 +3,10 @@ package rebalance
 import (
 	"errors"
 	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -29,7 +33,7 @@ const (
 // Change is a ring change that an operator requests.
 type Change struct {
 	Kind Kind
-	// Node is the id of the node, or a unique prefix of at least 4 digits.
+	// Node is the id of the node, a unique prefix of at least 4 digits, or its address for clients.
 	Node string
 	// By is the node that replaces Node.
 	By     string
@@ -46,7 +50,7 @@ const maxWeight = 64
 
 // Errors with which a ring change is refused. Nothing has been changed in these cases.
 var (
-	// ErrUnknownNode means that an id prefix matches no node, or more than one.
+	// ErrUnknownNode means that an id prefix or an address matches no node, or more than one.
 	ErrUnknownNode = errors.New("no such node")
 	// ErrChange means that a change is not possible.
 	ErrChange = errors.New("the ring cannot be changed so")
@@ -173,25 +177,26 @@ func (c *composer) find(prefix string) (membership.Record, error) {
 	return findRecord(c.records, prefix)
 }
 
-// findRecord returns the record of the node with the given id or unique id prefix.
-func findRecord(records membership.Records, prefix string) (found membership.Record, err error) {
+// findRecord returns the record of a node: see Change.Node.
+func findRecord(records membership.Records, name string) (found membership.Record, err error) {
 	const minPrefix = 4
-	matches := 0
+	var matches []string
 	for id, r := range records {
-		hasPrefix := len(prefix) >= minPrefix && len(id) > len(prefix) && string(id[:len(prefix)]) == prefix
-		if r.State != ring.Removed && (string(id) == prefix || hasPrefix) {
-			found = r
-			matches++
+		hasPrefix := len(name) >= minPrefix && strings.HasPrefix(string(id), name)
+		hasAddress := strings.EqualFold(name, net.JoinHostPort(r.Host, strconv.Itoa(int(r.Port))))
+		if r.State != ring.Removed && (string(id) == name || hasPrefix || hasAddress) {
+			found, matches = r, append(matches, string(id))
 		}
 	}
 	switch {
-	case matches == 0 && len(prefix) < minPrefix:
+	case len(matches) == 0 && len(name) < minPrefix:
 		return found, fmt.Errorf("%w: %s: the beginning of an id takes %d digits at least",
-			ErrUnknownNode, prefix, minPrefix)
-	case matches == 0:
-		return found, fmt.Errorf("%w: %s", ErrUnknownNode, prefix)
-	case matches > 1:
-		return found, fmt.Errorf("%w: %d ids begin with %s", ErrUnknownNode, matches, prefix)
+			ErrUnknownNode, name, minPrefix)
+	case len(matches) == 0:
+		return found, fmt.Errorf("%w: %s", ErrUnknownNode, name)
+	case len(matches) > 1:
+		slices.Sort(matches)
+		return found, fmt.Errorf("%w: %s could be %s", ErrUnknownNode, name, strings.Join(matches, " or "))
 	}
 	return found, nil
 }

@@ -304,3 +304,22 @@ func TestAReplacementTakesOverWeightAndZone(t *testing.T) {
 		t.Errorf("%+v", taker)
 	}
 }
+
+func TestNodesAreFoundByAddress(t *testing.T) {
+	records := recordsOf(ring.Member, ring.Removed, ring.Member, ring.Joining, ring.Member)
+	for i, host := range []string{"a", "a", "b", "b", "::1"} {
+		r := records[idOf(i)]
+		r.Host, r.Port = host, 6379
+		records[r.ID] = r
+	}
+	for name, want := range map[string]int{"a:6379": 0, "A:6379": 0, "[::1]:6379": 4} {
+		if r, err := findRecord(records, name); err != nil || r.ID != idOf(want) {
+			t.Errorf("%s is %s: %v", name, r.ID, err)
+		}
+	}
+	for _, name := range []string{"a", "a:637", "b:6379"} {
+		if _, err := findRecord(records, name); !errors.Is(err, ErrUnknownNode) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

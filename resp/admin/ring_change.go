@@ -11,7 +11,7 @@ import (
 
 // Ring changes that belong together are staged, previewed with PLAN, and started with COMMIT. LEAVE, REMOVE and REPLACE
 // start a single change at once. Changes run in the background, and STATUS and TRANSFERS show their progress. A node is
-// named by its id or a unique prefix of it. Staged changes are kept on the node that received them.
+// named by its id, a unique prefix or its address. Staged changes are kept on the node that received them.
 
 // ringChangeSpecs returns the subcommands of RING that change it. sub makes one of them part of RING.
 func ringChangeSpecs(sub func(command.Spec) command.Spec) []command.Spec {

@@ -46,7 +46,7 @@ func (s *Server) sendRing(out io.Writer, quiet bool, args ...any) error {
 // LeaveCommand is kindred leave.
 type LeaveCommand struct {
 	changing
-	Node string `arg:"" help:"The node's id, or a prefix of it."`
+	Node string `arg:"" help:"The node's id, a prefix of it, or its HOST:PORT."`
 }
 
 // Run makes the node leave.
@@ -55,7 +55,7 @@ func (c *LeaveCommand) Run(out io.Writer) error { return c.begin(out, "LEAVE", c
 // RemoveCommand is kindred remove.
 type RemoveCommand struct {
 	changing
-	Node  string `arg:"" help:"The node's id, or a prefix of it."`
+	Node  string `arg:"" help:"The node's id, a prefix of it, or its HOST:PORT."`
 	Force bool   `help:"Even if it is reachable. Data that only it has is lost."`
 }
 
