@@ -3,6 +3,7 @@ package keyspace
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -35,7 +36,7 @@ func (k *Keyspace) Count(
 		requested, err := k.scope(scope, slot, choice.Or(k.peers.Settings().Quorum))
 		for i := 0; i < len(dbs) && err == nil; i += together {
 			var responses map[target][]byte
-			_, responses, err = k.gather(ctx, requested, peers.KindCount, dbs[i:i+together])
+			_, responses, err = k.gatherCounts(ctx, requested, dbs[i:i+together])
 			for _, response := range responses {
 				addCounts(counts[i:i+together], response)
 			}
@@ -45,15 +46,41 @@ func (k *Keyspace) Count(
 	return counts, err
 }
 
-func addCounts(to []KeyCount, response []byte) {
+// gatherCounts is gather for peers.KindCount. A count cannot be resolved by a quorum, as a key can. So the slots of a
+// node that has missed writes are counted again by others, unless those may have missed some too.
+func (k *Keyspace) gatherCounts(ctx context.Context, of targets, dbs []uint8) (targets, map[target][]byte, error) {
+	of, responses, err := k.gather(ctx, of, peers.KindCount, dbs)
+	stale := staleNodes(responses, len(dbs))
+	plan := readPlan{k: k, targets: of, bypassed: stale}
+	if plan.bypass(func(to target) bool { return slices.Contains(stale, to.id) }) {
+		others, again, err := k.gather(ctx, plan.targets, peers.KindCount, dbs)
+		if err == nil && len(staleNodes(again, len(dbs))) == 0 {
+			return others, again, nil
+		}
+	}
+	return of, responses, err
+}
+
+func staleNodes(responses map[target][]byte, dbs int) (ids []ring.NodeID) {
+	for from, response := range responses {
+		if stale := addCounts(make([]KeyCount, dbs), response); stale {
+			ids = append(ids, from.id)
+		}
+	}
+	return ids
+}
+
+func addCounts(to []KeyCount, response []byte) (stale bool) {
 	r := wire.NewReader(response) // counts that an older node does not send are read as 0
 	for i := range to {
 		to[i].Keys += int64(r.Uvarint())
 		to[i].Expiring += int64(r.Uvarint())
 		to[i].ExpiringFields += int64(r.Uvarint())
 	}
+	return r.Bool()
 }
 
+// serveCount responds with the counts of each database, and whether this node is stale.
 func (k *Keyspace) serveCount(hints bool, payload []byte) (out []byte, err error) {
 	set, dbs, err := peers.DecodeSlots(payload)
 	if err != nil || len(dbs) == 0 {
@@ -63,6 +90,12 @@ func (k *Keyspace) serveCount(hints bool, payload []byte) (out []byte, err error
 	if hints {
 		totalOf = k.store.TotalOfHints
 	}
+	stale := !hints && k.isStale()
+	if stale { // those who count in its place need the writes that it has just coordinated
+		ctx, cancel := context.WithTimeout(k.peers.Context(), k.peers.Settings().HedgeDelay)
+		defer cancel()
+		k.awaitReplicas(ctx)
+	}
 	k.serial.CatchUp(set)
 	total := totalOf(set)
 	for _, db := range dbs {
@@ -71,7 +104,19 @@ func (k *Keyspace) serveCount(hints bool, payload []byte) (out []byte, err error
 			out = binary.AppendUvarint(out, uint64(max(0, n)))
 		}
 	}
-	return out, nil
+	return wire.AppendBool(out, stale), nil
+}
+
+// isStale reports whether this node has probably missed writes. After an outage it has yet to compare its data with all
+// its peers, and each of them only with it.
+func (k *Keyspace) isStale() bool {
+	uncompared := 0
+	for _, node := range k.peers.Ring().Nodes() {
+		if node.ID != k.peers.Self && k.peers.Up(string(node.ID)) && k.unrepaired(node.ID) {
+			uncompared++
+		}
+	}
+	return uncompared > 1
 }
 
 // keysCounted returns the number of keys in a response from serveCount.

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -95,7 +96,7 @@ func (k *Keyspace) flushPage(q flushRequest, sent time.Time) (next uint64, err e
 	}
 
 	if next == peers.EndOfKeys {
-		k.awaitReplicas()
+		k.awaitReplicas(k.peers.Context())
 	}
 	return next, k.peers.Context().Err()
 }
@@ -123,7 +124,7 @@ func (k *Keyspace) keysToFlush(q flushRequest) (keys []object.Key, next uint64, 
 // awaitReplicas waits until the reachable nodes have applied what this node has sent them. A delete's quorum need not
 // include the key's coordinator, which DBSIZE reads from, and which may receive the deleted write only after its own
 // scan.
-func (k *Keyspace) awaitReplicas() {
+func (k *Keyspace) awaitReplicas(ctx context.Context) {
 	nodes := k.peers.Ring().Nodes()
 	applied, requested := make(chan struct{}, len(nodes)), 0
 	for _, node := range nodes {
@@ -135,7 +136,7 @@ func (k *Keyspace) awaitReplicas() {
 	for range requested {
 		select {
 		case <-applied:
-		case <-k.peers.Context().Done():
+		case <-ctx.Done():
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/serial"
 	"github.com/kindredkv/kindred/engine"
 )
@@ -32,7 +33,9 @@ type Options struct {
 	// Flushing is called before a flush deletes keys. It is not called when the store is cleared, which the store
 	// reports itself.
 	Flushing func()
-	Now      func() time.Time
+	// Unrepaired reports whether anti-entropy with a peer has yet to make up for a failure.
+	Unrepaired func(peer ring.NodeID) bool
+	Now        func() time.Time
 }
 
 // Keyspace runs operations over all keys of the cluster. It is safe for concurrent use.
@@ -43,6 +46,7 @@ type Keyspace struct {
 	execute     func([]*coordinator.Command, func()) bool
 	serial      *serial.Service
 	flushing    func()
+	unrepaired  func(ring.NodeID) bool
 	now         func() time.Time
 	assigned    atomic.Pointer[Assignment]
 }
@@ -50,7 +54,7 @@ type Keyspace struct {
 // New returns a node's Keyspace.
 func New(o Options) *Keyspace {
 	return &Keyspace{
-		serial: o.Serial, execute: o.Execute,
+		serial: o.Serial, execute: o.Execute, unrepaired: o.Unrepaired,
 		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, flushing: o.Flushing, now: o.Now,
 	}
 }

@@ -25,7 +25,7 @@ func (k *Keyspace) drawKey(ctx context.Context, db uint8, choice ring.Quorum) (s
 	if err != nil {
 		return "", false, err
 	}
-	requested, counts, err := k.gather(ctx, requested, peers.KindCount, []byte{db})
+	requested, counts, err := k.gatherCounts(ctx, requested, []byte{db})
 	if err != nil {
 		return "", false, err
 	}

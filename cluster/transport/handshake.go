@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionBarrier
+	maxVersion       = VersionStaleCounts
 )
 
 const (
@@ -65,6 +65,8 @@ const (
 	VersionTunnels uint8 = 33
 	// VersionBarrier lets WAIT and WAITAOF cover the writes of all nodes.
 	VersionBarrier uint8 = 34
+	// VersionStaleCounts lets a node that has missed writes say so after its key counts. Earlier ones ignore that.
+	VersionStaleCounts uint8 = 35
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
