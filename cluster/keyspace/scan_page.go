@@ -57,6 +57,9 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 	if err != nil {
 		return nil, 0, err
 	}
+	if r.NeedsQuorum && len(readers) < k.readStores(choice) {
+		return nil, 0, k.peers.Down()
+	}
 	r.Expired = r.Expired && k.peers.AllSpeak(transport.VersionClusterAdmin)
 	readers, responses, err := k.gather(ctx, readers, peers.KindScan, appendScan(nil, r, from))
 	if err != nil {

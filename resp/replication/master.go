@@ -10,7 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/rdb"
@@ -82,13 +85,18 @@ func (s *Master) Sync(r *command.Request) {
 	if attached || (len(r.Args) == 3 && s.resume(r, &h)) {
 		return
 	}
+	// The replica may be the only complete copy now, and may flush it once a snapshot begins.
+	if _, err := s.h.Cluster.Scan(r.Ctx, keyspace.ScanRequest{Count: 1, NeedsQuorum: true}); err != nil {
+		refuseForNow(r, err)
+		return
+	}
 	s.countSnapshot(len(r.Args) == 3 && string(r.Args[1]) != "?")
 	snap := s.newSnapshot(&h)
 	id, offset := newID(), s.State().Offset
 	if !h.only {
 		var err error
 		if snap.stream, err = s.open(r.Session, snap, id, offset); err != nil {
-			r.Fail("NOMASTERLINK replicas cannot be served now: " + strings.ReplaceAll(err.Error(), "\n", "; "))
+			refuseForNow(r, err)
 			return
 		}
 	}
@@ -104,12 +112,18 @@ func (s *Master) Sync(r *command.Request) {
 	switch st := snap.stream; {
 	case err != nil:
 		s.log.Warn("failed to send a snapshot to a replica", "replica", r.Session.RemoteAddr, "error", err)
+		_ = throttle.Sleep(r.Ctx, time.Second) // a replica whose transfer breaks off reconnects at once
 		r.Session.Close = true
 	case st != nil && !h.diskless: // a diskless replica looks for the end mark until it has acknowledged
 		st.linkMu.Lock()
 		st.link.online = true
 		st.linkMu.Unlock()
 	}
+}
+
+// refuseForNow has a replica keep its data, and try again in a second.
+func refuseForNow(r *command.Request, err error) {
+	r.Fail("NOMASTERLINK replicas cannot be served now: " + strings.ReplaceAll(err.Error(), "\n", "; "))
 }
 
 func (s *Master) countSnapshot(backlogWanted bool) {
