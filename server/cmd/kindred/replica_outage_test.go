@@ -2,6 +2,7 @@ package main
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
@@ -29,6 +30,9 @@ func TestAReplicaKeepsItsDataWithoutAQuorum(t *testing.T) {
 	await(t, "the node has answered", func() bool { return replica.logged("NOMASTERLINK") || up() })
 	if got := c.do("EXISTS", "key"); got != "1" || up() {
 		t.Fatalf("EXISTS is %s, and the link is up: %v", got, up())
+	}
+	if got := alone.client().do("FLUSHALL"); !strings.Contains(got, "CLUSTERDOWN") {
+		t.Errorf("FLUSHALL, which cannot delete the key, is %s", got)
 	}
 
 	nodes[1].again(dirs[1])
