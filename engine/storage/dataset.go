@@ -1,17 +1,16 @@
 package storage
 
 import (
+	"container/list"
 	"errors"
 	"fmt"
 	"math/bits"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // dataset is all records and trees of one generation. Clearing the store replaces it, in constant time.
@@ -47,7 +46,7 @@ type partition struct {
 	totals [2]Summary        // their counts
 
 	trees   map[TreeID]*tree
-	clock   []*tree                // the trees in the order of eviction
+	clock   list.List              // the trees in the order of eviction
 	orphans map[TreeID]object.Slot // trees that are being built, and that no record refers to yet
 
 	// The work of the next checkpoint.
@@ -59,7 +58,7 @@ type partition struct {
 type tree struct {
 	btree.File
 	id       TreeID
-	position int           // in partition.clock
+	position *list.Element // in partition.clock
 	queued   int           // its changes in treeRedo
 	home     atomic.Uint32 // its slot; changes under the latches of both
 	dirty    bool          // it is in dirtyTrees
@@ -162,7 +161,7 @@ func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
 func (d *dataset) addTree(slot object.Slot, t *tree) {
 	p := d.partition(slot)
 	t.home.Store(uint32(slot))
-	p.trees[t.id], t.position, p.clock = t, len(p.clock), mem.Push(p.clock, t)
+	p.trees[t.id], t.position = t, p.clock.PushBack(t)
 	d.openTrees.Add(1)
 	d.pool.Resident.Add(treeBytes)
 }
@@ -178,9 +177,7 @@ func (d *dataset) touchTree(t *tree) {
 func (d *dataset) closeTree(t *tree) {
 	p := d.partition(t.slot())
 	delete(p.trees, t.id)
-	last := len(p.clock) - 1
-	p.clock[t.position], p.clock[last].position = p.clock[last], t.position
-	p.clock = slices.Delete(p.clock, last, last+1)
+	p.clock.Remove(t.position)
 	d.openTrees.Add(-1)
 	d.pool.Resident.Add(-treeBytes)
 }

@@ -117,15 +117,16 @@ func (d *dataset) evictPages() {
 	p := d.partitions[c.partition]
 	p.Lock()
 	defer p.Unlock()
-	if c.trees >= len(p.clock) {
+	if c.trees >= p.clock.Len() {
 		c.partition, c.trees = c.partition+1, 0
 		return
 	}
-	t := p.clock[c.trees]
+	t := p.clock.Front().Value.(*tree)
 	switch end := t.Evict(evictNodes); {
 	case t.Idle() && !t.dirty && t.queued == 0:
 		d.closeTree(t)
 	case end:
+		p.clock.MoveToBack(t.position)
 		c.trees++
 	}
 }
