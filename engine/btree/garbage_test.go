@@ -88,3 +88,20 @@ func TestExpectedEntriesAreAllocatedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestExpectedEntriesOfAnySizesAreDense(t *testing.T) {
+	for _, sizes := range [][]int{{100}, {2200}, {3400}, {50, 7000}, {500, 5, 5, 5, 5, 5, 5, 5}} {
+		const rounds = 100
+		tree, bytes := New(), 0
+		for _, size := range sizes {
+			bytes += rounds * (size + 13)
+		}
+		tree.Expect(bytes)
+		for i := range rounds * len(sizes) {
+			tree.Set(fmt.Sprintf("%010d", i), make([]byte, sizes[i%len(sizes)]))
+		}
+		if _, resident := measure(tree.root); resident > int64(bytes)*13/10 || resident != tree.grown {
+			t.Errorf("%d bytes in values of %v take %d, and %d are counted", bytes, sizes, resident, tree.grown)
+		}
+	}
+}

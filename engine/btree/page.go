@@ -184,7 +184,7 @@ func (p *page) fits(size int) bool {
 
 // reserve gives an empty page room for as many of some bytes as it can hold, in entries of about a size.
 func (p *page) reserve(bytes, size int) {
-	if bytes = min(bytes, maxBytes, maxEntries*(size+1)); bytes > cap(p.data) {
+	if bytes = min(bytes, maxBytes/size*size, maxEntries*(size+1)); bytes > cap(p.data) {
 		p.slots, p.data, p.wide = make([]slot, 0, min(bytes/size, maxEntries)), mem.Uninitialized(bytes), false
 	}
 }

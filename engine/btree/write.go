@@ -180,6 +180,10 @@ func (t *Tree) splitLeaf(path []level, p *page, i int, key string, size int) {
 		room := int(min(int64(n), t.Len()/spareShare))
 		empty.reserve(max(p.live*room/n, t.expected), p.live/n)
 	}
+	if (at == 0 || at == n) && cap(old.data)-len(old.data) > max(old.live/2, minTrimmed) { // reserved in vain
+		old.slots = slices.Clone(old.slots)
+		old.compact(0)
+	}
 	switch at {
 	case 0:
 		t.link(path, p, empty, &old, p.key(0)[:separatorLen(key, p.key(0))])
