@@ -234,9 +234,11 @@ func (n *Node) build(o *Options) (err error) {
 	n.copies.Peers = n.regions // it also reaches the nodes of other regions
 	n.keyspace = keyspace.New(keyspace.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Execute: n.executeHere, Now: o.Now,
-		Serial:     n.consensus.Serial,
-		Flushing:   func() { n.feed.InvalidateAll() }, // at once, rather than key by key
-		Unrepaired: func(peer ring.NodeID) bool { return n.repair.Unrepaired(peer, time.Time{}) },
+		Serial:   n.consensus.Serial,
+		Flushing: func() { n.feed.InvalidateAll() }, // at once, rather than key by key
+		Unrepaired: func(peer ring.NodeID) bool {
+			return !n.repair.Paused() && n.repair.Unrepaired(peer, time.Time{})
+		},
 	})
 	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
 		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage,

@@ -33,7 +33,7 @@ type Options struct {
 	// Flushing is called before a flush deletes keys. It is not called when the store is cleared, which the store
 	// reports itself.
 	Flushing func()
-	// Unrepaired reports whether anti-entropy with a peer has yet to make up for a failure.
+	// Unrepaired reports whether anti-entropy with a peer is making up for a failure.
 	Unrepaired func(peer ring.NodeID) bool
 	Now        func() time.Time
 }
