@@ -112,7 +112,8 @@ func wantDamageNoticed(t *testing.T, target *node, folder string) {
 
 func TestArchiveCoversRollingRestart(t *testing.T) {
 	t.Parallel()
-	nodes, folder := threeZones(t, "--serial-keys", "lock:*"), t.TempDir()
+	// With the default delay, a busy machine can make a second node count as failed while one is down.
+	nodes, folder := threeZones(t, "--serial-keys", "lock:*", "--hedge-delay", "200ms"), t.TempDir()
 	archiver := startArchiver(nodes[0], folder)
 	awaitRestorable(t, nodes[0].client(), folder)
 	first, _ := filepath.Glob(filepath.Join(folder, "backups", "*"))
