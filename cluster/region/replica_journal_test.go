@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +90,28 @@ func TestTakeoverKeepsTheTimesOfWrites(t *testing.T) {
 			if bytes.Contains(journal.Append(nil, r), []byte("later")) && r.WriteTime() < between {
 				w.t.Errorf("the later write is in a record of %s", r.WriteTime().Wall())
 			}
+		}
+	})
+}
+
+// A leader's write is delayed until another node has taken over, and both acceptors then refuse it.
+func TestARejectedRoundLeavesNoGap(t *testing.T) {
+	simulate(t, func(w *world) {
+		a := w.start(3)
+		since, leader := a.archive(), a.coordinator("k")
+		a.at(leader, "INCR k")
+		w.net.Partition(memnet.Silent, []string{a.Nodes[leader].Host}, slices.Delete(a.hosts(), leader, leader+1))
+		delayed := make(chan string)
+		go func() { delayed <- a.at(leader, "INCR k") }()
+		overtaking := a.at((leader+1)%3, "INCR k")
+		w.net.HealAll()
+		if last := <-delayed; !strings.HasSuffix(overtaking, "2") || !strings.HasSuffix(last, "3") {
+			w.t.Fatalf("the replies are %s and %s", overtaking, last)
+		}
+		time.Sleep(time.Second) // fake time
+		batch, records, err := a.Nodes[leader].Regions().ReadJournal(since)
+		if err != nil || batch.Omitted != "" || len(records) < 3 {
+			w.t.Errorf("%d records, the gap %q, %v", len(records), batch.Omitted, err)
 		}
 	})
 }

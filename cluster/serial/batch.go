@@ -106,6 +106,9 @@ func (t *term) propose(b *batch) {
 	}
 	r.start(func(err error) {
 		if err != nil {
+			if r.rejected() && len(b.requests) > 0 {
+				b.journaled = nil // no store has them, and a leader that adopts them adds them to its own journal
+			}
 			t.post(b.lost)
 			return
 		}

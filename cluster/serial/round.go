@@ -38,6 +38,7 @@ type round struct {
 	mu      sync.Mutex // guards the fields below until the round has ended
 	awaited []ring.NodeID
 	votes   []vote // those that are granted
+	outbid  int    // how many other acceptors have refused because of a higher ballot
 	ended   bool
 
 	awaitedBuf [3]ring.NodeID
@@ -122,6 +123,8 @@ func (r *round) receive(v vote) {
 	r.awaited = slices.DeleteFunc(r.awaited, func(id ring.NodeID) bool { return id == v.node })
 	if v.granted {
 		r.votes = append(r.votes, v)
+	} else if v.node != t.s.Self && v.promised.compare(r.own.ballot) > 0 {
+		r.outbid++
 	}
 	won := r.won()
 	ended := won && (len(r.awaited) == 0 || len(r.missing()) == 0) // a further store may have what one misses
@@ -193,6 +196,12 @@ func (r *round) won() bool {
 		return len(r.votes) > 0
 	}
 	return r.holds(nil)
+}
+
+// rejected reports whether it is certain that no other acceptor has the entry, or will get it.
+func (r *round) rejected() bool {
+	unsent := r.order == votesFirst && len(r.votes) == 0 && !slices.Contains(r.awaited, r.t.s.Self)
+	return unsent || r.outbid == len(r.t.Replicas)-1
 }
 
 // missing returns the slots whose changes too few stores have applied.
