@@ -57,6 +57,7 @@ func (c *Checkpoint) Write(write, extend func(id PageID, row []byte)) {
 	slices.Sort(freed)
 	buf := rowBuffers.Get().(*rowBuffer)
 	defer rowBuffers.Put(buf)
+	row := buf[:0]
 	for _, n := range c.nodes {
 		for ; len(freed) > 0 && freed[0] < n.id; freed = freed[1:] {
 			write(freed[0], nil)
@@ -66,11 +67,12 @@ func (c *Checkpoint) Write(write, extend func(id PageID, row []byte)) {
 			extend(n.id, p.tail.unsaved)
 			continue
 		}
-		row := buf[:0]
+		row = row[:0]
 		if n.id == rootID {
 			row = binary.LittleEndian.AppendUint64(row, c.tree.file.lastStored.Load())
 		}
-		write(n.id, appendPage(row, p))
+		row = appendPage(row, p)
+		write(n.id, row)
 	}
 	for _, id := range freed {
 		write(id, nil)
