@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -181,4 +182,47 @@ func transactionIsAcknowledgedByPrimaries(t *testing.T, defaults Config) {
 			t.Errorf("%d primaries hold what is acknowledged", holders)
 		}
 	})
+}
+
+// A coordinator's messages are delayed, so that a forwarded write is retried elsewhere and rolled back. Meanwhile its
+// own client has overwritten the key. Those writes are rolled back too, and must be retried in order.
+func TestWritesOnTopOfARolledBackWriteAreRetried(t *testing.T) {
+	pipelines := map[string][][]string{
+		"one key":     {{"SET", "{k}j", "3"}, {"SET", "k", "1"}, {"SET", "k", "2"}},
+		"two keys":    {{"MSET", "{k}j", "1", "k", "2"}, {"SET", "{k}j", "3"}},
+		"other slots": {{"MSET", "{k}j", "3", "k", "2"}, {"SET", "a", "1"}, {"SET", "b", "1"}, {"SET", "c", "1"}},
+	}
+	for name, pipeline := range pipelines {
+		for _, nodes := range []int{3, 5} {
+			t.Run(fmt.Sprint(name, ", ", nodes, " nodes"), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { writeOnTopOfRolledBackWrite(t, nodes, pipeline) })
+			})
+		}
+	}
+}
+
+func writeOnTopOfRolledBackWrite(t *testing.T, nodes int, pipeline [][]string) {
+	config := DefaultConfig()
+	config.Nodes = nodes
+	c := newClients(t, config)
+	defer c.Close()
+	time.Sleep(time.Minute) // fake time: nodes that have just met read before every write
+	list := c.preferred("k")
+	for _, other := range list[1:] {
+		c.Net.Cut(c.Nodes[list[0]].Host, c.Nodes[other].Host, memnet.Silent)
+	}
+	replies := make(chan []string)
+	time.AfterFunc(time.Millisecond, func() { replies <- c.pipeline(list[0], pipeline) })
+	if reply := c.do(list[2], []string{"SET", "k", "forwarded"}); !slices.Equal(reply, []string{"OK"}) {
+		t.Errorf("the forwarded SET: %q", reply)
+	}
+	c.Net.HealAll()
+	if got := <-replies; !slices.Equal(got, slices.Repeat([]string{"OK"}, len(pipeline))) {
+		t.Errorf("the coordinator's client got %q", got)
+	}
+	for i := range c.Nodes {
+		if got := c.do(i, []string{"MGET", "k", "{k}j"}); !slices.Equal(got, []string{"2", "3"}) {
+			t.Errorf("node %d has %q", i, got)
+		}
+	}
 }

@@ -12,25 +12,26 @@ import (
 // batch carries the commands of one Execute through the read, run and replicate phases. It is reference counted and
 // pooled. References are held by Execute, by each request that awaits a response, and by the hedger.
 type batch struct {
-	c          *Coordinator
-	settings   Settings
-	done       func()
-	resume     func() // b.ran, bound once
-	lookedUp   func() // b.lookedUpLater, bound once
-	refs       atomic.Int32
-	parts      atomic.Int32 // refs, without the hedger's
-	hedges     int          // the hedger's references, guarded by its lock
-	state      atomic.Uint32
-	maybeStale bool        // the local store may miss writes that others have acknowledged
-	writes     bool        // some command may write, or runs on hints: the batch must run on the shards
-	atomic     bool        // some read is atomic, and so must run on the shards too
-	refreshes  bool        // the commands do not run: see Coordinator.Refresh
-	gated      bool        // the writes have entered the gate
-	diskFull   atomic.Bool // a command was refused for lack of space, and will go to another node
-	counted    bool        // counted in Coordinator.InFlight, under phase
-	phase      uint32
-	anyLate    atomic.Bool // a command was too late to run here, and will go to another node
-	nearExpiry atomic.Bool // the key of a follower read is close to its deadline
+	c           *Coordinator
+	settings    Settings
+	done        func()
+	resume      func() // b.ran, bound once
+	lookedUp    func() // b.lookedUpLater, bound once
+	refs        atomic.Int32
+	parts       atomic.Int32 // refs, without the hedger's
+	hedges      int          // the hedger's references, guarded by its lock
+	state       atomic.Uint32
+	maybeStale  bool        // the local store may miss writes that others have acknowledged
+	writes      bool        // some command may write, or runs on hints: the batch must run on the shards
+	atomic      bool        // some read is atomic, and so must run on the shards too
+	refreshes   bool        // the commands do not run: see Coordinator.Refresh
+	gated       bool        // the writes have entered the gate
+	diskFull    atomic.Bool // a command was refused for lack of space, and will go to another node
+	counted     bool        // counted in Coordinator.InFlight, under phase
+	phase       uint32
+	anyLate     atomic.Bool // a command was too late to run here, and will go to another node
+	assignedIDs atomic.Bool // a command got its request id when it ran, so inDoubt misses its keys
+	nearExpiry  atomic.Bool // the key of a follower read is close to its deadline
 
 	mu sync.Mutex // guards the ops' tallies and outcomes, and the fields below
 	// reading is set during the read phase. Read responses that arrive later are ignored.

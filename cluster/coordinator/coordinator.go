@@ -26,6 +26,7 @@ package coordinator
 
 import (
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -151,6 +153,9 @@ type Coordinator struct {
 	staleUntil atomic.Int64
 	// writing counts, per slot, this coordinator's writes that still await a response from some replica.
 	writing [object.Slots]atomic.Int32
+
+	origin uint64        // identifies this process in request ids
+	lastID atomic.Uint64 // the latest request number
 }
 
 // Stats holds replication counters since the node started.
@@ -194,7 +199,7 @@ func New(o Options) *Coordinator {
 		c.CopyFrom = func(_ ring.NodeID, _ object.Key, done func(error)) { done(engine.ErrTooLarge) }
 		c.CopyTo = c.CopyFrom
 	}
-	c.outbox.c = c
+	c.outbox.c, c.origin = c, rand.Uint64()|1
 	c.hintBudget.Rate = func() int64 { return hintedPerSecond }
 	c.contacts.pending = map[ring.NodeID]chan struct{}{}
 	c.gaps.at = map[peerKey]*gap{}
@@ -205,6 +210,11 @@ func New(o Options) *Coordinator {
 		return b
 	}
 	return c
+}
+
+// NewRequestID returns the id of a command's first attempt.
+func (c *Coordinator) NewRequestID() dedup.RequestID {
+	return dedup.RequestID{Origin: c.origin, Number: c.lastID.Add(1)}
 }
 
 // Hold queues subsequent commands and messages until Release, so that many batches share commits and messages. Release

@@ -184,7 +184,7 @@ func (h *hintRequest) statuses(r *wire.Reader, o *op, resets *piggybackResets) (
 	kept = true
 	for i := range o.Changes {
 		status := r.Byte()
-		if status == replicaSuperseded && !o.dedup.superseded {
+		if o.isSupersededBy(status) && !o.dedup.superseded {
 			o.markSuperseded()
 		}
 		if status == replicaGap {

@@ -101,6 +101,8 @@ type hintProgress struct {
 // dedupProgress decides whether the changes of a command with a request id may have to be rolled back.
 type dedupProgress struct {
 	superseded   bool          // a replica has promised the command to another attempt
+	blind        bool          // the reply and the changes do not depend on earlier values
+	assigned     bool          // the request id is from assignID
 	held         bool          // another store holds the changes
 	unreplicated bool          // the local store alone may acknowledge them (W=1)
 	reply        []byte        // recorded with the request id; nil if it is too long
@@ -134,6 +136,9 @@ func (o *op) fail(err error) {
 // missed ends a command that too few replicas confirmed.
 func (o *op) missed() {
 	if o.dedup.superseded {
+		if o.dedup.assigned {
+			o.command.RequestID = o.reqID
+		}
 		o.fail(ErrLate)
 		return
 	}

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
@@ -129,36 +130,67 @@ type vote struct {
 	verdict byte              // why the change was rejected; replicaHas if it was not
 	added   []dedup.RequestID // piggybacked ids that were new to the table
 	noted   bool
+	// bases holds the piggybacks of all changes of a command that has several, which are accepted all or none.
+	bases []*dedup.Piggyback
 }
 
-// begin attaches the table if the change has request ids.
-func (v *vote) begin(table *dedup.Table) {
-	if v.by.reqID.IsSet() || v.by.piggyback != nil {
-		v.table = table
+// beginVotes prepares the votes on the n changes of a request. The changes of one command are consecutive.
+func beginVotes(table *dedup.Table, n int, at func(int) *vote) {
+	for from, to := 0, 0; from < n; from = to {
+		reqID := at(from).by.reqID
+		to++
+		for reqID.IsSet() && to < n && at(to).by.reqID == reqID {
+			to++
+		}
+		var bases []*dedup.Piggyback
+		for i := from; i < to && to-from > 1; i++ {
+			if p := at(i).by.piggyback; p != nil {
+				bases = append(bases, p)
+			}
+		}
+		for i := from; i < to; i++ {
+			if v := at(i); reqID.IsSet() || v.by.piggyback != nil {
+				v.table, v.bases = table, bases
+			}
+		}
 	}
 }
 
 // admits reports whether the store may accept the change.
-func (v *vote) admits() bool {
+func (v *vote) admits(access *engine.Access) bool {
 	if v.noted { // by a run that the store has stopped
 		v.forget()
 	}
-	v.verdict = replicaHas
+	reqID := v.by.reqID
 	switch {
-	case v.table == nil:
-	case v.by.reqID.IsSet() && !v.table.Admits(v.by.reqID):
+	case reqID.IsSet() && !v.table.Admits(reqID):
 		v.verdict = replicaSuperseded
-	case v.by.piggyback == nil:
-	case v.by.piggyback.After.IsSet() && !v.table.Holds(v.by.piggyback.After):
-		v.verdict = replicaGap
+	case v.bases != nil && !v.table.Holds(reqID):
+		v.verdict = v.check(v.bases...)
+	case v.by.piggyback != nil:
+		v.verdict = v.check(v.by.piggyback)
 	default:
-		for _, e := range v.by.piggyback.Effects {
-			if !v.table.Admits(e.ID) {
-				v.verdict = replicaRefuse
-			}
+		v.verdict = replicaHas
+	}
+	if v.verdict == replicaRefuse && reqID.IsSet() {
+		if response, _ := v.table.Prepare(reqID.Next(), access.Now()); response == dedup.Free {
+			v.verdict = replicaAborted
 		}
 	}
 	return v.verdict == replicaHas
+}
+
+// check returns the verdict on the commands that a change builds on.
+func (v *vote) check(bases ...*dedup.Piggyback) byte {
+	for _, p := range bases {
+		if p.After.IsSet() && !v.table.Holds(p.After) {
+			return replicaGap
+		}
+		if slices.ContainsFunc(p.Effects, func(e dedup.Effect) bool { return !v.table.Admits(e.ID) }) {
+			return replicaRefuse
+		}
+	}
+	return replicaHas
 }
 
 // note records that the store has accepted the change.

@@ -26,7 +26,7 @@ type incomingHint struct {
 
 // Run stores the change.
 func (k *incomingHint) Run(access *engine.Access) {
-	admitted := k.admits()
+	admitted := k.admits(access)
 	if !admitted && !mutant.KeepsFencedHints {
 		return
 	}
@@ -69,9 +69,9 @@ func (rep *replica) serveHint(request *transport.Request) error {
 	for i, k := range all {
 		k.Slot, k.Func = k.key.Slot(), k
 		k.primary = slices.Contains(table.Primaries(k.Slot), rep.Self)
-		k.begin(rep.requestIDs)
 		tasks[i] = &k.Task
 	}
+	beginVotes(rep.requestIDs, len(all), func(i int) *vote { return &all[i].vote })
 	respond := func() {
 		reply := make([]byte, len(all))
 		for i, k := range all {

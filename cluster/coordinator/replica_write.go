@@ -153,7 +153,7 @@ type incoming struct {
 
 // Run merges the change.
 func (i *incoming) Run(access *engine.Access) {
-	admitted := i.admits()
+	admitted := i.admits(access)
 	if !admitted && !mutant.AcceptsFenced {
 		return
 	}
@@ -214,8 +214,8 @@ func (w *replicaWork) replicate(request *transport.Request) error {
 			w.changes = w.changes[:from]
 			return err
 		}
-		in.begin(w.rep.requestIDs)
 	}
+	beginVotes(w.rep.requestIDs, len(w.changes)-from, func(i int) *vote { return &w.changes[from+i].vote })
 	if len(w.changes) == from {
 		return ErrMalformed
 	}

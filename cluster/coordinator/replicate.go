@@ -342,7 +342,7 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *resends)
 			refused, full = true, full || status == replicaFull
 			d.b.c.replica.touch(d.peer, item.change.Key) // if the changes are not rolled back, it misses them
 		}
-		if status == replicaSuperseded && !o.dedup.superseded {
+		if o.isSupersededBy(status) && !o.dedup.superseded {
 			o.markSuperseded()
 		}
 	}
@@ -426,6 +426,12 @@ func (o *op) markShared() {
 		o.b.c.replica.unshared.Shared(key, o.reqID)
 	}
 	o.dedup.held, o.dedup.unshared = true, nil
+}
+
+// isSupersededBy reports whether a store's status leaves the command to another attempt. After a cascading abort, only
+// a blind write is retried: the replies that follow it in the pipeline remain true.
+func (o *op) isSupersededBy(status byte) bool {
+	return status == replicaSuperseded || (status == replicaAborted && o.dedup.blind)
 }
 
 // markSuperseded records that another attempt has won, and blocks the keys until this one is rolled back. mu must be

@@ -49,6 +49,13 @@ func (b *batch) run() {
 
 // ran continues after the store has run and committed the commands.
 func (b *batch) ran() {
+	if before := b.inDoubt; b.assignedIDs.Load() {
+		b.assignedIDs.Store(false)
+		b.inDoubt = trackInDoubt(&b.c.replica.inDoubt, b.ops)
+		if before != nil {
+			b.c.replica.inDoubt.end(before)
+		}
+	}
 	b.unplan()
 	if b.nearExpiry.Load() {
 		b.failFollowerReads()
@@ -135,7 +142,26 @@ func (o *op) Run(access *engine.Access) {
 		o.b.diskFull.Store(true)
 	}
 	o.noteUnreplicated(access)
+	o.assignID()
 	o.recordEffect(access)
+}
+
+// assignID gives a request id to a blind write of this node's clients if it builds on an unshared change. It is aborted
+// if that change is rolled back, and only a command with an id can be retried then. Other local writes need none.
+func (o *op) assignID() {
+	unshared := &o.b.c.replica.unshared
+	o.dedup.blind = o.command.Mode&(Read|Write|Idempotent) == Write|Idempotent
+	local := o.command.request == nil && o.FallbackFor == nil
+	if o.reqID.IsSet() || !o.dedup.blind || !local || o.choice.W == 1 || !unshared.Any() {
+		return
+	}
+	for key := range o.Keys {
+		if unshared.Has(key) {
+			o.reqID, o.dedup.assigned = o.b.c.NewRequestID(), true
+			o.b.assignedIDs.Store(true)
+			return
+		}
+	}
 }
 
 // followsMoved reports whether an earlier command of the same slot matches left, meaning that it goes to another node.
@@ -244,10 +270,14 @@ func (o *op) forgetEffect() {
 }
 
 func (o *op) shortReply() []byte {
-	if reply := o.command.Reply[o.replied:]; len(reply) <= maxRecordedReply {
-		return reply
+	reply := o.command.Reply[o.replied:]
+	switch {
+	case len(reply) > maxRecordedReply:
+		return nil
+	case o.command.request == nil:
+		return bytes.Clone(reply) // the client's buffer is reused before all replicas have responded
 	}
-	return nil
+	return reply
 }
 
 // recordUnshared records that only this store holds the command's changes.

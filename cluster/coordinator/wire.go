@@ -143,6 +143,7 @@ const (
 	replicaRefuse     = 2 // its store failed, or it rejects the timestamp or a piggybacked id
 	replicaFull       = 3 // its hints are at their limit, or its disk is nearly full
 	replicaSuperseded = 4 // it has accepted or promised another attempt
+	replicaAborted    = 5 // the command builds on a superseded attempt, so it has promised to reject this one too
 )
 
 // appendReplicateItem appends the encoding of a change's delta, or of the whole object where there is none.

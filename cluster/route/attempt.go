@@ -72,7 +72,9 @@ func (a *attempt) settle(results []*coordinator.Command, err error) {
 	g := a.g
 	g.mu.Lock()
 	for _, e := range a.items {
-		e.local = false
+		if e.local {
+			e.local, e.reqID = false, e.command.RequestID
+		}
 	}
 	var again []*routed
 	before := g.open

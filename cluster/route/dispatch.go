@@ -198,8 +198,8 @@ func (g *dispatch) assignIDs(table *ring.Table, a *attempt) {
 	usual := g.router.peers.Settings().Quorum
 	for i, c := range a.commands {
 		counted := c.Quorum.Or(usual).Strict < ring.Strict && len(table.Fallbacks(c.Slot)) > 0
-		if c.Mode&coordinator.Write != 0 && (!counted || g.router.peers.AllSpeakV20()) {
-			c.RequestID = dedup.RequestID{Origin: g.router.origin, Number: g.router.lastID.Add(1)}
+		if writes(c) && !c.RequestID.IsSet() && (!counted || g.router.peers.AllSpeakV20()) {
+			c.RequestID = g.router.coordinator.NewRequestID()
 			a.items[i].reqID = c.RequestID
 		}
 	}

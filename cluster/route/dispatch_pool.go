@@ -22,7 +22,7 @@ func (r *Router) newDispatch(batch []*coordinator.Command) *dispatch {
 	g.refs.Store(1)
 	g.items = slices.Grow(g.items, len(batch))[:len(batch)]
 	for i := range g.items {
-		g.items[i].command = batch[i]
+		g.items[i].command, g.items[i].reqID = batch[i], batch[i].RequestID
 		g.all = append(g.all, &g.items[i])
 	}
 	return g

@@ -7,13 +7,13 @@ package route
 
 import (
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -34,22 +34,23 @@ type Router struct {
 	peers       *peers.Peers
 	store       *engine.Store
 	coordinator *coordinator.Coordinator
-	origin      uint64        // identifies this process in request ids
-	lastID      atomic.Uint64 // the latest request number
-	backoff     atomic.Int32  // remaining batches without follower reads
+	backoff     atomic.Int32 // remaining batches without follower reads
 	reroutes    reroutes
 	dispatches  sync.Pool
 }
 
 // New returns a Router.
 func New(o Options) *Router {
-	return &Router{peers: o.Peers, store: o.Store, coordinator: o.Coordinator, origin: rand.Uint64() | 1}
+	return &Router{peers: o.Peers, store: o.Store, coordinator: o.Coordinator}
 }
 
 // Execute runs each command at the coordinator of its slot: the first node of its preference list that can be
 // reached. It returns true when all are done; otherwise done is called once, later, from another goroutine.
 func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 	phase := r.coordinator.InFlight.Begin() // before the route is chosen: see Handover
+	for _, c := range batch {
+		c.RequestID = dedup.RequestID{} // a blocking command runs many times
+	}
 	table, maxSilence := r.peers.Ring(), r.MaxSilence(batch)
 	others := r.store.DiskNearlyFull() || r.coordinator.MayBlock() // another node may have to take over
 	// leads is set once this node is found to coordinate the slots of which it is the first primary.
@@ -84,13 +85,13 @@ func (r *Router) executeHere(batch []*coordinator.Command, phase uint32, done fu
 	}) && r.dispatchRest(batch, phase, done)
 }
 
-// dispatchRest routes the unconfirmed follower reads, and the commands for which this node is too far behind. It
-// reports whether the batch is done.
+// dispatchRest routes the unconfirmed follower reads, the writes that were rolled back, and the commands for which this
+// node is too far behind. It reports whether the batch is done.
 func (r *Router) dispatchRest(batch []*coordinator.Command, phase uint32, done func()) bool {
 	var rest []*coordinator.Command
 	for _, c := range batch {
-		if c.Err != nil && (c.FollowerRead || errors.Is(c.Err, coordinator.ErrLagging)) {
-			c.Err, rest = nil, append(rest, c)
+		if c.Err != nil && (c.FollowerRead || errors.Is(c.Err, coordinator.ErrLagging) || errors.Is(c.Err, errLate)) {
+			c.Err, c.RequestID, rest = nil, c.RequestID.Next(), append(rest, c)
 		}
 		c.FollowerRead = false
 	}
