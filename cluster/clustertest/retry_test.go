@@ -189,6 +189,7 @@ func transactionIsAcknowledgedByPrimaries(t *testing.T, defaults Config) {
 func TestWritesOnTopOfARolledBackWriteAreRetried(t *testing.T) {
 	pipelines := map[string][][]string{
 		"one key":     {{"SET", "{k}j", "3"}, {"SET", "k", "1"}, {"SET", "k", "2"}},
+		"many writes": slices.Repeat([][]string{{"SET", "{k}j", "3"}, {"SET", "k", "2"}}, 10),
 		"two keys":    {{"MSET", "{k}j", "1", "k", "2"}, {"SET", "{k}j", "3"}},
 		"other slots": {{"MSET", "{k}j", "3", "k", "2"}, {"SET", "a", "1"}, {"SET", "b", "1"}, {"SET", "c", "1"}},
 	}

@@ -184,6 +184,9 @@ func (v *vote) admits(access *engine.Access) bool {
 func (v *vote) check(bases ...*dedup.Piggyback) byte {
 	for _, p := range bases {
 		if p.After.IsSet() && !v.table.Holds(p.After) {
+			if !v.table.Admits(p.After) {
+				return replicaRefuse
+			}
 			return replicaGap
 		}
 		if slices.ContainsFunc(p.Effects, func(e dedup.Effect) bool { return !v.table.Admits(e.ID) }) {
