@@ -7,15 +7,14 @@ import (
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
-	"github.com/kindredkv/kindred/engine/storage"
 )
 
 // ExpiryCursor is a position in the expiry index. The zero value is the start.
 type ExpiryCursor []byte
 
-// Deadlines returns the number of entries in the expiry index.
+// Deadlines returns the number of entries in the expiry index. It may wait for the disk.
 func (s *Store) Deadlines() int64 {
-	index := s.db.Tree(0, storage.IndexTree)
+	index := s.db.Index()
 	defer index.Unpin()
 	return index.Len()
 }
@@ -80,7 +79,7 @@ func (s *Store) ForgetExpired(
 func (s *Store) eachDue(
 	now int64, from ExpiryCursor, limit int, visit func(due int64, key object.Key) (counts bool),
 ) (next ExpiryCursor) {
-	index := s.db.Tree(0, storage.IndexTree)
+	index := s.db.Index()
 	defer index.Unpin()
 	index.Ascend(string(from), func(entry string, _ []byte) bool {
 		due, key := record.SplitIndexKey(entry)
@@ -119,7 +118,7 @@ func (t *expiryTask) Keys(yield func(object.Key) bool) { yield(t.key) }
 
 // DryRuns implements DryRunner.
 func (t *expiryTask) DryRuns(to *DryRuns) {
-	to.Add(t.key, true, func(access *Access) { access.Reindex(t.key) })
+	to.Add(t.key, func(access *Access) { access.Reindex(t.key) })
 }
 
 // Run forgets the key, or moves its entry to a later deadline.

@@ -31,7 +31,7 @@ const maxPassed = 4
 func (s *Store) SampleInPlace(q Sampling, visit func(object.Key, *object.Object)) error {
 	passed := int64(q.Keys)
 	if q.Volatile {
-		passed = passed * s.LiveKeys() / max(s.Deadlines(), 1)
+		passed = passed * s.LiveKeys() / max(s.Total(nil).Expiring(), 1)
 	}
 	if q.Earliest || passed > maxPassed*int64(q.Keys) {
 		return s.sampleDeadlines(q, visit)
@@ -82,7 +82,7 @@ func (s *Store) sample(
 
 // sampleDeadlines takes a sample from the expiry index.
 func (s *Store) sampleDeadlines(q Sampling, visit func(object.Key, *object.Object)) error {
-	index, n := s.db.Tree(0, storage.IndexTree), q.Keys
+	index, n := s.db.Index(), q.Keys
 	keys, entries := make([]object.Key, 0, n), index.Len()
 	runs := 1
 	if !q.Earliest && entries > int64(n) {

@@ -150,5 +150,5 @@ func (d *dropTxn) Run(access *engine.Access) {
 
 // DryRuns implements engine.DryRunner.
 func (d *dropTxn) DryRuns(to *engine.DryRuns) {
-	to.Add(d.key, true, func(access *engine.Access) { access.Reap(d.key) })
+	to.Add(d.key, func(access *engine.Access) { access.Reap(d.key) })
 }

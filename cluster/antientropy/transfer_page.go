@@ -106,4 +106,4 @@ func MergePage(store *engine.Store, items []*PageItem) error {
 }
 
 // DryRuns implements engine.DryRunner.
-func (i *PageItem) DryRuns(to *engine.DryRuns) { to.Add(i.Key, true, i.Run) }
+func (i *PageItem) DryRuns(to *engine.DryRuns) { to.Add(i.Key, i.Run) }

@@ -12,7 +12,7 @@ type DryRunner interface {
 func (c *Command) AddDryRuns(to *engine.DryRuns, runner Runner) {
 	if runner, ok := runner.(DryRunner); ok && c.FirstKey < len(c.Args) && !c.Large() {
 		if run := runner.DryRun(c); run != nil {
-			to.Add(c.Key(c.FirstKey), c.Mode&Write != 0, run)
+			to.Add(c.Key(c.FirstKey), run)
 			return
 		}
 	}
@@ -36,14 +36,14 @@ func (o *op) DryRuns(to *engine.DryRuns) {
 func (o *standaloneOp) DryRuns(to *engine.DryRuns) { o.command.AddDryRuns(to, o.c.Runner) }
 
 // DryRuns implements engine.DryRunner.
-func (m *merge) DryRuns(to *engine.DryRuns) { to.Add(m.key, true, m.Run) }
+func (m *merge) DryRuns(to *engine.DryRuns) { to.Add(m.key, m.Run) }
 
 // DryRuns implements engine.DryRunner.
 func (k *incomingHint) DryRuns(to *engine.DryRuns) { to.AddHint(k.key) }
 
 // DryRuns implements engine.DryRunner.
 func (i *incoming) DryRuns(to *engine.DryRuns) {
-	to.Add(i.key, true, func(access *engine.Access) {
+	to.Add(i.key, func(access *engine.Access) {
 		if i.delta != nil {
 			access.Apply(i.key, i.delta, nil)
 		} else {

@@ -86,13 +86,12 @@ func (w *Writer) HandOver(from, to *Stored, o *object.Object) bool {
 	return true
 }
 
-// PutDry is the part of Put that changes the cells of an existing tree and the expiry index. It is for ReadPages only.
-func (w *Writer) PutDry(old *Stored, o *object.Object, keepAfter int64) {
+// PutDry is the part of Put that changes the cells of an existing tree. It is for ReadPages only.
+func (w *Writer) PutDry(old *Stored, o *object.Object) {
 	if o.Outline.External() {
 		w.batch.EditTree(storage.SlotOf(old.Key.Group), CellsOf(o).id)
-		o = w.folder.fold(&w.batch, o)
+		w.folder.fold(&w.batch, o)
 	}
-	w.index(old, Due(o), keepAfter)
 }
 
 // Prepare is storage.Batch.Prepare.

@@ -81,8 +81,7 @@ func (db *DB) apply(ops []byte, spans []span, sequence uint64) error {
 			if len(spans) > 0 {
 				prepared, spans = &spans[0], spans[1:]
 			}
-			t := d.treeToChange(&r)
-			ok = t != nil && d.applyEntries(t, r.Take(r.Uint64()), prepared)
+			ok = d.applyEntries(&r, prepared)
 		case opCreate, opAdopt, opDrop:
 			t := d.treeToChange(&r)
 			if ok = t != nil; ok {
@@ -177,7 +176,15 @@ func (d *dataset) changeTree(slot object.Slot, id TreeID) *tree {
 	return t
 }
 
-func (d *dataset) applyEntries(t *tree, entries []byte, prepared *span) bool {
+func (d *dataset) applyEntries(r *wire.Reader, prepared *span) bool {
+	slot, id, entries := object.Slot(r.Uint16()), TreeID(r.Uint64()), r.Take(r.Uint64())
+	if r.Failed() || slot >= object.Slots {
+		return false
+	}
+	if id == IndexTree {
+		return d.bufferIndex(entries)
+	}
+	t := d.changeTree(slot, id)
 	if q := d.db.replay; q != nil {
 		q.redo.selected = t
 		return applyEntries(&q.redo, entries)
@@ -186,6 +193,10 @@ func (d *dataset) applyEntries(t *tree, entries []byte, prepared *span) bool {
 		t.Commit(prepared.fork)
 		return true
 	}
+	return t.write(entries)
+}
+
+func (t *tree) write(entries []byte) bool {
 	version := t.Writable()
 	version.Expect(len(entries))
 	ok := applyEntries(version, entries)

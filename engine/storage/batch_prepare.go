@@ -42,7 +42,7 @@ func (b *Batch) ReadPages() {
 	var keys lookups
 	for _, s := range b.spans {
 		d := b.db.lock(b.db.latchOf(s.slot))
-		exists := s.tree == IndexTree || d.partition(s.slot).trees[s.tree] != nil // the caller's pin keeps it open
+		exists := d.partition(s.slot).trees[s.tree] != nil // the caller's pin keeps it open
 		if keys.tree = nil; exists && s.fork == nil {
 			keys.tree = d.tree(s.slot, s.tree).Pin()
 		}

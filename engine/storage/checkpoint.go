@@ -66,6 +66,7 @@ func (db *DB) Checkpoint() error {
 		return nil
 	}
 	db.closeArchives(false)
+	db.data.Load().mergeIndex(0) // so that its pages count for this checkpoint, and not for the next
 	c := db.beginCheckpoint()
 	err := c.write()
 	all.starved.Store(errors.Is(err, disk.ErrNoSpace))
@@ -97,6 +98,9 @@ func (db *DB) beginCheckpoint() *checkpoint {
 	if db.replay == nil {
 		c.manifest.position = db.log.End()
 	}
+	if d.index.backlog() > 0 {
+		d.touchTree(d.tree(indexSlot, IndexTree))
+	}
 	for _, p := range d.partitions {
 		c.groups = slices.Grow(c.groups, len(p.dirtyGroups))
 		summaries := mem.Uninitialized(len(p.dirtyGroups) * usualSummary)
@@ -123,6 +127,7 @@ func (c *checkpoint) write() error {
 	if err := c.deleteGenerations(); err != nil {
 		return err
 	}
+	c.mergeIndex(0)
 	if err := c.writeData(); err != nil {
 		return err
 	}

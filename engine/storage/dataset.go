@@ -26,8 +26,6 @@ type dataset struct {
 	// saves counts the parts of checkpoints that are on disk. A row that was read without the latch is current if its
 	// key is not in the table and saves has not changed.
 	saves atomic.Uint64
-	// indexUses is UsesSinceRead of IndexTree, for those who do not hold its latch.
-	indexUses atomic.Int32
 
 	// These change only under all latches.
 	cleared   bool
@@ -35,6 +33,7 @@ type dataset struct {
 	sealed    int         // the number of other open snapshots
 
 	cache cacheState
+	index changeBuffer
 }
 
 // partition is the records and trees of a range of slots.
@@ -73,7 +72,8 @@ const treeBytes = 400
 
 func (db *DB) newDataset(g generation) *dataset {
 	d := &dataset{db: db, generation: g}
-	for range db.options.Partitions {
+	d.index.merging = make(chan struct{}, 1)
+	for range db.partitionOf(indexSlot) + 1 {
 		d.partitions = append(d.partitions,
 			&partition{table: newTable(), trees: map[TreeID]*tree{}, orphans: map[TreeID]object.Slot{}})
 	}
@@ -102,10 +102,13 @@ func (db *DB) partitionOf(slot object.Slot) int {
 
 func (d *dataset) partition(slot object.Slot) *partition { return d.partitions[d.db.partitionOf(slot)] }
 
+// slotPartitions returns all partitions but that of the index.
+func (d *dataset) slotPartitions() []*partition { return d.partitions[:d.db.options.Partitions] }
+
 // latchSet has one bit for each partition.
 type latchSet uint64
 
-func (db *DB) allLatches() latchSet { return 1<<db.options.Partitions - 1 }
+func (db *DB) allLatches() latchSet { return db.latchOf(indexSlot)<<1 - 1 }
 
 func (db *DB) latchOf(slot object.Slot) latchSet { return 1 << db.partitionOf(slot) }
 

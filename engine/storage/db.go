@@ -31,7 +31,7 @@ type Options struct {
 }
 
 // MaxPartitions is the limit on Options.Partitions.
-const MaxPartitions = 64
+const MaxPartitions = 63
 
 // DB is the storage of one store. It is safe for concurrent use.
 type DB struct {
@@ -55,6 +55,7 @@ type DB struct {
 	cacheBytes atomic.Int64
 	maintain   chan struct{}   // eviction or warming may have work
 	written    chan struct{}   // something was committed
+	buffered   chan struct{}   // the index has changes to merge
 	stop       context.Context // done once the store is closing
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
@@ -65,7 +66,7 @@ type DB struct {
 func Open(o Options, load func(*DB) error) (*DB, error) {
 	db := &DB{options: o, maintain: make(chan struct{}, 1), written: make(chan struct{}, 1)}
 	db.stop, db.cancel = context.WithCancel(context.Background())
-	db.compactor.due = make(chan struct{}, 1)
+	db.compactor.due, db.buffered = make(chan struct{}, 1), make(chan struct{}, 1)
 	db.cacheBytes.Store(o.CacheBytes)
 	db.sequence.Store(1)
 	db.meta.entries = map[string]*[]byte{}
@@ -75,7 +76,11 @@ func Open(o Options, load func(*DB) error) (*DB, error) {
 		if err := db.identify(); err != nil {
 			return nil, err
 		}
-		return db, load(db)
+		if err := load(db); err != nil {
+			return nil, err
+		}
+		db.running.Go(db.mergeLoop)
+		return db, nil
 	}
 	_, err := disk.Open(o.Options, func(d *disk.Disk) error {
 		db.disk = d
@@ -92,6 +97,7 @@ func Open(o Options, load func(*DB) error) (*DB, error) {
 	db.running.Go(db.maintainLoop)
 	db.running.Go(db.compactLoop)
 	db.running.Go(db.tickLoop)
+	db.running.Go(db.mergeLoop)
 	signal(db.maintain)
 	if db.log.End() > db.checkpoints.position()+idleBytes {
 		signal(db.written)
@@ -190,7 +196,7 @@ func (db *DB) TombstoneBytes() int64 { return db.data.Load().tombstones.Load() }
 
 // Unsaved returns the number of records that are in the log, but not yet in a checkpoint.
 func (db *DB) Unsaved() (n int) {
-	for _, p := range db.data.Load().partitions {
+	for _, p := range db.data.Load().slotPartitions() {
 		p.Lock()
 		n += p.table.Unsaved()
 		p.Unlock()

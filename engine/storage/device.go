@@ -16,7 +16,7 @@ const warmUses = 1024
 func stillCold(uses *atomic.Int32) bool { return uses.Load() < warmUses && uses.Add(1) < warmUses }
 
 // MayMiss guesses whether a command on a key reads from disk, beyond what was read ahead.
-func (db *DB) MayMiss(key *Key, writes bool, ahead *ReadAhead) bool {
+func (db *DB) MayMiss(key *Key, ahead *ReadAhead) bool {
 	slot := SlotOf(key.Group)
 	d := db.lock(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
@@ -28,15 +28,14 @@ func (db *DB) MayMiss(key *Key, writes bool, ahead *ReadAhead) bool {
 		value, known = ahead.get(d, key)
 		d.admitRecord(d.partition(slot), key, value)
 	}
-	return !known || d.mayMissPages(slot, value, writes)
+	return !known || d.mayMissPages(slot, value)
 }
 
-// mayMissPages is MayMiss for a record's tree and the expiry index.
-func (d *dataset) mayMissPages(slot object.Slot, value []byte, writes bool) bool {
-	if id := TreeOf(value); id != 0 {
-		if t := d.tree(slot, id); !t.Cached() && stillCold(&t.UsesSinceRead) {
-			return true
-		}
+// mayMissPages is MayMiss for a record's tree.
+func (d *dataset) mayMissPages(slot object.Slot, value []byte) bool {
+	if TreeOf(value) == 0 {
+		return false
 	}
-	return writes && stillCold(&d.indexUses)
+	t := d.tree(slot, TreeOf(value))
+	return !t.Cached() && stillCold(&t.UsesSinceRead)
 }

@@ -85,7 +85,7 @@ const tombstoneShare = 8
 // keepsTombstones reports whether tombstones stay in memory. They are about to be reaped, and finding one on disk takes
 // a scan of its slot.
 func (d *dataset) keepsTombstones(p *partition) bool {
-	return p.table.tombstoneBytes*int64(len(d.partitions)) < d.db.cacheBytes.Load()/tombstoneShare
+	return p.table.tombstoneBytes*int64(d.db.options.Partitions) < d.db.cacheBytes.Load()/tombstoneShare
 }
 
 // evictRecords moves the hand over one segment.

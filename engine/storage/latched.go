@@ -51,8 +51,8 @@ func (l *Latched) Get(key *Key, r *Record) (ok bool) {
 }
 
 // MayMiss is DB.MayMiss for a result of Get.
-func (l *Latched) MayMiss(key *Key, r *Record, writes bool) bool {
-	return l.d.mayMissPages(SlotOf(key.Group), r.Value, writes)
+func (l *Latched) MayMiss(key *Key, r *Record) bool {
+	return l.d.mayMissPages(SlotOf(key.Group), r.Value)
 }
 
 func (l *Latched) acquire(latches latchSet) {

@@ -56,7 +56,8 @@ const (
 // TreeID names a tree. An id is used only once.
 type TreeID uint64
 
-// IndexTree is a tree of slot 0 that always exists and belongs to no record. Snapshots do not include it.
+// IndexTree always exists and belongs to no record. It is changed as a tree of slot 0, and read with DB.Index.
+// Snapshots do not include it.
 const IndexTree TreeID = 1
 
 // FlagsOf returns the flags of a record, which may be empty.

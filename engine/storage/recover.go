@@ -78,8 +78,10 @@ func (db *DB) recover() error {
 		return err
 	}
 
-	// Trees that were dropped after the checkpoint began are in its manifest and in the log.
 	d, b := db.data.Load(), db.NewBatch()
+	d.index.recovered.Store(d.index.backlog())
+
+	// Trees that were dropped after the checkpoint began are in its manifest and in the log.
 	garbage := map[TreeID]object.Slot{}
 	for i := 0; i < len(m.dropped) && d.generation == m.generation; i++ {
 		garbage[m.dropped[i].id] = m.dropped[i].slot

@@ -33,6 +33,7 @@ func (q *replayQueue) apply(ops []byte) error {
 	if err := cmp.Or(q.db.apply(ops, nil, 1), q.flushPuts()); err != nil {
 		return err
 	}
+	q.db.data.Load().mergeIndex(int64(q.redoLimit()))
 	if q.redo.size() >= q.redoLimit() {
 		return q.flushChanges()
 	}

@@ -73,9 +73,6 @@ func gapAfter(key []byte) []byte {
 
 func (d *dataset) pagesIn(rows disk.Reader) btree.Source {
 	return func(buf []byte, tree uint64, page btree.PageID) ([]byte, error) {
-		if TreeID(tree) == IndexTree && page != 0 { // an empty index has only its root
-			d.indexUses.Store(0)
-		}
 		return rows.Get(buf, d.pageRow(make([]byte, 0, 32), TreeID(tree), page))
 	}
 }

@@ -58,7 +58,7 @@ func (part Partial) Scan(space Space, slots *object.SlotSet, from object.Cursor,
 
 // usedSlots is usedIn for all partitions.
 func (d *dataset) usedSlots(space Space, slots *object.SlotSet) (used object.SlotSet) {
-	for i, p := range d.partitions {
+	for i, p := range d.slotPartitions() {
 		d.lockBetweenCommits(1 << i)
 		for j, word := range p.usedIn(space, slots) {
 			used[j] |= word

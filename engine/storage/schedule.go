@@ -120,8 +120,10 @@ func (db *DB) lag() float64 {
 	return max(float64(replay)/float64(db.options.CheckpointBytes), float64(dirty)/float64(limit))
 }
 
-// Throttle starts the background work that commits have caused, and delays the caller if checkpoints lag.
+// Throttle starts the background work that commits have caused, and delays the caller if that lags.
 func (db *DB) Throttle() {
+	d := db.data.Load()
+	d.mergeIndex(d.index.recovered.Load() + maxBacklog)
 	if db.log == nil {
 		return
 	}

@@ -46,7 +46,7 @@ func (db *DB) tickLoop() {
 }
 
 func (db *DB) lookups() (n uint64) {
-	for _, p := range db.data.Load().partitions {
+	for _, p := range db.data.Load().slotPartitions() {
 		p.Lock()
 		n += p.table.lookups
 		p.Unlock()

@@ -50,7 +50,7 @@ func TestManyEntriesStartACheckpoint(t *testing.T) {
 		synctest.Wait()
 		start, b, entries := db.checkpoints.position(), db.NewBatch(), 0
 		for ; db.checkpoints.position() == start; entries++ {
-			b.EditTree(0, IndexTree)
+			b.EditTree(0, IndexTree+1)
 			b.Set(fmt.Sprint(entries), nil)
 			must(t, b.Commit())
 			db.Throttle()

@@ -105,7 +105,7 @@ func (s *Snapshot) keepRecord(p *partition, key *Key) {
 func (s *Snapshot) keepTree(t *tree) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.id != IndexTree && s.used[Objects].Has(t.slot()) && s.trees[t.id] == nil {
+	if s.used[Objects].Has(t.slot()) && s.trees[t.id] == nil {
 		s.trees[t.id] = t.Pin()
 	}
 }

@@ -62,6 +62,15 @@ func (s *Summary) Keys() int64 {
 	return n
 }
 
+// Expiring returns the number of records of all databases that have a deadline.
+func (s *Summary) Expiring() int64 {
+	n := s.first.Expiring
+	for _, c := range s.rest() {
+		n += c.Expiring
+	}
+	return n
+}
+
 // Replace counts the change of a record. leaf is the XOR of its old and its new Merkle leaf.
 func (s *Summary) Replace(key *Key, before, after Flags, leaf uint64) {
 	s.Tree[key.Position().Bucket()] ^= leaf
@@ -164,7 +173,7 @@ func (db *DB) Summary(space Space, slot object.Slot, read func(*Summary)) {
 // Summaries is Summary for a set of slots in ascending order; nil means all.
 func (db *DB) Summaries(space Space, slots *object.SlotSet, read func(object.Slot, *Summary)) {
 	d := db.data.Load()
-	for i, p := range d.partitions {
+	for i, p := range d.slotPartitions() {
 		d.lockBetweenCommits(1 << i)
 		for slot := range p.usedIn(space, slots).All() {
 			read(slot, &d.group(space.group(slot)).Summary)
@@ -176,7 +185,7 @@ func (db *DB) Summaries(space Space, slots *object.SlotSet, read func(object.Slo
 // Total adds up the counts of a set of slots; nil means all, which takes constant time. The result has no tree.
 func (db *DB) Total(space Space, slots *object.SlotSet) *Summary {
 	d, total := db.data.Load(), &Summary{}
-	for i, p := range d.partitions {
+	for i, p := range d.slotPartitions() {
 		d.lockBetweenCommits(1 << i)
 		if used := p.usedIn(space, slots); *used == p.used[space/object.Slots] {
 			total.addCounts(&p.totals[space/object.Slots], 1)

@@ -45,8 +45,8 @@ func (d *DryRuns) AddFunc(fn Func) {
 }
 
 // Add adds a function on a key, unless it is unlikely to need the disk.
-func (d *DryRuns) Add(key object.Key, writes bool, run func(*Access)) {
-	if d.base.DB.MayMiss(new(storage.Objects.Key(key)), writes, d.ahead) {
+func (d *DryRuns) Add(key object.Key, run func(*Access)) {
+	if d.base.DB.MayMiss(new(storage.Objects.Key(key)), d.ahead) {
 		d.all = append(d.all, run)
 	}
 }
@@ -56,7 +56,7 @@ func (d *DryRuns) AddChange(key object.Key, encoding []byte, isDelta bool) {
 	if len(encoding) > d.base.LongBytes {
 		return
 	}
-	d.Add(key, true, func(access *Access) {
+	d.Add(key, func(access *Access) {
 		if !isDelta {
 			if o, err := object.Decode(encoding); err == nil {
 				access.Merge(key, o)
@@ -69,7 +69,7 @@ func (d *DryRuns) AddChange(key object.Key, encoding []byte, isDelta bool) {
 
 // AddKey adds a key whose use is unknown. Both ends of its tree are read: all of a small one, and what queues need.
 func (d *DryRuns) AddKey(key object.Key) {
-	d.Add(key, false, func(access *Access) {
+	d.Add(key, func(access *Access) {
 		if tree := access.entry(key).Tree; tree != nil {
 			tree.At(0)
 			tree.At(tree.Len() - 1)
@@ -79,7 +79,7 @@ func (d *DryRuns) AddKey(key object.Key) {
 
 // AddHint adds the hint of a key.
 func (d *DryRuns) AddHint(key object.Key) {
-	if d.base.DB.MayMiss(new(storage.Hints.Key(key)), false, nil) {
+	if d.base.DB.MayMiss(new(storage.Hints.Key(key)), nil) {
 		d.all = append(d.all, func(access *Access) { access.Hint(key) })
 	}
 }
@@ -113,7 +113,7 @@ func (s *anyKey) PartOf(object.Key) Part { return Part{Changes: &s.changes} }
 // readForCommit reads the pages that the commit of a dry run would change.
 func (access *Access) readForCommit() {
 	for _, e := range access.writes {
-		access.writer.PutDry(&e.Stored, e.result, access.opts.Now)
+		access.writer.PutDry(&e.Stored, e.result)
 	}
 	access.writer.ReadPages()
 }

@@ -75,7 +75,7 @@ func (p *InPlace) Run(n int, fn Func, writes bool, g *GroupCommit) bool {
 		}
 	}
 	for i := 0; p.device && i < len(access.entries); i++ {
-		if e := access.entries[i]; p.store.MayMiss(&e.Key, &e.Record, writes) {
+		if e := access.entries[i]; p.store.MayMiss(&e.Key, &e.Record) {
 			return false // tasks read their pages together, and without the latch
 		}
 	}
