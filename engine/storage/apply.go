@@ -147,7 +147,12 @@ func (d *dataset) put(key *Key, value []byte, before Flags, leaf, sequence uint6
 	g.Changed = sequence
 	bytes, tombstones := p.table.Bytes(), p.table.tombstoneBytes
 	if onDisk := d.db.disk != nil; onDisk || len(value) > 0 {
-		p.table.Put(key, value, onDisk) // an empty record hides the row until a checkpoint deletes it
+		var ifNew indexEntry
+		// During recovery, an unfinished checkpoint may have left rows that no filter knows of.
+		if before == 0 && d.db.log != nil && !d.mayBeCold(key) {
+			ifNew = freshBit
+		}
+		p.table.put(key, value, onDisk, ifNew) // an empty record hides the row until a checkpoint deletes it
 	} else {
 		p.table.Remove(key)
 	}

@@ -68,11 +68,16 @@ func (d *dataset) get(p *partition, key *Key, ahead *ReadAhead) ([]byte, error) 
 // resident returns a key's value, or false if that takes the disk.
 func (d *dataset) resident(p *partition, key *Key) (value []byte, known bool) {
 	value = p.table.Get(key)
-	if value != nil || d.cache.coldBlocks.Load() == 0 {
-		return value, true
+	return value, value != nil || !d.mayBeCold(key)
+}
+
+// mayBeCold reports whether a key that is not in the table may have a row.
+func (d *dataset) mayBeCold(key *Key) bool {
+	if d.cache.coldBlocks.Load() == 0 {
+		return false
 	}
 	b := d.block(key.Group)
-	return nil, b == nil || !b.cold.mayHave(key.Hash)
+	return b != nil && b.cold.mayHave(key.Hash)
 }
 
 // admitRecord caches what was read from disk, if there is room.

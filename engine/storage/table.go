@@ -116,9 +116,16 @@ func (t *hashTable) GetDirty(key *tableKey) []byte {
 }
 
 // Put sets a key's value. save says whether the next checkpoint must include it.
-func (t *hashTable) Put(key *tableKey, value []byte, save bool) {
+func (t *hashTable) Put(key *tableKey, value []byte, save bool) { t.put(key, value, save, 0) }
+
+// put is Put with flags for a new entry. An empty value removes a fresh record, since there is no row to hide.
+func (t *hashTable) put(key *tableKey, value []byte, save bool, ifNew indexEntry) {
 	x := t.indexes.create(key.Group)
 	s, i, old := t.search(x, key)
+	if len(value) == 0 && old != nil && s.entries[i]&freshBit != 0 {
+		t.remove(s, i)
+		return
+	}
 	tombstone := FlagsOf(value) & Tombstone
 	if len(old) == len(value) && old != nil && len(value) <= MaxPacked && FlagsOf(old)&Tombstone == tombstone {
 		copy(old, value)
@@ -133,7 +140,7 @@ func (t *hashTable) Put(key *tableKey, value []byte, save bool) {
 	size := len(header) + len(key.Name) + len(value)
 	switch {
 	case old == nil:
-		s.insert(i, indexEntry(tagOf(key.Hash))<<tagShift|t.allocate(size))
+		s.insert(i, indexEntry(tagOf(key.Hash))<<tagShift|ifNew|t.allocate(size))
 	case size > MaxPacked || s.entries[i].class() != classOf(size):
 		t.free(s.entries[i])
 		s.entries[i] = s.entries[i]&^locationMask | t.allocate(size)

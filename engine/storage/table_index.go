@@ -5,20 +5,21 @@ import (
 	"slices"
 )
 
-// indexEntry refers to a record. From the highest bit: the tag, which is the start of the key's hash, four flags, the
+// indexEntry refers to a record. From the highest bit: the tag, which is the start of the key's hash, five flags, the
 // size class, and the index of the cell in its slab.
 type indexEntry uint64
 
 const (
-	cellBits  = 28
+	cellBits  = 27
 	classBits = 7
-	tagShift  = cellBits + classBits + 4
+	tagShift  = cellBits + classBits + 5
 	tags      = 1 << (64 - tagShift)
 
 	dirtyBit     indexEntry = 1 << (tagShift - 1) // changed since a checkpoint last took it
 	savingBit    indexEntry = 1 << (tagShift - 2) // taken by a checkpoint that is not yet on disk
 	usedBit      indexEntry = 1 << (tagShift - 3) // accessed since eviction last passed it
 	tombstoneBit indexEntry = 1 << (tagShift - 4)
+	freshBit     indexEntry = 1 << (tagShift - 5) // the key has no row, and no checkpoint has taken it
 
 	locationMask indexEntry = 1<<(cellBits+classBits) - 1
 )

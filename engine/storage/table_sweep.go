@@ -28,7 +28,7 @@ func (t *hashTable) Collect(g Group, at tableCursor, visit func(key tableKey, va
 	}
 	for i, e := range s.entries {
 		if e&(dirtyBit|savingBit) != 0 {
-			s.entries[i] = e&^dirtyBit | savingBit
+			s.entries[i] = e&^(dirtyBit|freshBit) | savingBit
 			visit(t.record(e))
 		}
 	}
