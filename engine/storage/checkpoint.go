@@ -206,9 +206,10 @@ func (c *checkpoint) commit() error {
 	}
 	c.saves.Add(1)
 	c.releaseTrees(true)
+	worker := c.db.paceLatch()
 	for _, g := range c.takenGroups {
 		p := c.partition(SlotOf(g.id))
-		for at := tableCursor(0); at != tableEnd; {
+		for at := tableCursor(0); at != tableEnd; worker.Yield(c.db.stop) {
 			p.Lock()
 			before := p.table.Bytes()
 			at = p.table.Saved(g.id, at, g.deleted)

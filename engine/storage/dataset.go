@@ -7,10 +7,12 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // dataset is all records and trees of one generation. Clearing the store replaces it, in constant time.
@@ -146,6 +148,15 @@ func (d *dataset) lockTree(t *tree) *partition {
 		}
 		p.Unlock()
 	}
+}
+
+// paceLatch paces a loop that does all its work under a latch. Releasing that in between is not enough: a sync.Mutex
+// lets the loop take it again until a command has waited for a millisecond, and a batch needs it thousands of times.
+func (db *DB) paceLatch() *throttle.Worker {
+	if !db.checkpoints.background.Load() { // the store is being opened
+		return nil
+	}
+	return throttle.DutyCycle{RestRatio: 1, MaxRest: time.Millisecond}.Start()
 }
 
 // The methods below need the latch of their slot.

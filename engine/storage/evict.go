@@ -62,8 +62,9 @@ func (d *dataset) evict() bool {
 	if d.pool.Resident.Load() <= limit {
 		return true
 	}
+	worker := d.db.paceLatch()
 	// The rest of this sweep, one that clears the used flags, one that evicts, and one for the mini-pages it leaves.
-	for ends, c := 0, &d.cache; ends < 4; {
+	for ends, c := 0, &d.cache; ends < 4; worker.Yield(d.db.stop) {
 		switch {
 		case d.pool.Resident.Load() <= limit-min(limit/64, 1<<20):
 			return true
