@@ -143,12 +143,8 @@ func (n *Node) Serving() error {
 
 // reachesQuorum returns an error if this node reaches too few nodes for sloppy quorums.
 func (n *Node) reachesQuorum() error {
-	table := n.peers.Ring()
-	primaries := table.Primaries(0)
-	nodes := slices.Concat(primaries, table.Fallbacks(0)) // all members, whatever the slot
-	up, choice := n.peers.CountReachable(nodes), n.peers.Settings().Quorum.Within(len(primaries))
-	if !choice.Serves(up, len(nodes)) {
-		return fmt.Errorf("%d of %d nodes can be reached, too few for R=%d W=%d", up, len(nodes), choice.R, choice.W)
+	if up, all, choice := n.peers.ReachableMembers(); !choice.Serves(up, all) {
+		return fmt.Errorf("%d of %d nodes can be reached, too few for R=%d W=%d", up, all, choice.R, choice.W)
 	}
 	return nil
 }

@@ -32,7 +32,8 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 			return err
 		}
 	}
-	if !k.reachesWriteQuorum() && !k.coveredWithout(nil) { // without keys of its own, no delete would fail
+	up, _, quorum := k.peers.ReachableMembers()
+	if up < int(quorum.W) && !k.coveredWithout(nil) { // without keys of its own, no delete would fail
 		return k.peers.Down()
 	}
 	k.flushing() // once, rather than per key
@@ -40,12 +41,6 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 	k.store.LogMessage(FlushMarker{ID: id, DB: db}.Encode())
 	defer k.store.LogMessage(FlushMarker{ID: id, DB: db, End: true}.Encode())
 	return k.withFailover(func() error { return k.flushPrimaries(ctx, db) })
-}
-
-func (k *Keyspace) reachesWriteQuorum() bool {
-	table := k.peers.Ring()
-	up := k.peers.CountReachable(table.Primaries(0)) + k.peers.CountReachable(table.Fallbacks(0))
-	return up >= int(k.peers.Settings().Quorum.Within(len(table.Primaries(0))).W)
 }
 
 func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {

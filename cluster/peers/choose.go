@@ -27,6 +27,14 @@ func (p *Peers) CountReachable(nodes []ring.NodeID) (up int) {
 	return up
 }
 
+// ReachableMembers returns how many of the ring's members are reachable, and the configured quorum for that ring.
+func (p *Peers) ReachableMembers() (up, all int, quorum ring.Quorum) {
+	table := p.Ring()
+	primaries := table.Primaries(0)
+	members := slices.Concat(primaries, table.Fallbacks(0)) // whatever the slot
+	return p.CountReachable(members), len(members), p.Settings().Quorum.Within(len(primaries))
+}
+
 // PrimaryOf returns the first reachable primary of a slot that is not in tried, or "" if there is none.
 func (p *Peers) PrimaryOf(table *ring.Table, slot object.Slot, tried []ring.NodeID) ring.NodeID {
 	return p.FirstOf(table.Primaries(slot), tried, math.MaxInt64)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -96,7 +97,7 @@ func TestInMemoryNodeJoinsAgainAfterLeaving(t *testing.T) {
 	if warning := "this in-memory node has no join"; !a.logged(warning) || b.logged(warning) {
 		t.Errorf("only the first node should warn:\n%s\n%s", a.log, b.log)
 	}
-	a.cli(0, "leave", b.id(), "-w")
+	a.cli(0, "leave", fmt.Sprint("127.0.0.1:", b.port), "-w")
 	await(t, "it has left", func() bool { return b.logged("this node has left the cluster") })
 	b.stop()
 	b = launchProgram(t, binary, b.port, "", joining(a)...)
