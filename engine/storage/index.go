@@ -77,16 +77,18 @@ func (db *DB) mergeLoop() {
 func (d *dataset) mergeIndex(except int64) {
 	c := &d.index
 	for goal := c.added.Load() - except; c.merged.Load() < goal; {
-		c.merging <- struct{}{}
-		if c.merged.Load() < goal {
-			d.mergeStep()
-		}
-		<-c.merging
+		d.mergeStep(goal)
 	}
 }
 
-func (d *dataset) mergeStep() {
+// mergeStep merges some changes, unless others have reached the goal meanwhile.
+func (d *dataset) mergeStep(goal int64) {
 	c := &d.index
+	c.merging <- struct{}{}
+	defer func() { <-c.merging }() // a disk failure may end the goroutine
+	if c.merged.Load() >= goal {
+		return
+	}
 	if c.at == len(c.taken) {
 		p := d.partition(0)
 		p.Lock()
