@@ -227,3 +227,35 @@ func writeOnTopOfRolledBackWrite(t *testing.T, nodes int, pipeline [][]string) {
 		}
 	}
 }
+
+// On slow links, the rollback of a write ends while its retry waits for promises. The retry has found the effect in the
+// local store before, and must not acknowledge that.
+func TestRetryDoesNotAdoptWhatWasRolledBackMeanwhile(t *testing.T) {
+	acknowledged := 0
+	for delay := 200 * time.Millisecond; delay < 480*time.Millisecond; delay += 40 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			config := DefaultConfig()
+			config.Nodes, config.Settings.Timeout = 3, 500*time.Millisecond
+			c := newClients(t, config)
+			defer c.Close()
+			time.Sleep(time.Minute) // fake time: nodes that have just met read before every write
+			list := c.preferred("k")
+			for _, other := range list[1:] {
+				c.Net.SetDelay(c.Nodes[list[0]].Host, c.Nodes[other].Host, delay)
+			}
+			replies := make(chan []string)
+			time.AfterFunc(time.Millisecond, func() { replies <- c.do(list[0], []string{"SET", "k", "local"}) })
+			c.do(list[2], []string{"SET", "k", "forwarded"})
+			if !slices.Equal(<-replies, []string{"OK"}) {
+				return // it may time out
+			}
+			acknowledged++
+			if got := c.do(list[2], []string{"GET", "k"}); !slices.Equal(got, []string{"local"}) {
+				t.Errorf("with a delay of %v, the key is %q", delay, got)
+			}
+		})
+	}
+	if acknowledged == 0 {
+		t.Error("no retry has succeeded")
+	}
+}

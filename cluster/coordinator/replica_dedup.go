@@ -43,9 +43,10 @@ func known(reply []byte) []byte {
 	return reply
 }
 
-// mayRollBack reports whether the local store's effect of a command may yet be rolled back.
+// mayRollBack reports whether an effect that a prepare has found in the local store may yet be rolled back, or has been
+// since. The table is checked last, because a rollback updates it before it unblocks the key.
 func (rep *replica) mayRollBack(key object.Key, reqID dedup.RequestID) bool {
-	return rep.inDoubt.blocked(key) || rep.unshared.HasCommand(key, reqID)
+	return rep.inDoubt.blocked(key) || rep.unshared.HasCommand(key, reqID) || !rep.requestIDs.HoldsAny(reqID)
 }
 
 // promise prepares an attempt at the local store, and remembers the keys if that supersedes an earlier one.

@@ -90,6 +90,15 @@ func (t *Table) Holds(m RequestID) bool {
 	return ok && e.attempt == m.Attempt && e.state == held
 }
 
+// HoldsAny is Holds for any attempt of the command.
+func (t *Table) HoldsAny(m RequestID) bool {
+	s := t.stripe(m)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.effects.find(m.command())
+	return ok && e.state == held
+}
+
 // Record records that the store holds the effect of an attempt. reply is nil if it is unknown. now is in milliseconds,
 // on any clock.
 func (t *Table) Record(m RequestID, reply []byte, now int64) {
