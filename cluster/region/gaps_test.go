@@ -51,7 +51,7 @@ func TestReplicasThatWereCutOff(t *testing.T) {
 		away := slices.MaxFunc(b.Nodes, func(x, y *clustertest.Node) int { return cmp.Compare(x.ID, y.ID) })
 		w.net.Partition(memnet.Reset, []string{away.Host}, append(a.hosts(), b.hosts()...))
 		a.expect("SET k v", "OK")
-		time.Sleep(15 * time.Second)
+		time.Sleep(15 * time.Second) // fake time
 		w.net.HealAll()
 		w.settle()
 		if away.Store.Keys(nil) != 1 {
@@ -83,17 +83,17 @@ func TestSevenDaysAway(t *testing.T) {
 		const keys = 10_000
 		a := w.start(3)
 		a.fill(keys)
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // fake time
 		b := w.linked(1)
 		full := b.link(a).Bytes
 		b.kill(100, 0)
 		a.fill(keys / 100)
 		a.expect("DEL k5000", "1")
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // fake time
 		a.kill(100, 0, 1, 2)
-		time.Sleep(7 * 24 * time.Hour)
+		time.Sleep(7 * 24 * time.Hour) // fake time
 		a.restart(0, 1, 2)
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // fake time
 		b.restart(0)
 		w.settle()
 		b.expect("GET k7", a.do("GET k7"))
