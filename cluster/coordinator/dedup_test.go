@@ -210,10 +210,10 @@ func TestRollBack(t *testing.T) {
 	c.ask(t, KindRun, appendRun([]*Command{sampleCommand()}))
 	own := sampleCommand().Key(sampleCommand().FirstKey)
 	rollBack := func(key object.Key, o *object.Object) bool {
-		r := &rollbackTask{key: key, reqID: sampleID, theirs: o, rep: &c.replicaWork.replica}
+		r := &rollbackTask{key: key, reqID: sampleID, theirs: o, rep: &c.coordinator.replica}
 		r.Slot, r.Func = key.Slot(), r
 		done := make(chan struct{})
-		if !c.replicaWork.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {
+		if !c.coordinator.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {
 			<-done
 		}
 		if r.Err != nil {
@@ -224,14 +224,14 @@ func TestRollBack(t *testing.T) {
 	if !rollBack(own, nil) {
 		t.Error("a change of its own is kept")
 	}
-	if got, err := c.replicaWork.Store.Get(own); got != nil || err != nil {
+	if got, err := c.coordinator.Store.Get(own); got != nil || err != nil {
 		t.Errorf("the store holds %+v, %v", got, err)
 	}
 	c.ask(t, KindReplicate, appendReplicateItem(nil, key, object.Append(nil, theirs), nil))
 	if rollBack(key, nil) {
 		t.Error("a change of another store is given up")
 	}
-	if got, err := c.replicaWork.Store.Get(key); got == nil || err != nil {
+	if got, err := c.coordinator.Store.Get(key); got == nil || err != nil {
 		t.Errorf("the store holds %+v, %v", got, err)
 	}
 }
@@ -277,6 +277,35 @@ func TestNothingOvertakesALateCommand(t *testing.T) {
 	for i, want := range []error{nil, ErrLate, ErrLate, nil} {
 		if got := []*Command{before, late, read, other}[i].Err; !errors.Is(got, want) {
 			t.Errorf("command %d: %v, want %v", i, got, want)
+		}
+	}
+}
+
+// A command with three changes builds on an attempt that the replica has promised to reject.
+func TestOnlyABlindWriteIsRetriedAfterACascadingAbort(t *testing.T) {
+	key, changed, _ := sampleChange()
+	by := effect{
+		reqID: dedup.RequestID{Origin: 8, Number: 1}, reply: []byte("+OK\r\n"),
+		piggyback: &dedup.Piggyback{Effects: []dedup.Effect{{ID: sampleID, Reply: []byte(":1\r\n")}}},
+	}
+	for _, blind := range []bool{false, true} {
+		c := newCaller(t)
+		c.ask(t, KindPrepare, prepareOf(1))
+		statuses := wire.NewReader(c.ask(t, KindReplicate, joined(func(m *message) {
+			for range 3 {
+				m.change(key, by, formObject, object.Append(nil, changed))
+			}
+		})).Payload)
+		o := &op{b: &batch{c: c.coordinator}}
+		o.dedup.blind = blind
+		status := byte(replicaHas)
+		for i := range 3 {
+			if status = o.nextStatus(&statuses, status); status != replicaAborted {
+				t.Errorf("change %d has status %d", i, status)
+			}
+		}
+		if o.dedup.superseded != blind {
+			t.Errorf("blind: %v, retried: %v", blind, o.dedup.superseded)
 		}
 	}
 }

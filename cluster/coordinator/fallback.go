@@ -182,12 +182,9 @@ func (h *hintRequest) received(r *wire.Reader, err error) {
 // missed piggybacked ids. mu must be held.
 func (h *hintRequest) statuses(r *wire.Reader, o *op, resets *piggybackResets) (kept, gap bool) {
 	kept = true
+	status := byte(replicaHas)
 	for i := range o.Changes {
-		status := r.Byte()
-		if o.isSupersededBy(status) && !o.dedup.superseded {
-			o.markSuperseded()
-		}
-		if status == replicaGap {
+		if status = o.nextStatus(r, status); status == replicaGap {
 			gap = true
 			resets.note(&h.b.c.replica, h.peer, o.Changes[i].Key)
 		}

@@ -40,7 +40,7 @@ func TestLargeObjectsAreAnsweredByTheirContext(t *testing.T) {
 	c := newCaller(t)
 	for size, form := range map[int]byte{10: digestDiffer, 100 << 10: digestSeen} {
 		key := object.Key{Name: "k"}
-		own := c.replicaWork.write(writing{key, size})
+		own := c.coordinator.write(writing{key, size})
 		reply := make(chan transport.Reply, 1)
 		c.Call("served", KindDigest, appendDigestItem(nil, key, 77), time.Minute,
 			func(r transport.Reply) { reply <- r })

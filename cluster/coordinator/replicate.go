@@ -334,16 +334,13 @@ func (d *delivery) received(r *wire.Reader, err error) {
 func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *resends) (has, full bool) {
 	o, refused := items[0].op, false
 	var missing []deliveryItem
+	status := byte(replicaHas)
 	for _, item := range items {
-		status := r.Byte()
-		if status == replicaGap {
+		if status = o.nextStatus(r, status); status == replicaGap {
 			missing = append(missing, item)
 		} else if status != replicaHas {
 			refused, full = true, full || status == replicaFull
 			d.b.c.replica.touch(d.peer, item.change.Key) // if the changes are not rolled back, it misses them
-		}
-		if o.isSupersededBy(status) && !o.dedup.superseded {
-			o.markSuperseded()
 		}
 	}
 	for _, item := range missing {
@@ -428,10 +425,18 @@ func (o *op) markShared() {
 	o.dedup.held, o.dedup.unshared = true, nil
 }
 
-// isSupersededBy reports whether a store's status leaves the command to another attempt. After a cascading abort, only
-// a blind write is retried: the replies that follow it in the pipeline remain true.
-func (o *op) isSupersededBy(status byte) bool {
-	return status == replicaSuperseded || (status == replicaAborted && o.dedup.blind)
+// nextStatus reads a store's status for one of the op's changes, and notes if it leaves the command to another attempt.
+// After a cascading abort, only a blind write is retried: the replies that follow it in the pipeline remain true. mu
+// must be held.
+func (o *op) nextStatus(r *wire.Reader, previous byte) byte {
+	status := r.Byte()
+	if previous == replicaAborted && status == replicaSuperseded { // by the abort's promise, not by an attempt
+		status = replicaAborted
+	}
+	if !o.dedup.superseded && (status == replicaSuperseded || (status == replicaAborted && o.dedup.blind)) {
+		o.markSuperseded()
+	}
+	return status
 }
 
 // markSuperseded records that another attempt has won, and blocks the keys until this one is rolled back. mu must be

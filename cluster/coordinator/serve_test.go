@@ -45,7 +45,7 @@ func standaloneOn(t testing.TB, dir string) *Coordinator {
 // caller is a node connected to a standalone coordinator, to which it sends hand-made messages.
 type caller struct {
 	*transport.Transport
-	replicaWork *Coordinator
+	coordinator *Coordinator
 	network     *memnet.Network
 }
 
@@ -63,9 +63,9 @@ func newCaller(t testing.TB) *caller {
 		t.Cleanup(tr.Close)
 		return tr
 	}
-	c := &caller{replicaWork: standalone(t), network: network}
-	begin("served", c.replicaWork)
-	c.Transport = begin("caller", c.replicaWork)
+	c := &caller{coordinator: standalone(t), network: network}
+	begin("served", c.coordinator)
+	c.Transport = begin("caller", c.coordinator)
 	c.SetPeers([]transport.Peer{{ID: "served", Address: "served:1"}})
 	for start := time.Now(); !c.Up("served"); time.Sleep(time.Millisecond) { // polls for the connection
 		if time.Since(start) > time.Minute {
@@ -94,7 +94,7 @@ func (c *caller) content(t testing.TB) string {
 		all.Add(slot)
 	}
 	var b []byte
-	err := c.replicaWork.Store.Scan(all, engine.Cursor{}, func(_ engine.Cursor, key object.Key, o *object.Object) bool {
+	err := c.coordinator.Store.Scan(all, engine.Cursor{}, func(_ engine.Cursor, key object.Key, o *object.Object) bool {
 		b = object.Append(wire.AppendKey(b, key), o)
 		return true
 	})
@@ -190,7 +190,7 @@ func TestServeRefusesTheFuture(t *testing.T) {
 	if r.Status != StatusOK || !bytes.Equal(r.Payload, []byte{replicaRefuse, replicaHas, replicaRefuse}) {
 		t.Errorf("it is answered %d %x", r.Status, r.Payload)
 	}
-	if got, err := c.replicaWork.Store.Get(object.Key{Name: "future"}); got != nil || err != nil {
+	if got, err := c.coordinator.Store.Get(object.Key{Name: "future"}); got != nil || err != nil {
 		t.Errorf("the store holds %+v, %v", got, err)
 	}
 }
