@@ -78,7 +78,7 @@ func (s *scripts) share(r *metadata.Register) {
 		for _, c := range changes {
 			s.replaced.Store(c.Name, true)
 		}
-		s.stale.Store(true)
+		s.version.Add(1)
 	})
 }
 
@@ -189,6 +189,7 @@ func (s *scripts) find(sha []byte) *script.Script {
 	if c != nil {
 		return c
 	}
+	flushes := s.flushes.Load()
 	text, ok := s.shared.Get(scriptPrefix + name)
 	if !ok {
 		return nil
@@ -198,9 +199,7 @@ func (s *scripts) find(sha []byte) *script.Script {
 		s.logger.Error("failed to compile a shared script", "sha", name, "error", err)
 		return nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.insert(c)
+	s.insertUnlessFlushed(c, flushes)
 	return c
 }
 
@@ -212,15 +211,14 @@ func (s *scripts) load(text string) (*script.Script, error) {
 	if err != nil {
 		return nil, err
 	}
+	flushes := s.flushes.Load()
 	if _, ok := s.shared.Get(scriptPrefix + c.SHA); !ok {
 		if err := s.shared.Set(scriptPrefix+c.SHA, []byte(text)); err != nil {
 			s.logger.Error("failed to store a script", "error", err)
 			return nil, errNotShared
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.insert(c)
+	s.insertUnlessFlushed(c, flushes)
 	return c, nil
 }
 

@@ -19,17 +19,20 @@ import (
 
 // libraries holds a node's function libraries.
 type libraries struct {
-	stale  atomic.Bool // the register changed since loaded was built
-	loaded atomic.Pointer[loadedLibraries]
+	version atomic.Uint64 // counts the changes of the register
+	loaded  atomic.Pointer[loadedLibraries]
 	// replaced holds the names of changed entries. Their libraries are reloaded even if the source is the same.
 	replaced sync.Map
 
-	loading sync.Mutex // held while replacing loaded, and while this node changes the entries
-	repeats repeats
+	loading sync.Mutex // held while replacing loaded
+	// changing is held while this node checks and changes the entries, which waits for the other nodes.
+	changing sync.Mutex
+	repeats  repeats
 }
 
 // loadedLibraries is an immutable snapshot of the compiled libraries.
 type loadedLibraries struct {
+	version   uint64
 	byName    map[string]*script.Library
 	functions map[string]function
 	folded    map[string]function // functions by lower-case name
@@ -55,22 +58,23 @@ func (s *scripts) loadLibrary(code string, host script.Host) (*script.Library, e
 // current returns the cluster's libraries. Concurrent loads on two nodes can yield two functions with the same name;
 // the one whose library's name sorts first wins.
 func (s *scripts) current(host script.Host) *loadedLibraries {
-	if !s.stale.Load() {
-		return s.loaded.Load()
+	version := s.version.Load()
+	if l := s.loaded.Load(); l.version >= version {
+		return l
 	}
 	s.loading.Lock()
 	defer s.loading.Unlock()
-	return s.refresh(host)
+	if old := s.loaded.Load(); old.version < version {
+		s.loaded.Store(s.reload(old, host))
+	}
+	return s.loaded.Load()
 }
 
-// refresh rebuilds loaded if it is stale. loading must be held.
-func (s *scripts) refresh(host script.Host) *loadedLibraries {
-	if !s.stale.Swap(false) {
-		return s.loaded.Load()
-	}
-	old := s.loaded.Load()
+// reload returns the libraries in the register, and compiles those that have changed. loading must be held.
+func (s *scripts) reload(old *loadedLibraries, host script.Host) *loadedLibraries {
 	next := &loadedLibraries{
-		byName: map[string]*script.Library{}, functions: map[string]function{}, folded: map[string]function{},
+		version: s.version.Load(),
+		byName:  map[string]*script.Library{}, functions: map[string]function{}, folded: map[string]function{},
 	}
 	for _, setting := range s.shared.List(functionPrefix) {
 		l := old.byName[setting.Name[len(functionPrefix):]]
@@ -86,7 +90,6 @@ func (s *scripts) refresh(host script.Host) *loadedLibraries {
 		}
 		next.add(l)
 	}
-	s.loaded.Store(next)
 	return next
 }
 
@@ -152,10 +155,10 @@ func (s *scripts) addLibraries(
 	if !r.Queued && r.Handler.MemoryFull() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)
 	}
-	s.loading.Lock()
-	defer s.loading.Unlock()
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	host := &scriptHost{r: r}
-	known := s.refresh(host)
+	known := s.current(host)
 	if flush {
 		known = &loadedLibraries{}
 	}

@@ -109,10 +109,10 @@ func functionLoad(r *command.Request) {
 // FUNCTION DELETE library-name
 func functionDelete(r *command.Request) {
 	s := &Of(r.Handler).scripts
-	s.loading.Lock()
-	defer s.loading.Unlock()
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	name := string(r.Args[2])
-	if s.refresh(&scriptHost{r: r}).byName[name] == nil {
+	if s.current(&scriptHost{r: r}).byName[name] == nil {
 		if s.repeats.consume(r, name, "") {
 			r.OK()
 		} else {

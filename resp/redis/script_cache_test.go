@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/script"
 )
 
 // A script that EVAL has run once at one node is found by every command that takes a hash at another.
@@ -60,5 +62,39 @@ func TestCommandsOfScriptsAreCounted(t *testing.T) {
 		if line, _, _ := strings.Cut(rest, "\r"); !strings.HasSuffix(line, want[1]) {
 			t.Errorf("no line of %s with %s in %s", want[0], want[1], info)
 		}
+	}
+}
+
+// The first call after a change compiles the library. The others must not use the previous version meanwhile.
+func TestAllCallsSeeALoadedLibrary(t *testing.T) {
+	n := newKeyspace(t)
+	for version := range 10 {
+		n.expect(t, n.session(), fmt.Sprintf("function load replace '#!lua name=l\nfor i = 1, 1e5 do end "+
+			`redis.register_function("f", function() return %d end)'`, version), "l")
+		var calls sync.WaitGroup
+		for range 8 {
+			s := n.session()
+			calls.Go(func() { n.expect(t, s, "fcall f 0", fmt.Sprint(version)) })
+		}
+		calls.Wait()
+	}
+}
+
+// A flush overtakes a client that is compiling the script.
+func TestNoScriptOutlivesAFlush(t *testing.T) {
+	a, b, _ := twoNodes(t)
+	text := strings.Repeat("do local x = 1 end ", 5000)
+	for range 10 {
+		a.expect(t, a.session(), "script load '"+text+"'", script.SHA(text))
+		exists, s, began := "script exists "+script.SHA(text), b.session(), make(chan struct{})
+		var compiling sync.WaitGroup
+		compiling.Go(func() {
+			close(began)
+			b.run(s, exists)
+		})
+		<-began
+		a.expect(t, a.session(), "script flush", "OK")
+		compiling.Wait()
+		b.expect(t, s, exists, "[0]")
 	}
 }
