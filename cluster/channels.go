@@ -32,6 +32,9 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply)) {
+			if kind == pubsub.KindTopics {
+				done = n.peers.UnlessUnresponsive(id, done)
+			}
 			n.peers.CallParts(string(id), kind, 0, payload, timeout, done)
 		},
 		Timeout: func(id ring.NodeID) time.Duration {

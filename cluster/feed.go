@@ -21,7 +21,7 @@ func (n *Node) newFeed(c Caches) *feed.KeyFeed {
 	}
 	return feed.NewKeyFeed(feed.KeyFeedOptions{
 		Changed: c.Changed, Lost: c.Lost, Store: n.store, Logger: n.logger,
-		Self: n.peers.Self, Route: n.routeOf,
+		Self: n.peers.Self, Route: n.routeOf, UnlessUnresponsive: n.peers.UnlessUnresponsive,
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
@@ -23,20 +22,24 @@ const maxUser = 255
 // Forward runs commands on another node on behalf of a user and returns their replies, both in RESP. The other node
 // applies its own ACL rules for that user.
 func (n *Node) Forward(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
-	return n.send(node, transport.Version20, user, commands, timeout)
+	replies := make(chan transport.Reply, 1)
+	n.send(node, user, commands, timeout, func(r transport.Reply) { replies <- r })
+	return n.peers.AwaitReply(replies)
 }
 
-func (n *Node) send(node string, version uint8, user string, commands []byte, timeout time.Duration) ([]byte, error) {
+// send calls done once, possibly before it returns.
+func (n *Node) send(node, user string, commands []byte, timeout time.Duration, done func(transport.Reply)) {
 	switch {
 	case len(user) > maxUser:
-		return nil, coordinator.ErrMalformed
+		done(transport.Reply{Err: coordinator.ErrMalformed})
 	case !n.peers.Up(node):
-		return nil, peers.ErrUnreachable
-	case !n.peers.Speaks(node, version):
-		return nil, ErrCannotForward
+		done(transport.Reply{Err: peers.ErrUnreachable})
+	case !n.peers.SpeaksV20(node), user == NodeUser && !n.peers.Speaks(node, transport.VersionClusterAdmin):
+		done(transport.Reply{Err: ErrCannotForward})
+	default:
+		payload := append(append([]byte{byte(len(user))}, user...), commands...)
+		n.peers.Call(node, peers.KindForward, payload, timeout, done)
 	}
-	payload := append(append([]byte{byte(len(user))}, user...), commands...)
-	return n.peers.Request(ring.NodeID(node), peers.KindForward, payload, timeout)
 }
 
 // NotForwarded reports whether an error from Forward guarantees that the other node ran nothing.

@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/internal/throttle"
 )
@@ -142,6 +143,13 @@ func (p registerPeers) Connected() (ids []string, all bool) {
 
 func (p registerPeers) Ask(id string, message []byte) ([]byte, error) {
 	return p.n.peers.Request(ring.NodeID(id), peers.KindRegister, message, p.n.peers.Settings().Timeout/2)
+}
+
+func (p registerPeers) AskResponsive(id string, message []byte) ([]byte, error) {
+	all, replies := p.n.peers, make(chan transport.Reply, 1)
+	all.Call(id, peers.KindRegister, message, all.Settings().Timeout/2,
+		all.UnlessUnresponsive(ring.NodeID(id), func(r transport.Reply) { replies <- r }))
+	return all.AwaitReply(replies)
 }
 
 func (p registerPeers) Leads() bool { return p.n.peers.IsClaimant(p.n.peers.Ring()) }

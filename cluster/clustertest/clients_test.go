@@ -60,14 +60,25 @@ func newClients(t testing.TB, config Config) *clients {
 		c.handlers.Store(n, h)
 		return hookedRunner{StallingRunner{n, h}, c}
 	}
-	config.Forwarded = func(n *Node, commands []byte) ([]byte, error) {
+	config.Forwarded = func(n *Node, user string, commands []byte) ([]byte, error) {
 		s := c.sessionOf(n)
 		defer s.handler.Closed(s.Session)
+		if user == cluster.NodeUser {
+			return s.handler.ServeNode(commands)
+		}
 		s.RemoteAddr = command.PeerAddress
 		return s.raw(readCommands(commands)), nil
 	}
 	c.Cluster = New(t, config)
 	return c
+}
+
+// shareScripts makes the running nodes share their scripts and functions, as servers do.
+func (c *clients) shareScripts() {
+	for _, n := range c.Nodes {
+		handler, _ := c.handlers.Load(n)
+		handler.(*pipeline.Handler).ShareScripts(n.Register())
+	}
 }
 
 // do sends one command to a node and returns its reply as text.

@@ -71,7 +71,7 @@ type Config struct {
 	// Runner creates a node's runner each time the node starts.
 	Runner func(*Node) cluster.Runner
 	// Forwarded runs the commands that another node forwards to n. If it is nil, they are refused.
-	Forwarded func(n *Node, commands []byte) ([]byte, error)
+	Forwarded func(n *Node, user string, commands []byte) ([]byte, error)
 	// Deliveries receives the messages published to the nodes' subscribers.
 	Deliveries cluster.Deliveries
 	// Caches, if not nil, returns a node's client-side caches each time the node starts.
@@ -292,8 +292,8 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	}
 	var forwarded func(string, []byte, time.Duration) ([]byte, error)
 	if c.config.Forwarded != nil {
-		forwarded = func(_ string, commands []byte, _ time.Duration) ([]byte, error) {
-			return c.config.Forwarded(n, commands)
+		forwarded = func(user string, commands []byte, _ time.Duration) ([]byte, error) {
+			return c.config.Forwarded(n, user, commands)
 		}
 	}
 	var regions region.Host

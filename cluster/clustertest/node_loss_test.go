@@ -5,9 +5,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	lua "github.com/kindredkv/kindred/resp/script"
 )
 
 // All times in this file are fake.
@@ -75,6 +77,50 @@ func TestCommandsOnAllNodesBypassALostOne(t *testing.T) {
 			running.Wait()
 		})
 	}
+}
+
+// Clients send these when they connect, or with their ordinary work.
+func TestKeylessCommandsBypassALostNode(t *testing.T) {
+	for line, want := range map[string]string{
+		"PUBSUB NUMSUB news": "news", "CLIENT LIST": "", "CLIENT TRACKING ON": "OK",
+		"SCRIPT LOAD return(1)": lua.SHA("return(1)"), "EVALSHA " + lua.SHA("") + " 0": "NOSCRIPT",
+	} {
+		eachLoss(t, line, func(t *testing.T, c *clients, lose func()) {
+			c.shareScripts()
+			lose()
+			began := time.Now()
+			got := fmt.Sprint(c.do(0, strings.Fields(line)))
+			if !strings.Contains(got, want) || strings.Contains(got, "ERR") || time.Since(began) > 250*time.Millisecond {
+				t.Errorf("after %s: %s", time.Since(began), got)
+			}
+		})
+	}
+}
+
+func TestANodeFindsAScriptWhoseLoadHasSkippedIt(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.shareScripts()
+		nodeLosses["cut"](c)
+		sha := lua.SHA("return(1)")
+		c.wantWords(t, 0, "SCRIPT LOAD return(1)", sha)
+		c.wantWords(t, lostNode, "EVALSHA "+sha+" 0", "(integer) 1")
+	})
+}
+
+func TestFunctionsRunWhileALoadWaitsForANode(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.shareScripts()
+		nodeLosses["cut"](c)
+		const library = "#!lua name=l\nredis.register_function('f', function() return 1 end)"
+		loaded := make(chan []string, 1)
+		go func() { loaded <- c.do(0, []string{"FUNCTION", "LOAD", library}) }()
+		synctest.Wait()
+		c.wantWords(t, 0, "FCALL f 0", "(integer) 1")
+		if len(loaded) > 0 {
+			t.Error("the load has ended first")
+		}
+		<-loaded
+	})
 }
 
 // A node that is lost during a flush does not fail it, and deletes no key that is written afterwards.

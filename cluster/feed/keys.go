@@ -41,6 +41,8 @@ type KeyFeedOptions struct {
 	Route func(name string) Route
 	// Call sends a request to another node, as transport.Call does.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
+	// UnlessUnresponsive, if set, wraps the callback of a call that clients wait for: see peers.Peers.
+	UnlessUnresponsive func(id ring.NodeID, done func(transport.Reply)) func(transport.Reply)
 	// Now is used to measure durations. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger

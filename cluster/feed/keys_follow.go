@@ -91,13 +91,16 @@ func (s *KeyFeed) Down(id ring.NodeID) {
 // poll polls a node for changes.
 func (s *KeyFeed) poll(p *keysPeer, generation uint64) {
 	s.mu.Lock()
-	current, at := s.peers.Current(p, generation), p.State.at
+	current, first, at := s.peers.Current(p, generation), !p.Polled(), p.State.at
 	s.mu.Unlock()
 	if !current {
 		return
 	}
-	s.o.Call(p.ID, KindChanges, appendPosition(nil, at), keysPoll+keysPollGrace,
-		func(r transport.Reply) { s.handleReply(p, generation, r) })
+	done := func(r transport.Reply) { s.handleReply(p, generation, r) }
+	if first && s.o.UnlessUnresponsive != nil {
+		done = s.o.UnlessUnresponsive(p.ID, done)
+	}
+	s.o.Call(p.ID, KindChanges, appendPosition(nil, at), keysPoll+keysPollGrace, done)
 }
 
 // handleReply handles a response and schedules the next poll.

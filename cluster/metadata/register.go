@@ -116,20 +116,27 @@ func (r *Register) Set(name string, value []byte) error {
 	return r.Apply(Change{Name: name, Value: value})
 }
 
+// SetPromptly is Set without waiting for unresponsive nodes, for a setting that they can fetch when they need it.
+func (r *Register) SetPromptly(name string, value []byte) error {
+	return r.apply(nil, []Change{{Name: name, Value: value}}, r.options.Peers.AskResponsive)
+}
+
 // Delete deletes a setting, with the guarantees of Set.
 func (r *Register) Delete(name string) error { return r.Apply(Change{Name: name, Deleted: true}) }
 
 // Apply makes several changes atomically, on this node and its peers, with the guarantees of Set.
-func (r *Register) Apply(changes ...Change) error { return r.apply(nil, changes) }
+func (r *Register) Apply(changes ...Change) error { return r.apply(nil, changes, r.options.Peers.Ask) }
 
 // DeleteAll deletes all settings whose names have a prefix, including those that only other nodes know, with the
 // guarantees of Set.
 func (r *Register) DeleteAll(prefix string) error { return r.Replace(prefix) }
 
 // Replace atomically deletes all settings whose names have a prefix and makes changes, with the guarantees of Set.
-func (r *Register) Replace(prefix string, changes ...Change) error { return r.apply(&prefix, changes) }
+func (r *Register) Replace(prefix string, changes ...Change) error {
+	return r.apply(&prefix, changes, r.options.Peers.Ask)
+}
 
-func (r *Register) apply(clear *string, changes []Change) error {
+func (r *Register) apply(clear *string, changes []Change, ask askFunc) error {
 	type wanted struct {
 		key string
 		Change
@@ -164,7 +171,7 @@ func (r *Register) apply(clear *string, changes []Change) error {
 	if err != nil {
 		return err
 	}
-	r.spread(made)
+	r.spread(made, ask)
 	return nil
 }
 

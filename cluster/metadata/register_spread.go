@@ -18,6 +18,8 @@ type Peers interface {
 	Connected() (ids []string, all bool)
 	// Ask sends a message to the Register of another node, and waits for the result of its Serve.
 	Ask(id string, message []byte) ([]byte, error)
+	// AskResponsive is Ask, but stops waiting if the node is unresponsive.
+	AskResponsive(id string, message []byte) ([]byte, error)
 	// Leads reports whether this node is responsible for cluster-wide work, such as reaping.
 	Leads() bool
 }
@@ -33,8 +35,10 @@ const (
 // comparePause is the mean interval between comparisons with a random peer.
 const comparePause = 10 * time.Second
 
+type askFunc func(id string, message []byte) ([]byte, error)
+
 // spread sends items to all connected nodes and waits for their responses.
-func (r *Register) spread(items []keyed) {
+func (r *Register) spread(items []keyed, ask askFunc) {
 	ids, _ := r.options.Peers.Connected()
 	if len(ids) == 0 {
 		return
@@ -43,7 +47,7 @@ func (r *Register) spread(items []keyed) {
 	var all sync.WaitGroup
 	for _, id := range ids {
 		all.Go(func() {
-			if _, err := r.options.Peers.Ask(id, message); err != nil {
+			if _, err := ask(id, message); err != nil {
 				r.options.Logger.Warn("a node has not acknowledged a shared setting, and will sync it later",
 					"peer", id, "error", err)
 			}

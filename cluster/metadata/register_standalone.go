@@ -24,6 +24,7 @@ func (noStorage) Save(map[string][]byte, []string) error { return nil }
 
 type noPeers struct{}
 
-func (noPeers) Connected() ([]string, bool)        { return nil, true }
-func (noPeers) Ask(string, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
-func (noPeers) Leads() bool                        { return false }
+func (noPeers) Connected() ([]string, bool)                  { return nil, true }
+func (noPeers) Ask(string, []byte) ([]byte, error)           { return nil, errors.ErrUnsupported }
+func (noPeers) AskResponsive(string, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
+func (noPeers) Leads() bool                                  { return false }

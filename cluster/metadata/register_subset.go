@@ -64,7 +64,7 @@ func (s *Subset) Import(exported []byte) error {
 	items = slices.DeleteFunc(items, func(k keyed) bool { return !s.has(k.key) })
 	taken, err := s.r.change(func(*table) []keyed { return items })
 	if taken > 0 {
-		s.r.spread(items)
+		s.r.spread(items, s.r.options.Peers.Ask)
 	}
 	return err
 }

@@ -69,6 +69,8 @@ func (p peersOf) Ask(id string, message []byte) ([]byte, error) {
 	return p.nodes[id].Serve(p.id, message)
 }
 
+func (p peersOf) AskResponsive(id string, message []byte) ([]byte, error) { return p.Ask(id, message) }
+
 func newNet(t *testing.T, ids ...string) *net {
 	n := &net{
 		t: t, nodes: map[string]*Register{}, disks: map[string]*rows{}, away: map[string]bool{}, now: 1e6 * time.Hour,

@@ -38,18 +38,23 @@ func (p *Peers) Send(id ring.NodeID, kind uint8, payload []byte, timeout time.Du
 func (p *Peers) AwaitReply(replies <-chan transport.Reply) ([]byte, error) {
 	select {
 	case r := <-replies:
-		switch {
-		case r.Err != nil:
-			return nil, r.Err
-		case r.Status != coordinator.StatusOK && string(r.Payload) == ErrNotYet.Error():
-			return nil, ErrNotYet
-		case r.Status != coordinator.StatusOK:
-			return nil, errors.New(string(r.Payload))
-		}
-		return r.Payload, nil
+		return PayloadOf(r)
 	case <-p.Context().Done():
 		return nil, coordinator.ErrClosed
 	}
+}
+
+// PayloadOf returns the payload of a response, or the error that it reports.
+func PayloadOf(r transport.Reply) ([]byte, error) {
+	switch {
+	case r.Err != nil:
+		return nil, r.Err
+	case r.Status != coordinator.StatusOK && string(r.Payload) == ErrNotYet.Error():
+		return nil, ErrNotYet
+	case r.Status != coordinator.StatusOK:
+		return nil, errors.New(string(r.Payload))
+	}
+	return r.Payload, nil
 }
 
 // ErrBootstrapping means that this node cannot serve a request because its store is incomplete.

@@ -1,9 +1,12 @@
 package peers
 
 import (
+	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 )
 
 // Heartbeats take over a second to reveal a peer that is paused or has lost power. A caller that can turn to another
@@ -34,4 +37,36 @@ func (p *Peers) CheckUnresponsive(id ring.NodeID, checks int) bool {
 // IsHealthy reports whether a node, possibly this one, can be expected to answer promptly.
 func (p *Peers) IsHealthy(id ring.NodeID) bool {
 	return p.IsReachable(id) && !p.IsSlow(id) && !p.IsUnresponsive(id)
+}
+
+// ErrUnresponsive means that a request was abandoned because its node had stopped answering. It may still take effect.
+var ErrUnresponsive = errors.New("the node does not answer")
+
+// UnlessUnresponsive wraps the callback of a request that its caller can do without. done is called once: with the
+// response, or with ErrUnresponsive as soon as the node counts as that.
+func (p *Peers) UnlessUnresponsive(id ring.NodeID, done func(transport.Reply)) func(transport.Reply) {
+	delay := p.Settings().HedgeDelay
+	if delay == 0 {
+		return done
+	}
+	var ended atomic.Bool
+	end := func(r transport.Reply) {
+		if ended.CompareAndSwap(false, true) {
+			done(r)
+		}
+	}
+	var checkLater func(checks int)
+	checkLater = func(checks int) {
+		time.AfterFunc(delay, func() {
+			switch {
+			case ended.Load():
+			case p.CheckUnresponsive(id, checks):
+				end(transport.Reply{Err: ErrUnresponsive})
+			default:
+				checkLater(checks + 1)
+			}
+		})
+	}
+	checkLater(1)
+	return end
 }

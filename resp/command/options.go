@@ -119,10 +119,9 @@ type Cluster interface {
 	// Forward runs commands as user on another node, and returns their replies. Both are in RESP. cluster.NotForwarded
 	// reports whether an error means that nothing ran.
 	Forward(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
-	// AskNode sends a request about clients to one node, and AskNodes to all reachable nodes. Requests and responses
-	// are in RESP.
+	// AskNode sends a request about clients to one node, and AskNodes a question to all reachable nodes.
 	AskNode(node string, request []byte) ([]byte, error)
-	AskNodes(request []byte) []cluster.Answer
+	AskNodes(q cluster.Question) iter.Seq[cluster.Answer]
 	// Quiet reports whether no write is in flight through this node.
 	Quiet() bool
 	// CatchUp must precede a snapshot of the store. It reports false if that may miss acknowledged serial writes.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -20,7 +21,7 @@ func clientList(r *command.Request) {
 	for _, s := range r.Handler.Clients.Clients(filter) {
 		lines = append(lines, s.Info()+"\n")
 	}
-	for _, response := range runOnPeers(r, r.Args) {
+	for response := range askPeers(r, r.Args, cluster.Question{SkipsUnresponsive: true}) {
 		text, _, _ := command.BulkOf(response.Reply)
 		lines = slices.AppendSeq(lines, strings.Lines(string(text)))
 	}

@@ -3,6 +3,8 @@ package connection
 import (
 	"context"
 	"errors"
+	"iter"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -17,17 +19,23 @@ import (
 
 var errNodeRequest = errors.New("malformed request about clients")
 
-// runOnPeers runs a command on all other nodes, unless the request arrived on cluster-port.
+// runOnPeers runs a command on all other nodes, and waits for their replies.
 func runOnPeers(r *command.Request, args [][]byte) []cluster.Answer {
+	return slices.Collect(askPeers(r, args, cluster.Question{}))
+}
+
+// askPeers sends a command to all other nodes with the options of q, unless the request arrived on cluster-port.
+func askPeers(r *command.Request, args [][]byte, q cluster.Question) iter.Seq[cluster.Answer] {
 	if r.OnClusterPort() {
-		return nil
+		return func(func(cluster.Answer) bool) {}
 	}
 	var w resp.Writer
 	w.Array(len(args))
 	for _, arg := range args {
 		w.Bulk(arg)
 	}
-	return r.Handler.Cluster.AskNodes(w.Buf)
+	q.Commands = w.Buf
+	return r.Handler.Cluster.AskNodes(q)
 }
 
 // sumOverPeers runs a command on all other nodes and returns the sum of their integer replies.

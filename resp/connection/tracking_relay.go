@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
@@ -35,7 +36,7 @@ type relayQueue struct {
 // findClient returns the id of the peer that a client is connected to, or "" if there is none.
 func findClient(r *command.Request, id uint64) (node string) {
 	request := [][]byte{[]byte("client"), []byte("list"), []byte("id"), strconv.AppendUint(nil, id, 10)}
-	for _, response := range runOnPeers(r, request) {
+	for response := range askPeers(r, request, cluster.Question{}) {
 		if line, _, _ := command.BulkOf(response.Reply); len(line) > 0 {
 			return response.Node
 		}

@@ -205,7 +205,7 @@ func (s *scripts) find(sha []byte) *script.Script {
 
 var errNotShared = errors.New("ERR the script could not be given to all nodes")
 
-// load compiles a script and shares it with all nodes.
+// load compiles a script and shares it with all nodes. One that gets it late finds it by pullScript meanwhile.
 func (s *scripts) load(text string) (*script.Script, error) {
 	c, err := script.Compile(text)
 	if err != nil {
@@ -213,7 +213,7 @@ func (s *scripts) load(text string) (*script.Script, error) {
 	}
 	flushes := s.flushes.Load()
 	if _, ok := s.shared.Get(scriptPrefix + c.SHA); !ok {
-		if err := s.shared.Set(scriptPrefix+c.SHA, []byte(text)); err != nil {
+		if err := s.shared.SetPromptly(scriptPrefix+c.SHA, []byte(text)); err != nil {
 			s.logger.Error("failed to store a script", "error", err)
 			return nil, errNotShared
 		}

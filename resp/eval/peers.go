@@ -2,8 +2,8 @@ package eval
 
 import (
 	"bytes"
-	"time"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
@@ -16,9 +16,7 @@ import (
 const (
 	// peerScript is the command that requests a script from a peer.
 	peerScript = "kindred.script"
-	// peerScriptTimeout is the timeout of that request.
-	peerScriptTimeout = time.Second
-	shaLength         = 40
+	shaLength  = 40
 )
 
 func peerScriptSpec() command.Spec {
@@ -55,24 +53,14 @@ func findScript(r *command.Request, sha []byte) *script.Script {
 	return h.scripts.find(sha)
 }
 
-// pullScript requests a script from all live peers in parallel, and caches the first response that matches the SHA1.
+// pullScript requests a script from all responsive peers, and caches the first response that matches the SHA1.
 func (h *Scripts) pullScript(sha, user string) {
 	var request resp.Writer
 	command.WriteStrings(&command.Request{Reply: &request}, []string{peerScript, sha})
-	status, flushes := h.Cluster.Status(), h.scripts.flushes.Load()
-	replies, pending := make(chan []byte, len(status.Nodes)), 0
-	for i, node := range status.Nodes {
-		if i == status.Self || !node.Alive {
-			continue
-		}
-		pending++
-		go func() {
-			reply, _ := h.Cluster.Forward(node.ID, user, request.Buf, peerScriptTimeout) // an error counts as a miss
-			replies <- reply
-		}()
-	}
-	for range pending {
-		text, _, _ := command.BulkOf(<-replies)
+	question := cluster.Question{Commands: request.Buf, User: user, SkipsUnresponsive: true}
+	flushes := h.scripts.flushes.Load()
+	for answer := range h.Cluster.AskNodes(question) {
+		text, _, _ := command.BulkOf(answer.Reply)
 		if text == nil || script.SHA(string(text)) != sha {
 			continue
 		}

@@ -3,6 +3,7 @@ package redis
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"net"
 	"regexp"
@@ -18,7 +19,18 @@ import (
 
 func (c *fakeCluster) AskNode(string, []byte) ([]byte, error) { return nil, errors.New("no such node") }
 
-func (c *fakeCluster) AskNodes([]byte) []cluster.Answer { return nil }
+func (c *fakeCluster) AskNodes(q cluster.Question) iter.Seq[cluster.Answer] {
+	var answers []cluster.Answer
+	for i, node := range c.status.Nodes {
+		if i == c.status.Self || !node.Alive {
+			continue
+		}
+		if reply, err := c.Forward(node.ID, q.User, q.Commands, 0); err == nil {
+			answers = append(answers, cluster.Answer{Node: node.ID, Reply: reply})
+		}
+	}
+	return slices.Values(answers)
+}
 
 func (c *fakeCluster) Presence(string) cluster.Presence { return cluster.Presence{} }
 
