@@ -90,8 +90,9 @@ func TestKeylessCommandsBypassALostNode(t *testing.T) {
 			lose()
 			began := time.Now()
 			got := fmt.Sprint(c.do(0, strings.Fields(line)))
-			if !strings.Contains(got, want) || strings.Contains(got, "ERR") || time.Since(began) > 250*time.Millisecond {
-				t.Errorf("after %s: %s", time.Since(began), got)
+			took := time.Since(began)
+			if !strings.Contains(got, want) || strings.Contains(got, "ERR") || took > 250*time.Millisecond {
+				t.Errorf("after %s: %s", took, got)
 			}
 		})
 	}
