@@ -27,7 +27,7 @@ func TestAddCopiesEverything(t *testing.T) {
 		b.await("EXISTS k1", "1")
 		b.expect("DBSIZE", "5002")
 		w.settle()
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		c := w.linked(5)
 		a.expect("REGION ADD "+c.address(), "c")
 		for _, s := range w.sites {
@@ -125,7 +125,7 @@ func TestRemoveWaitsForTheLastWrites(t *testing.T) {
 		w.cut(a, b)
 		b.expect("SET k last; REGION REMOVE b", "OK")
 		b.expect("SET k later", "-READONLY*")
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		w.net.HealAll()
 		a.await("REGION STATUS", "*state unlinked*")
 		a.expect("GET k", "last")
@@ -143,15 +143,15 @@ func TestDestroyedRegion(t *testing.T) {
 		w.cut(a, c)
 		a.expect("QUORUM REGIONS 2; MSET x 1 y 1; SADD set 1 2 3", "3")
 		a.expect("QUORUM REGIONS 3 -- SET z 1", "-NOQUORUM*")
-		time.Sleep(20 * time.Second)
-		b.expect("SADD set 4", "1") // builds on a write that c lacks
+		time.Sleep(20 * time.Second) // fake time
+		b.expect("SADD set 4", "1")  // builds on a write that c lacks
 		c.receive(b)
 		c.expect("SCARD set", "4")
 		var written []time.Time
 		for range 40 {
 			a.expect("INCR n", "*")
 			written = append(written, time.Now())
-			time.Sleep(30 * time.Millisecond)
+			time.Sleep(30 * time.Millisecond) // fake time
 		}
 		safe := time.Now().Add(-a.status().AtRisk)
 		w.cut(a, b)
@@ -187,7 +187,7 @@ func TestPlacement(t *testing.T) {
 		if keys := b.Nodes[0].Store.Keys(nil); keys != 2 {
 			w.t.Errorf("b stores %d keys, want its local one and the shared one", keys)
 		}
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // fake time
 		a.expect("REGION PLACE cache:old SHARED FORCE", "OK")
 		b.await("GET cache:old", "1")
 
