@@ -70,7 +70,7 @@ type request struct {
 
 	txn      requestID
 	token    lockToken
-	keys     []object.Key      // opLock
+	keys     []object.Key      // opLock; opApply if W is above a majority
 	changes  []engine.Proposal // opPrepare, opCommit
 	home     object.Slot       // opPrepare, opCommit
 	others   []object.Slot     // opCommit: the slots with intents

@@ -53,6 +53,7 @@ type Coordinator interface {
 	Lagging() bool
 	Fetch(request coordinator.Fetch, done func(error))
 	Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool))
+	ReplicateKeys(keys []object.Key, choice ring.Quorum, done func(stored bool))
 	Merging(peer ring.NodeID, by int64)
 	Block(by coordinator.Side, keys []object.Key) (unblock func())
 }

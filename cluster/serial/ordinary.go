@@ -44,16 +44,39 @@ func (t *term) replicate(p *pending) {
 	case !waits:
 		t.s.Coordinator.Replicate(changes, p.quorum, func(bool) {})
 		t.answer(p, response{})
-	case p.recalled || t.stopped: // the changes of an earlier attempt are no longer known
-		t.fail(statusUnderReplicated, p)
+	case t.stopped:
+		t.fail(statusUnknown, p)
+	case p.recalled:
+		t.replicateKeys(p)
 	default:
-		t.s.Coordinator.Replicate(changes, p.quorum, func(stored bool) {
-			if stored {
-				t.answer(p, response{})
-			} else {
-				t.fail(statusUnderReplicated, p)
-			}
-		})
+		t.s.Coordinator.Replicate(changes, p.quorum, func(stored bool) { t.replicated(p, stored) })
+	}
+}
+
+// replicateKeys completes a request that an earlier attempt has committed. Only a majority of the stores has those
+// changes, so it reads their keys from a majority, and replicates the result.
+func (t *term) replicateKeys(p *pending) {
+	s, keys := t.s, slices.Compact(slices.Collect(p.allKeys))
+	if len(keys) == 0 { // an older origin names none in opApply
+		t.fail(statusUnderReplicated, p)
+		return
+	}
+	reads := readsOf(keys)
+	replicate := func() { s.Coordinator.ReplicateKeys(keys, p.quorum, func(stored bool) { t.replicated(p, stored) }) }
+	s.Coordinator.Refresh(reads, func() {
+		if slices.ContainsFunc(reads, hasFailed) {
+			t.fail(statusUnknown, p)
+		} else if started := s.start(replicate); !started {
+			t.fail(statusUnknown, p)
+		}
+	})
+}
+
+func (t *term) replicated(p *pending, stored bool) {
+	if stored {
+		t.answer(p, response{})
+	} else {
+		t.fail(statusUnderReplicated, p)
 	}
 }
 

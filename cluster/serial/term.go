@@ -181,7 +181,7 @@ func (t *term) refresh(p *pending) {
 	p.refreshed = true
 	t.await(p)
 	t.s.Coordinator.Refresh(reads, func() {
-		switch i := slices.IndexFunc(reads, func(c *coordinator.Command) bool { return c.Err != nil }); {
+		switch i := slices.IndexFunc(reads, hasFailed); {
 		case i < 0:
 			t.resume(p, (*term).enqueue)
 		case errors.Is(reads[i].Err, coordinator.ErrClusterDown) && !errors.Is(reads[i].Err, coordinator.ErrLagging):
@@ -191,6 +191,8 @@ func (t *term) refresh(p *pending) {
 		}
 	})
 }
+
+func hasFailed(c *coordinator.Command) bool { return c.Err != nil }
 
 func readsOf(keys []object.Key) []*coordinator.Command {
 	reads, all := make([]*coordinator.Command, len(keys)), make([]coordinator.Command, len(keys))

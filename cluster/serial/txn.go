@@ -3,6 +3,7 @@ package serial
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -138,7 +139,11 @@ func (a *attempt) commit() error {
 		s.Journal.AddProposals(journal.Written, a.Changes)
 	}
 	a.announce()
-	if s.applyIntents(d, request{quorum: a.quorum, by: a.by}) != nil && s.ordinary {
+	q := request{quorum: a.quorum, by: a.by}
+	if int(a.quorum.W) > s.view.Load().groupOf(d.home).majority() {
+		q.keys = slices.Collect(maps.Keys(a.keys))
+	}
+	if s.applyIntents(d, q) != nil && s.ordinary {
 		return coordinator.ErrNoQuorum // a leaderless read may miss a part
 	}
 	return err

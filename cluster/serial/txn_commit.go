@@ -195,10 +195,19 @@ func (s *Service) stepEach(q request) error {
 		v, part := s.view.Load(), q
 		var requests []request
 		for part.slots = range v.split(q.slots) {
+			part.keys = keysIn(q.keys, part.slots)
 			requests = append(requests, part)
 		}
 		if err := s.step(requests...); !errors.Is(err, errConflict) || v == s.view.Load() {
 			return err
 		}
 	}
+}
+
+func keysIn(keys []object.Key, slots []object.Slot) []object.Key {
+	if len(keys) == 0 {
+		return nil
+	}
+	set := setOf(slots)
+	return slices.DeleteFunc(slices.Clone(keys), func(key object.Key) bool { return !set.Has(key.Slot()) })
 }

@@ -48,6 +48,7 @@ func (p *process) Refresh(commands []*coordinator.Command, done func()) {
 }
 
 func (p *process) Replicate(_ []engine.Proposal, _ ring.Quorum, done func(bool)) { done(true) }
+func (p *process) ReplicateKeys(_ []object.Key, _ ring.Quorum, done func(bool))  { done(true) }
 func (p *process) Merging(ring.NodeID, int64)                                    {}
 
 // holdGate does what a leaderless write of a key does to the others of its slot.
