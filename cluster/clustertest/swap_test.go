@@ -185,3 +185,17 @@ func TestSwapDuringACommandOnSeveralSlots(t *testing.T) {
 		})
 	}
 }
+
+// A node with one link down still serves its clients, which must not go on in the other database.
+func TestSwapReachesANodeBehindACut(t *testing.T) {
+	for node := range 3 {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			other := (node + 1) % 3
+			c.wantWords(t, node, "set k zero;select 1;set k one", "OK", "OK", "OK")
+			c.BlockGossip(other, true)
+			c.part(node, other)
+			c.wantWords(t, node, "swapdb 0 1", "OK")
+			c.wantWords(t, other, "select 1;get k;flushdb;select 0;get k", "OK", "zero", "OK", "OK", "one")
+		})
+	}
+}

@@ -34,6 +34,7 @@ const (
 	msgPromise
 	msgAccept // a mapping; the reply is as for msgPromise
 	msgLearn  // a mapping, for a node that may have missed it
+	msgRelay  // a mapping, to be sent as msgLearn to all reachable nodes; older nodes refuse it
 )
 
 const (
@@ -54,9 +55,17 @@ const promiseTries = 3
 var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members, and all nodes that are connected",
 	coordinator.ErrClusterDown)
 
-// Swap swaps two databases, given by their client-visible numbers. On success all reachable nodes use the new mapping.
-// ErrClusterDown means that nothing was done.
+// Swap swaps two databases, given by their client-visible numbers. On success all nodes that this one reaches, directly
+// or through another, use the new mapping. ErrClusterDown means that nothing was done.
 func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
+	err := e.askClaimant(ctx, a, b)
+	if err == nil {
+		e.spread()
+	}
+	return err
+}
+
+func (e *Swapper) askClaimant(ctx context.Context, a, b uint8) error {
 	id := e.peers.Claimant(e.peers.Ring())
 	if id == e.peers.Self {
 		return e.coordinate(a, b)
@@ -73,7 +82,6 @@ func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 		case r.Payload[0] != outcomeDone:
 			return coordinator.ErrNoQuorum
 		}
-		e.spread()
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -82,10 +90,13 @@ func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 	}
 }
 
-// spread gives the newest mapping to this node and to all that it reaches, since the claimant may reach fewer.
+// spread gives the newest mapping to the nodes that the claimant does not reach. They may still serve clients.
 func (e *Swapper) spread() {
-	newest := e.poll(binary.BigEndian.AppendUint64([]byte{msgPromise}, 0)).newest // no node promises version 0
-	e.poll(appendDatabases([]byte{msgLearn}, newest))
+	p := e.poll(binary.BigEndian.AppendUint64([]byte{msgPromise}, 0)) // no node promises version 0
+	if p.holders < p.nodes {
+		e.poll(appendDatabases([]byte{msgLearn}, p.newest))
+		e.poll(appendDatabases([]byte{msgRelay}, p.newest))
+	}
 }
 
 // coordinate runs a swap, after any that this node is already coordinating.
@@ -130,6 +141,8 @@ type pollResult struct {
 	refused bool // by at least one node
 	above   uint64
 	newest  membership.Databases
+	// nodes counts those that are up or may return, and holders those that have responded with newest.
+	nodes, holders int
 }
 
 // poll runs one round on all reachable nodes. Members with an incomplete store may have lost what they accepted, so
@@ -150,6 +163,9 @@ func (e *Swapper) poll(msg []byte) (p pollResult) {
 			members++
 		}
 		response := responses[node.ID]
+		if response != nil || !node.Gone() {
+			p.nodes++
+		}
 		if response == nil {
 			continue
 		}
@@ -179,7 +195,10 @@ func (p *pollResult) add(response []byte, err error) error {
 	p.refused = p.refused || response[0] != yes
 	p.above = max(p.above, binary.BigEndian.Uint64(response[1:]))
 	if held.Version > p.newest.Version {
-		p.newest = held
+		p.newest, p.holders = held, 0
+	}
+	if held.Version == p.newest.Version {
+		p.holders++
 	}
 	return nil
 }
@@ -205,7 +224,7 @@ func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 		return []byte{outcomeUnknown}, nil
 	case msg == msgPromise && len(rest) == 8:
 		return e.promise(binary.BigEndian.Uint64(rest)), nil
-	case msg == msgAccept, msg == msgLearn:
+	case msg == msgAccept, msg == msgLearn, msg == msgRelay:
 		d, err := decodeDatabases(rest)
 		if err != nil {
 			return nil, err
@@ -214,6 +233,9 @@ func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 			return e.accept(d), nil
 		}
 		e.peers.Members.TakeDatabases(d)
+		if msg == msgRelay {
+			e.poll(appendDatabases([]byte{msgLearn}, d))
+		}
 		return nil, nil
 	}
 	return nil, coordinator.ErrMalformed
