@@ -57,6 +57,9 @@ func (l *prepare) adopt(item *prepareItem) error {
 			late++
 		}
 	}
+	if holders < need && holders > 1 && slices.Contains(primaries, c.Self) && c.hintAdopted(command) {
+		holders = need
+	}
 	if holders < need && late > 0 {
 		return errPrepareAgain
 	}
@@ -67,6 +70,14 @@ func (l *prepare) adopt(item *prepareItem) error {
 	}
 	command.Reply = append(command.Reply[:0], item.reply...)
 	return nil
+}
+
+// hintAdopted has fallbacks complete the quorum of an effect, and reports whether they have. They get no request id, so
+// two other stores must hold it: a later prepare hears from one of any two.
+func (c *Coordinator) hintAdopted(command *Command) bool {
+	stored := make(chan bool, 1)
+	c.ReplicateKeys(slices.Collect(command.Keys), command.Quorum, func(ok bool) { stored <- ok })
+	return <-stored
 }
 
 // fetch copies a key from a holder of the effect to this store. If the holder is a fallback, it may have delivered and

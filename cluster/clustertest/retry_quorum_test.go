@@ -8,9 +8,10 @@ import (
 )
 
 // The leader fails at each step of a write with W=3. The next one may find it committed, and must then complete it.
-func TestOrderedRetryMeetsAHigherW(t *testing.T) {
+func TestRetryMeetsAHigherW(t *testing.T) {
 	for name, write := range map[string]struct{ line, reply string }{
 		"command":     {"incr n", "#"},
+		"leaderless":  {"set n x", "OK"},
 		"large hash":  {"hincrby {n}h f 1", "#"},
 		"transaction": {"multi;incr n;incr a;incr b;exec", "OK QUEUED QUEUED QUEUED # # #"},
 	} {
@@ -45,7 +46,7 @@ func (c *clients) failLeaderAtEachStep(t *testing.T, line, reply string) {
 				t.Errorf("step %d: the primaries of %s differ", step, key)
 			}
 		}
-		time.Sleep(pause + time.Second) // fake time
+		time.Sleep(3*pause + time.Second) // fake time, until it has its slots back
 		c.AwaitConnected()
 	}
 }
