@@ -18,6 +18,10 @@ var errPrepareAgain = errors.New("it is not known whether a command has taken ef
 // adopt copies the effect of an earlier attempt to this store, and to as many others as the command's W requires.
 func (l *prepare) adopt(item *prepareItem) error {
 	c, command := l.c, item.command
+	if command.Mode&Write == 0 && len(item.reply) > 0 {
+		command.Reply = append(command.Reply[:0], item.reply...)
+		return nil
+	}
 	table := c.Ring()
 	primaries := table.Primaries(command.Slot)
 	holders := len(item.held)

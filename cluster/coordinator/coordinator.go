@@ -127,25 +127,26 @@ type Coordinator struct {
 	// InFlight counts the writes that this node runs, and the commands that it routes.
 	InFlight InFlight
 
-	replica    replica // the local store as other coordinators see it
-	outbox     outbox
-	hedger     hedger
-	lost       sync.Map                  // peer id → when it was last lost; the zero time if it has reconnected
-	latestLoss atomic.Pointer[time.Time] // the latest of those times
-	remainders remainders
-	gaps       gaps
-	gapLog     rate.Sometimes // a replica with a full disk fails every catch-up
-	lag        lag
-	hintBudget throttle.RateLimiter // see hintOf
-	locks      LockTable
-	drains     drains
-	gate       Gate
-	blocks     atomic.Uint64 // calls of Block
-	takeover   takeover
-	contacts   firstContacts
-	running    background
-	runs       sync.Pool // of *servedRun
-	batches    sync.Pool
+	replica     replica // the local store as other coordinators see it
+	outbox      outbox
+	hedger      hedger
+	lost        sync.Map                  // peer id → when it was last lost; the zero time if it has reconnected
+	latestLoss  atomic.Pointer[time.Time] // the latest of those times
+	remainders  remainders
+	gaps        gaps
+	gapLog      rate.Sometimes // a replica with a full disk fails every catch-up
+	lag         lag
+	hintBudget  throttle.RateLimiter // see hintOf
+	replyBudget throttle.RateLimiter // see mayPassOn
+	locks       LockTable
+	drains      drains
+	gate        Gate
+	blocks      atomic.Uint64 // calls of Block
+	takeover    takeover
+	contacts    firstContacts
+	running     background
+	runs        sync.Pool // of *servedRun
+	batches     sync.Pool
 	// lastBatchLogID is the id of this node's latest entry in another node's batch log.
 	lastBatchLogID atomic.Uint64
 	// staleUntil is the time until which this node may miss acknowledged writes, because it was paused or partitioned.
@@ -201,6 +202,7 @@ func New(o Options) *Coordinator {
 	}
 	c.outbox.c, c.origin = c, rand.Uint64()|1
 	c.hintBudget.Rate = func() int64 { return hintedPerSecond }
+	c.replyBudget.Rate = func() int64 { return passedOnPerSecond }
 	c.contacts.pending = map[ring.NodeID]chan struct{}{}
 	c.gaps.at = map[peerKey]*gap{}
 	c.lag.keys, c.lag.copies = map[object.Key]int{}, map[object.Key]chan struct{}{}

@@ -109,7 +109,7 @@ func (o *op) addHint(hintRequests []*hintRequest, id ring.NodeID, owners []ring.
 	}
 	for j := range o.Changes {
 		key := o.Changes[j].Key
-		h.message.hint(key, owners, wholes[j], o.effect(id, o.piggyback(id, key, wholes[j])))
+		h.message.hint(key, owners, wholes[j], o.effect(id, key, o.piggyback(id, key, wholes[j])))
 	}
 	h.items = append(h.items, item)
 	h.changes += len(o.Changes)

@@ -100,14 +100,16 @@ type hintProgress struct {
 
 // dedupProgress decides whether the changes of a command with a request id may have to be rolled back.
 type dedupProgress struct {
-	superseded   bool          // a replica has promised the command to another attempt
-	blind        bool          // the reply and the changes do not depend on earlier values
-	assigned     bool          // the request id is from assignID
-	held         bool          // another store holds the changes
-	unreplicated bool          // the local store alone may acknowledge them (W=1)
-	reply        []byte        // recorded with the request id; nil if it is too long
-	unshared     []object.Key  // keys whose changes are recorded as held by the local store alone
-	oneKey       [1]object.Key // backs unshared for a single key
+	superseded   bool           // a replica has promised the command to another attempt
+	blind        bool           // the reply and the changes do not depend on earlier values
+	assigned     bool           // the request id is from assignID
+	held         bool           // another store holds the changes
+	unreplicated bool           // the local store alone may acknowledge them (W=1)
+	reply        []byte         // recorded with the request id; nil if it is too long
+	ranAt        int64          // by the store's clock, in milliseconds
+	preceding    []dedup.Effect // see passOnReplies
+	unshared     []object.Key   // keys whose changes are recorded as held by the local store alone
+	oneKey       [1]object.Key  // backs unshared for a single key
 }
 
 // finished reports whether the op is in a final state.

@@ -347,7 +347,7 @@ func (l *prepare) settle() {
 		}
 	}
 	finished := true
-	if len(run) > 0 {
+	if run = l.withoutOvertaken(run); len(run) > 0 {
 		finished = l.c.execute(run, l.done)
 	}
 	callIfFinished(finished, l.done)

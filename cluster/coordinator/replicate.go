@@ -254,7 +254,7 @@ func (o *op) addressTo(deliveries []*delivery, id ring.NodeID, what deliveryItem
 
 // add adds a change to the request.
 func (d *delivery) add(item deliveryItem) {
-	by := item.op.effect(d.peer, item.piggyback)
+	by := item.op.effect(d.peer, item.change.Key, item.piggyback)
 	if item.whole {
 		encoding, _ := item.change.Encoding()
 		d.message.change(item.change.Key, by, formObject, encoding)
@@ -395,12 +395,12 @@ func (b *batch) readdress(before []*hintRequest) (deliveries []*delivery, hintRe
 	return deliveries, hintRequests, last
 }
 
-// effect returns the exactly-once metadata to send to a peer with the op's changes.
-func (o *op) effect(peer ring.NodeID, piggyback *dedup.Piggyback) effect {
+// effect returns the exactly-once metadata to send to a peer with the op's change of a key.
+func (o *op) effect(peer ring.NodeID, key object.Key, piggyback *dedup.Piggyback) effect {
 	if !o.reqID.IsSet() || o.b.c.speaksV4(peer) {
 		return effect{piggyback: piggyback}
 	}
-	return effect{o.reqID, o.dedup.reply, piggyback}
+	return effect{o.reqID, o.dedup.reply, o.withPreceding(key, piggyback)}
 }
 
 func (o *op) piggyback(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Piggyback {

@@ -84,6 +84,7 @@ func (b *batch) ran() {
 	case b.txn != nil:
 		b.writeBatchLog()
 	default:
+		b.passOnReplies()
 		b.replicate()
 	}
 }
@@ -254,9 +255,12 @@ func (o *op) mayBegin() bool {
 
 // recordEffect records that this store holds the command's effect, unless the run was aborted.
 func (o *op) recordEffect(access *engine.Access) {
-	if o.reqID.IsSet() && access.Refused() == nil {
-		o.dedup.reply = o.shortReply()
-		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, access.Now())
+	if !o.reqID.IsSet() || access.Refused() != nil {
+		return
+	}
+	o.dedup.reply, o.dedup.ranAt = o.shortReply(), access.Now()
+	if o.command.Mode&Write != 0 {
+		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, o.dedup.ranAt)
 		o.recordUnshared(access)
 	}
 }

@@ -120,11 +120,7 @@ func (a *attempt) settle(results []*coordinator.Command, err error) {
 	if len(again) > 0 {
 		g.irregular.Store(true)
 	}
-	attempts := g.route(g.router.peers.Ring(), again)
-	for _, retry := range attempts {
-		retry.copyCommands()
-		retry.within = g.beginWithin(retry.commands)
-	}
+	attempts := g.routeAgain(again)
 	finished := before > 0 && g.open == 0
 	g.mu.Unlock()
 	g.send(attempts)

@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // dispatch is a batch whose commands go to several coordinators.
@@ -61,6 +62,7 @@ type routed struct {
 	inDoubt         bool            // a node that gave no reply may have run it
 	full            bool            // a node refused it because its disk is full
 	late            bool            // a node missed the start deadline, or rolled the command back
+	overtaken       bool            // a later write of its keys has its reply, so it is not sent again
 	hasLaterAttempt bool            // the reply came from an attempt other than the latest
 	closing         bool            // the stores were asked to reject the later attempts
 	replied         bool            // the command has its reply; another attempt may still be running
@@ -203,7 +205,25 @@ func (g *dispatch) assignIDs(table *ring.Table, a *attempt) {
 			a.items[i].reqID = c.RequestID
 		}
 	}
+	if first := slices.IndexFunc(a.commands, onlyReads); first >= 0 && slices.ContainsFunc(a.commands[first:], writes) {
+		g.assignIDsToReads(a.items[first:])
+	}
 }
+
+// assignIDsToReads gives request ids to the reads that precede a write of their slot, which replicates their replies.
+func (g *dispatch) assignIDsToReads(items []*routed) {
+	var written object.SlotSet
+	for _, e := range slices.Backward(items) {
+		if c := e.command; e.reqID.IsSet() && g.shared(c) {
+			written.Add(c.Slot)
+		} else if onlyReads(c) && written.Has(c.Slot) {
+			c.RequestID = g.router.coordinator.NewRequestID()
+			e.reqID = c.RequestID
+		}
+	}
+}
+
+func onlyReads(c *coordinator.Command) bool { return !writes(c) }
 
 // suspect reports the nodes that have not responded after waited to the failure detector. mu must be held.
 func (g *dispatch) suspect(waited time.Duration) {
@@ -226,7 +246,7 @@ func (g *dispatch) route(table *ring.Table, items []*routed) []*attempt {
 	earlier := len(g.attempts)
 	for _, e := range items {
 		peer, fallback := g.router.CoordinatorOf(table, e.command, e.tried, g.maxSilence)
-		if peer == "" || (fallback && (g.readsLate(table, e) || (e.begun() && e.reqID.IsSet()))) {
+		if peer == "" || e.overtaken || (fallback && (g.readsLate(table, e) || (e.begun() && e.reqID.IsSet()))) {
 			switch {
 			case e.pending != 0:
 			case e.inDoubt:
@@ -260,6 +280,27 @@ func (g *dispatch) route(table *ring.Table, items []*routed) []*attempt {
 		}
 		attempts[i].items = append(attempts[i].items, e)
 		attempts[i].commands = append(attempts[i].commands, e.command)
+	}
+	return attempts
+}
+
+// routeAgain is route for commands that were sent before. mu must be held.
+func (g *dispatch) routeAgain(items []*routed) []*attempt {
+	if len(items) == 0 {
+		return nil
+	}
+	later, usual := coordinator.Overwritten{}, g.router.peers.Settings().Quorum
+	for _, e := range slices.Backward(g.all) {
+		if e.replied {
+			later.Add(e.command, usual)
+		} else if !e.settled && !e.local && len(later) > 0 {
+			e.overtaken = later.Affects(e.command)
+		}
+	}
+	attempts := g.route(g.router.peers.Ring(), items)
+	for _, a := range attempts {
+		a.copyCommands()
+		a.within = g.beginWithin(a.commands)
 	}
 	return attempts
 }

@@ -34,10 +34,8 @@ func (g *dispatch) hedge() {
 		g.mu.Unlock()
 		return
 	}
-	attempts := g.route(g.router.peers.Ring(), late)
+	attempts := g.routeAgain(late)
 	for _, a := range attempts {
-		a.copyCommands()
-		a.within = g.beginWithin(a.commands)
 		g.router.Failovers.Add(uint64(len(a.commands)))
 	}
 	switch {
