@@ -259,3 +259,30 @@ func TestRetryDoesNotAdoptWhatWasRolledBackMeanwhile(t *testing.T) {
 		t.Error("no retry has succeeded")
 	}
 }
+
+// Reads suspect a node after a few milliseconds. That is no reason to leave the coordinator of a retry: the retry may
+// be rolled back, and the third attempt then needs the node that has failed.
+func TestRetryIsGivenTimeToFinish(t *testing.T) {
+	for after := 90 * time.Millisecond; after < 110*time.Millisecond; after += 2 * time.Millisecond {
+		onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+			nodes := c.preferred("k")
+			c.slowLinks(roundTrip / 2)
+			time.Sleep(12 * time.Second) // fake time, until a plain SET need not read first
+			for range 30 {
+				c.wantWords(t, nodes[2], "set k 1", "OK")
+			}
+			c.Stall(nodes[0], 3*time.Second)
+			time.AfterFunc(after, func() {
+				c.Net.SetDelay(c.Nodes[nodes[1]].Host, c.Nodes[nodes[2]].Host, 15*time.Millisecond)
+				c.wantWords(t, nodes[2], "type {k}other", "none")
+			})
+			c.wantWords(t, nodes[2], "set k 2", "OK")
+			for _, writer := range c.raw(nodes[2], "k").Context {
+				if writer.Node == c.Nodes[nodes[2]].Store.Node() {
+					t.Errorf("with a read after %s, the third primary has run the write", after)
+				}
+			}
+			c.Await("the end of the pause", func() bool { return !c.Stalled(nodes[0]) })
+		})
+	}
+}

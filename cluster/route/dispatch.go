@@ -66,6 +66,7 @@ type routed struct {
 	hasLaterAttempt bool            // the reply came from an attempt other than the latest
 	closing         bool            // the stores were asked to reject the later attempts
 	replied         bool            // the command has its reply; another attempt may still be running
+	sentAfter       time.Duration   // from dispatch.begun to the latest attempt
 	tried           []ring.NodeID   // nodes that received it or were unreachable
 	first           [1]ring.NodeID  // initial backing array of tried
 	pending         uint64          // bitmap over tried: the nodes that have not responded
@@ -297,10 +298,13 @@ func (g *dispatch) routeAgain(items []*routed) []*attempt {
 			e.overtaken = later.Affects(e.command)
 		}
 	}
-	attempts := g.route(g.router.peers.Ring(), items)
+	attempts, waited := g.route(g.router.peers.Ring(), items), time.Since(g.begun)
 	for _, a := range attempts {
 		a.copyCommands()
 		a.within = g.beginWithin(a.commands)
+		for _, e := range a.items {
+			e.sentAfter = waited
+		}
 	}
 	return attempts
 }

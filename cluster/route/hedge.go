@@ -152,7 +152,7 @@ func (g *dispatch) overdue(waited time.Duration) (late []*routed, later bool) {
 		case e.settled || e.replied || e.pending == 0:
 		case bound[e.command.Slot]:
 			later = later || waited < g.writeFailoverDelay() // to check the node once more
-		case (bulk || writing[e.command.Slot]) && (waited < g.writeFailoverDelay() || g.awaited(e)):
+		case (bulk || writing[e.command.Slot]) && (waited-e.sentAfter < g.writeFailoverDelay() || g.awaited(e)):
 			g.router.peers.Probe(string(e.tried[len(e.tried)-1]))
 			later = true
 		default:
