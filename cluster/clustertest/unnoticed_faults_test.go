@@ -62,7 +62,6 @@ var disturbances = map[string]disturbance{
 	"one link": func(c *comparison, node int) func() {
 		other, mode := c.anyMember(node), memnet.Mode(c.random.IntN(2))
 		c.Net.CutBoth(c.Nodes[node].Host, c.Nodes[other].Host, mode)
-		c.apart = []int{node, other}
 		c.note("cut from node %d in mode %d", other, mode)
 		for range 5 {
 			c.compare(-1) // both ends have a majority
@@ -108,6 +107,5 @@ func (c *comparison) cutLinks(node, n int) (heal func()) {
 func (c *comparison) heal() {
 	time.Sleep(2 * roundTrip) // fake time, so that both ends notice a reset
 	c.Net.HealAll()
-	c.apart = nil
 	c.slowLinks(roundTrip / 2)
 }

@@ -56,10 +56,28 @@ type comparison struct {
 	single   *clients
 	random   *rand.Rand
 	members  []int
-	apart    []int // the ends of the only link that is cut
 	types    string
 	commands []string
 	history  []string
+}
+
+func newComparison(t *testing.T, config Config, seed uint64) *comparison {
+	alone := DefaultConfig()
+	alone.Nodes, alone.SerialKeys = 1, config.SerialKeys
+	c := &comparison{t: t, single: newClients(t, alone), random: rand.New(rand.NewPCG(seed, 0))}
+	config.RepairRate, config.Tunnels = 1<<20, true
+	c.clients, c.members = newClients(t, config), []int{0, 1, 2, 3, 4}[:config.Nodes]
+	c.slowLinks(roundTrip / 2)
+	c.types = []string{"S", "SL", "L", "HM", "ZP", "X", "SLHMZPX"}[seed%7]
+	c.commands = slices.DeleteFunc(slices.Clone(sequentialCommands), func(line string) bool {
+		return !strings.Contains(c.types+"K", keyLetter.FindString(line))
+	})
+	return c
+}
+
+func (c *comparison) close() {
+	c.Close()
+	c.single.Close()
 }
 
 func (c *comparison) note(format string, args ...any) {
@@ -68,7 +86,11 @@ func (c *comparison) note(format string, args ...any) {
 
 func (c *comparison) fail(format string, args ...any) {
 	c.note("difference: "+format, args...)
-	c.t.Fatal(strings.Join(c.history[max(0, len(c.history)-60):], "\n"))
+	c.t.Fatal(c.recentHistory())
+}
+
+func (c *comparison) recentHistory() string {
+	return strings.Join(c.history[max(0, len(c.history)-60):], "\n")
 }
 
 func (c *comparison) anyMember(except int) int {
@@ -79,24 +101,27 @@ func (c *comparison) anyMember(except int) int {
 	}
 }
 
+// treeElements is how often the <part> of a command is repeated: enough for a tree.
+const treeElements = 600
+
 // compare runs a few commands, on any nodes but one.
 func (c *comparison) compare(except int) {
-	const elements = 600 // enough for a tree
 	for range c.random.IntN(4 << c.random.IntN(4)) {
 		line, node := randomCommand(c.random, c.commands, c.types, len(c.history)), c.anyMember(except)
-		if strings.HasPrefix(line, "swapdb") && slices.Contains(c.apart, node) { // the other would learn it by gossip
-			continue
-		}
-		got, rounds := c.repeat(node, elements, line)
+		got, rounds := c.repeat(node, treeElements, line)
 		if strings.HasPrefix(line, "swapdb") && got != "OK" { // it needs all nodes
 			continue
 		}
-		want, _ := c.single.repeat(0, elements, line)
+		want, _ := c.single.repeat(0, treeElements, line)
 		c.note("node %d, %d ms: %s: %.100q", node, rounds, line, got)
-		if got != want && (!inAnyOrder.MatchString(line) || sortedWords(got) != sortedWords(want)) {
+		if !isSameReply(line, got, want) {
 			c.fail("%s: %.100q, want %.100q", line, got, want)
 		}
 	}
+}
+
+func isSameReply(line, got, want string) bool {
+	return got == want || (inAnyOrder.MatchString(line) && sortedWords(got) == sortedWords(want))
 }
 
 var inAnyOrder = regexp.MustCompile(`keys|scan|hgetall|smembers|sinter`)
@@ -119,7 +144,7 @@ func (c *comparison) disturb(name string, begin disturbance) {
 	}
 }
 
-var comparisons = flag.Uint64("comparisons", 3, "the number of seeds of TestOneClientDoesNotNoticeFailures")
+var comparisons = flag.Uint64("comparisons", 3, "the number of seeds of the comparisons with a single node")
 
 // One client, whose commands go to any healthy node, gets the replies of a single node while others fail in turn.
 func TestOneClientDoesNotNoticeFailures(t *testing.T) {
@@ -134,18 +159,9 @@ func TestOneClientDoesNotNoticeFailures(t *testing.T) {
 
 func compareUnderFailures(t *testing.T, seed uint64) {
 	config := DefaultConfig()
-	config.Nodes, config.SerialKeys = 1, [][]string{nil, {"*"}, {"?1"}}[seed%3]
-	c := &comparison{t: t, single: newClients(t, config), random: rand.New(rand.NewPCG(seed, 0))}
-	defer c.single.Close()
-	config.RepairRate, config.Tunnels = 1<<20, true
-	config.Nodes = 3 + 2*int(seed%2)
-	c.clients, c.members = newClients(t, config), []int{0, 1, 2, 3, 4}[:config.Nodes]
-	defer c.Close()
-	c.slowLinks(roundTrip / 2)
-	c.types = []string{"S", "SL", "L", "HM", "ZP", "X", "SLHMZPX"}[seed%7]
-	c.commands = slices.DeleteFunc(slices.Clone(sequentialCommands), func(line string) bool {
-		return !strings.Contains(c.types+"K", keyLetter.FindString(line))
-	})
+	config.Nodes, config.SerialKeys = 3+2*int(seed%2), [][]string{nil, {"*"}, {"?1"}}[seed%3]
+	c := newComparison(t, config, seed)
+	defer c.close()
 	names := slices.Sorted(maps.Keys(disturbances))
 	c.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	for _, name := range names {
