@@ -39,10 +39,13 @@ func (p *page[V]) position(n commandID) (at int, found bool) {
 	return bits.OnesCount64(p.present & (n.bit() - 1)), p.present&n.bit() != 0
 }
 
-// rotate starts a new generation if the current one is a lifetime old or the clock went back, and reports whether it
-// did.
+// rotate starts a new generation if the current one is a lifetime old, and reports whether it did. Times may arrive
+// slightly out of order, and the clock may be set back.
 func (g *generations[V]) rotate(now int64) bool {
-	if age := now - g.begun; age >= 0 && age < g.lifetime && g.maps[0] != nil {
+	if now < g.begun-g.lifetime {
+		g.begun = now
+	}
+	if now-g.begun < g.lifetime && g.maps[0] != nil {
 		return false
 	}
 	g.begun = now
