@@ -38,13 +38,17 @@ type suddenFault struct {
 	begin  func(c *Cluster, node, other int)
 }
 
+// oneWayCut lets writes bypass a coordinator that does not notice. Its plain SETs are then concurrent with those, as
+// docs/guarantees.md says, so the tenants send none.
+const oneWayCut = "one-way cut"
+
 var suddenFaults = []suddenFault{
 	{"pause", true, func(c *Cluster, node, _ int) { c.Stall(node, 200*time.Millisecond) }},
 	{"reset", true, func(c *Cluster, node, other int) {
 		c.Net.CutBoth(c.Nodes[node].Host, c.Nodes[other].Host, memnet.Reset)
 		c.Net.HealAll()
 	}},
-	{"one-way cut", true, func(c *Cluster, node, other int) {
+	{oneWayCut, true, func(c *Cluster, node, other int) {
 		c.Net.Cut(c.Nodes[node].Host, c.Nodes[other].Host, memnet.Silent)
 	}},
 	{"long pause", false, func(c *Cluster, node, _ int) { c.Stall(node, 3*time.Second) }},
@@ -82,6 +86,9 @@ func (c *comparison) interrupt(tenants []*tenant, fault suddenFault) {
 	other, except := c.anyMember(node), node
 	if fault.serves {
 		except = -1
+	}
+	for _, t := range tenants {
+		t.skipsSet = fault.name == oneWayCut
 	}
 	c.Await("the end of tunnels, which would make it two faults", func() bool { return !c.hasTunnels() })
 	time.Sleep([]time.Duration{time.Second, time.Second, 12 * time.Second}[c.random.IntN(3)]) // fake time
@@ -123,6 +130,7 @@ func underLoad(tenants []*tenant, except int, name string, event func()) {
 type tenant struct {
 	comparison
 	db, drawn int
+	skipsSet  bool
 }
 
 var (
@@ -143,7 +151,8 @@ func (c *tenant) nextLine() string {
 	lines, length := []string{"select " + itoa(c.db)}, max(1, c.random.IntN(16)-8)
 	for len(lines) <= length {
 		c.drawn++
-		if line := randomCommand(c.random, c.commands, c.types, c.drawn); length == 1 || !inAnyOrder.MatchString(line) {
+		line := randomCommand(c.random, c.commands, c.types, c.drawn)
+		if (length == 1 || !inAnyOrder.MatchString(line)) && (!c.skipsSet || !strings.Contains(line, "set s")) {
 			lines = append(lines, shortStrings.Replace(line))
 		}
 	}
