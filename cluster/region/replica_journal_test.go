@@ -18,7 +18,7 @@ import (
 func (s *site) archive() causal.Time {
 	regions := s.Nodes[s.first()].Regions()
 	err := regions.SetArchived(true)
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // fake time
 	batch, _, failed := regions.ReadJournal(0)
 	if err := errors.Join(err, failed); err != nil {
 		s.w.t.Fatal(err)
@@ -28,7 +28,7 @@ func (s *site) archive() causal.Time {
 
 // wantReplicated checks that the replica journals have no gap, and a value.
 func (s *site) wantReplicated(since causal.Time, value string) {
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // fake time
 	page, err := s.Nodes[s.first()].Regions().ReadReplicaJournals(since, since)
 	if err != nil || page.Gap != "" || !bytes.Contains(journal.Append(nil, page.Records...), []byte(value)) {
 		s.w.t.Errorf("the replica journals lack %q: %+v, %v", value, page, err)
@@ -42,13 +42,13 @@ func TestReplicaJournalHasHints(t *testing.T) {
 		away := []string{a.Nodes[primaries[1]].Host, a.Nodes[primaries[2]].Host}
 		others := slices.DeleteFunc(a.hosts(), func(host string) bool { return slices.Contains(away, host) })
 		w.net.Partition(memnet.Reset, away, others)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		if got := a.at(primaries[0], "SET k only-in-hints"); got != "OK" {
 			w.t.Fatal(got)
 		}
 		a.kill(100, primaries[0])
 		w.net.HealAll()
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // fake time
 		a.wantReplicated(since, "only-in-hints")
 	})
 }
@@ -72,9 +72,9 @@ func TestTakeoverKeepsTheTimesOfWrites(t *testing.T) {
 		a := w.start(3, func(c *clustertest.Config) { c.SerialKeys = []string{"*"} })
 		since, leader := a.archive(), a.coordinator("k")
 		a.expect("SET {k}1 earlier", "OK")
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // fake time
 		between := causal.TimeAt(time.Now().UnixMilli())
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // fake time
 		a.expect("SET {k}2 later", "OK")
 		a.kill(100, leader)
 		a.expect("GET {k}2", "later")
