@@ -61,7 +61,7 @@ func (l *prepare) adopt(item *prepareItem) error {
 			late++
 		}
 	}
-	if holders < need && holders > 1 && slices.Contains(primaries, c.Self) && c.hintAdopted(command) {
+	if holders < need && holders > 1 && slices.Contains(primaries, c.Self) && c.completeQuorum(command) {
 		holders = need
 	}
 	if holders < need && late > 0 {
@@ -76,9 +76,9 @@ func (l *prepare) adopt(item *prepareItem) error {
 	return nil
 }
 
-// hintAdopted has fallbacks complete the quorum of an effect, and reports whether they have. They get no request id, so
-// two other stores must hold it: a later prepare hears from one of any two.
-func (c *Coordinator) hintAdopted(command *Command) bool {
+// completeQuorum replicates an effect to W stores, fallbacks included, and reports whether they have it. They get no
+// request id, so two stores must hold that already: a later prepare hears from one of any two.
+func (c *Coordinator) completeQuorum(command *Command) bool {
 	stored := make(chan bool, 1)
 	c.ReplicateKeys(slices.Collect(command.Keys), command.Quorum, func(ok bool) { stored <- ok })
 	return <-stored

@@ -64,7 +64,7 @@ type Command struct {
 	Quorum ring.Quorum
 	// RequestID identifies a write that may be sent to several coordinators and must take effect once. Before is the
 	// start deadline, after which the sender may turn to the next coordinator; zero means none. A local write has
-	// no id, unless it ends with ErrLate.
+	// no id, unless it ends with ErrLate. A forwarded read has one if a write of its slot follows it.
 	RequestID dedup.RequestID
 	Before    time.Time
 	// AllowFollowerRead is set for a single-key read that may run on any replica that agrees with its coordinator. The

@@ -8,11 +8,14 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// ReplicateKeys is Replicate for changes that are no longer known: it sends the local versions of their keys. It may
-// wait for the disk.
+// ReplicateKeys is Replicate for the local versions of some keys, which may repeat. It may wait for the disk.
 func (c *Coordinator) ReplicateKeys(keys []object.Key, choice ring.Quorum, done func(stored bool)) {
-	versions := make([]engine.Proposal, 0, len(keys))
+	versions, seen := make([]engine.Proposal, 0, len(keys)), map[object.Key]bool{}
 	for _, key := range keys {
+		if seen[key] {
+			continue
+		}
+		seen[key] = true
 		version, err := c.versionOf(key)
 		if err != nil {
 			done(false)

@@ -56,7 +56,7 @@ func (t *term) replicate(p *pending) {
 // replicateKeys completes a request that an earlier attempt has committed. Only a majority of the stores has those
 // changes, so it reads their keys from a majority, and replicates the result.
 func (t *term) replicateKeys(p *pending) {
-	s, keys := t.s, slices.Compact(slices.Collect(p.allKeys))
+	s, keys := t.s, slices.Collect(p.allKeys)
 	if len(keys) == 0 { // an older origin names none in opApply
 		t.fail(statusUnderReplicated, p)
 		return
