@@ -151,3 +151,20 @@ func TestBlockedClientGetsWhatWasPushedBeforeTheTunnel(t *testing.T) {
 		})
 	}
 }
+
+// The coordinator never gets the release of the transaction's lock.
+func TestLockOutlastsAOneWayCutOnlyBriefly(t *testing.T) {
+	for halves := range 8 {
+		withTrio(t, func(c trio) {
+			time.Sleep(time.Second) // fake time, until the links may carry tunnels
+			time.AfterFunc(time.Duration(halves)*roundTrip/2, func() {
+				c.Net.Cut(c.Nodes[c.nodes[1]].Host, c.Nodes[c.nodes[0]].Host, memnet.Silent)
+			})
+			began := time.Now()
+			c.repeat(c.nodes[1], 0, "mset k 1 b 1")
+			if got, _ := c.repeat(c.nodes[0], 0, "get k"); got != "1" || time.Since(began) > 500*time.Millisecond {
+				c.t.Errorf("cut after %d: %s after %s", halves, got, time.Since(began))
+			}
+		})
+	}
+}

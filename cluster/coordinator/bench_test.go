@@ -33,6 +33,7 @@ type noPeers struct{}
 
 func (noPeers) Reach(string) (bool, time.Duration) { return false, 0 }
 func (noPeers) Suspect(string, time.Duration)      {}
+func (noPeers) CheckRoute(string)                  {}
 func (noPeers) Speaks(string, uint8) bool          { return false }
 func (noPeers) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (noPeers) SpeaksV20(string) bool              { return false }

@@ -52,6 +52,8 @@ type Peers interface {
 	Reach(id string) (up bool, silence time.Duration)
 	// Suspect marks the node as unresponsive if it has left calls unanswered for at least the given time.
 	Suspect(id string, after time.Duration)
+	// CheckRoute has a peer reconnected if the link to it has failed.
+	CheckRoute(id string)
 	// CallParts sends a request planned with the given ring version, and calls done once, from any goroutine, with the
 	// reply or an error. The parts of the payload must not change until then.
 	CallParts(id string, kind uint8, ring uint64, payload [][]byte, timeout time.Duration, done func(transport.Reply))

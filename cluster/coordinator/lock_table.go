@@ -68,6 +68,13 @@ func (t *LockTable) Has(keys iter.Seq[object.Key]) bool {
 	return false
 }
 
+// Contains reports whether a transaction holds or awaits locks.
+func (t *LockTable) Contains(id LockID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.txns[id] != nil
+}
+
 // AnyInOrder reports whether a transaction with LockID.InOrder holds or awaits a lock.
 func (t *LockTable) AnyInOrder() bool {
 	t.mu.Lock()

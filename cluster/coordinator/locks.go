@@ -150,7 +150,20 @@ func (c *Coordinator) LockKeys(id LockID, keys []object.Key, answer func(LockOut
 		answer(LockRetry)
 		return
 	}
-	time.AfterFunc(c.Settings().Timeout, func() { c.locks.Release(id) })
+	c.expireLocks(id, c.Settings().Timeout)
+}
+
+// lockOverdue is the age at which locks suggest that their release was lost.
+const lockOverdue = 100 * time.Millisecond
+
+// expireLocks releases a transaction's locks after a timeout. A failed link is noticed sooner, and leads to PeerLost.
+func (c *Coordinator) expireLocks(id LockID, timeout time.Duration) {
+	time.AfterFunc(min(timeout, lockOverdue), func() {
+		if c.locks.Contains(id) {
+			c.Peers.CheckRoute(id.Node)
+			time.AfterFunc(timeout-lockOverdue, func() { c.locks.Release(id) })
+		}
+	})
 }
 
 // UnlockKeys releases a transaction's locks or cancels its wait.

@@ -68,7 +68,8 @@ func (t *Transport) serveConn(conn net.Conn) {
 		conn.Close()
 		return
 	}
-	t.Kick(from.id) // it is up, even if our last dial failed
+	t.Kick(from.id)       // it is up, even if our last dial failed
+	t.CheckRoute(from.id) // it may have found that the link is down
 	t.work.Go(in.write)
 	in.startHeartbeats()
 	in.serve()

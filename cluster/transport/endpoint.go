@@ -63,6 +63,7 @@ type endpoint struct {
 	ended   chan struct{} // closed with the connection
 	drained sync.Cond     // signaled when bytes are written or the endpoint is closed
 
+	doubts    chan struct{} // for watchRoute; nil at the accepting end
 	heartbeat *time.Timer
 	missed    int // consecutive periods without input
 
@@ -261,6 +262,7 @@ func (w *endpoint) onHeartbeat() {
 		w.missed = 0
 	} else {
 		w.missed++
+		w.doubt()
 	}
 	if w.missed >= missedHeartbeats {
 		w.closeLocked(errNoHeartbeat)

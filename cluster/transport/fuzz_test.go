@@ -100,7 +100,7 @@ func endBytes(t *testing.T, src io.Reader) {
 		options: Options{ID: "a", Cluster: "c"}.withDefaults(), budget: &budget{limit: 1 << 30, perConn: 1 << 29},
 	}
 	p := &peer{transport: tr, id: "b"}
-	o := newOutgoing(p, nullConn{}, acceptorInfo{}, stopwatch{time.Now()})
+	o := newOutgoing(p, direct, nullConn{}, acceptorInfo{}, stopwatch{time.Now()})
 	ends := 0
 	if err := o.send(1, 0, []byte("x"), nil, time.Hour, func(Reply) { ends++ }); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ type outgoing struct {
 	peer     *peer
 	process  uint64 // of the peer
 	version  uint8  // of the protocol
-	proxy    string // see Transport.Proxy
+	route    route
 	acceptor peerClock
 
 	// Guarded by mu.
@@ -337,9 +337,10 @@ func (o *outgoing) fail() {
 	}
 }
 
-func newOutgoing(p *peer, conn net.Conn, to acceptorInfo, clock stopwatch) *outgoing {
-	o := &outgoing{peer: p, process: to.process, version: to.version, sweepAt: math.MaxInt64}
+func newOutgoing(p *peer, by route, conn net.Conn, to acceptorInfo, clock stopwatch) *outgoing {
+	o := &outgoing{peer: p, route: by, process: to.process, version: to.version, sweepAt: math.MaxInt64}
 	o.open(conn, clock, p.transport)
+	o.doubts = make(chan struct{}, 1)
 	o.sending, o.sent = o.stampPart, o.sentPart
 	return o
 }

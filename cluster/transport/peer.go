@@ -41,12 +41,13 @@ func (p *peer) run(before <-chan struct{}) {
 		<-before
 	}
 	options := &p.transport.options
-	pause, downSince := options.RetryMin, time.Now()
+	pause, downSince, next := options.RetryMin, time.Now(), direct
 	for p.ctx.Err() == nil {
-		conn, err := p.connectByAnyRoute(downSince)
+		conn, err := p.connectByAnyRoute(next, downSince)
+		next = direct
 		if err == nil {
 			begun := time.Now()
-			p.use(conn)
+			next = p.use(conn)
 			downSince = time.Now()
 			if downSince.Sub(begun) >= stableAfter {
 				pause = options.RetryMin
@@ -80,8 +81,11 @@ func (p *peer) waitRetry(pause time.Duration) (kicked bool) {
 	}
 }
 
-// dial opens a connection to the peer's address.
-func (p *peer) dial(ctx context.Context) (net.Conn, error) {
+// dial opens a connection to the peer.
+func (p *peer) dial(ctx context.Context, by route) (net.Conn, error) {
+	if by != direct {
+		return by.proxy.openTunnel(ctx, direct, p.id)
+	}
 	options := &p.transport.options
 	if options.Offline() {
 		return nil, errOffline
@@ -92,8 +96,8 @@ func (p *peer) dial(ctx context.Context) (net.Conn, error) {
 }
 
 // connect dials and authenticates.
-func (p *peer) connect(dial func(context.Context) (net.Conn, error)) (*outgoing, error) {
-	conn, err := dial(p.ctx)
+func (p *peer) connect(by route) (*outgoing, error) {
+	conn, err := p.dial(p.ctx, by)
 	if err != nil {
 		return nil, err
 	}
@@ -108,11 +112,14 @@ func (p *peer) connect(dial func(context.Context) (net.Conn, error)) (*outgoing,
 		conn.Close()
 		return nil, err
 	}
-	return newOutgoing(p, secured, to, clock), nil
+	return newOutgoing(p, by, secured, to, clock), nil
 }
 
-// use serves a connection until it breaks, and fires its events.
-func (p *peer) use(conn *outgoing) {
+// use serves a connection until it breaks, and fires its events. It returns the route to try next.
+func (p *peer) use(conn *outgoing) route {
+	ctx, cancel := context.WithCancel(p.ctx)
+	next := make(chan route, 1)
+	go func() { next <- p.watchRoute(ctx, conn) }()
 	stop := context.AfterFunc(p.ctx, func() { conn.close(errClosed) })
 	defer stop()
 	written := make(chan struct{})
@@ -123,10 +130,8 @@ func (p *peer) use(conn *outgoing) {
 	conn.startHeartbeats()
 	logger := p.transport.options.Logger.With("peer", p.id, "address", conn.conn.RemoteAddr().String())
 	logger.Info("peer is up")
-	if conn.proxy != "" {
-		logger.Warn("the direct link to a peer is down, so its traffic is tunneled", "proxy", conn.proxy)
-		ctx, cancel := context.WithCancel(p.ctx)
-		defer cancel()
+	if conn.route != direct {
+		logger.Warn("the direct link to a peer is down, so its traffic is tunneled", "proxy", conn.route.proxy.id)
 		p.transport.work.Go(func() { p.leaveTunnel(ctx, conn) })
 	}
 	p.ahead.Store(0)
@@ -143,6 +148,8 @@ func (p *peer) use(conn *outgoing) {
 	logger.Info("peer is down", "cause", conn.cause)
 	p.transport.options.Events.Down(p.id)
 	conn.fail()
+	cancel()
+	return <-next
 }
 
 // noteClock records the peer's clock offset if err refused it for being too far ahead.

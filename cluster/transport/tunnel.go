@@ -28,39 +28,44 @@ const (
 	directChecks, directCheckPause = 3, time.Second
 )
 
+// route is the proxy through which a peer is dialed.
+type route struct{ proxy *peer }
+
+var direct route
+
 // Proxy returns the node through which the connection to a peer is tunneled, or "".
 func (t *Transport) Proxy(id string) string {
 	if p := (*t.peers.Load())[id]; p != nil {
-		if conn := p.conn.Load(); conn != nil {
-			return conn.proxy
+		if conn := p.conn.Load(); conn != nil && conn.route != direct {
+			return conn.route.proxy.id
 		}
 	}
 	return ""
 }
 
-// connectByAnyRoute connects directly or, if that fails, through a tunnel. The error is that of the direct attempt.
-func (p *peer) connectByAnyRoute(downSince time.Time) (*outgoing, error) {
-	t := p.transport
-	conn, err := p.connect(p.dial)
+// connectByAnyRoute connects by one route or, if that fails, through a tunnel. The error is that of the first attempt.
+func (p *peer) connectByAnyRoute(first route, downSince time.Time) (*outgoing, error) {
+	conn, err := p.connect(first)
 	_, refused := errors.AsType[refusal](err)
-	if err == nil || refused || time.Since(downSince) < tunnelAfter || !t.options.Running(p.id) {
+	if err == nil || refused || time.Since(downSince) < tunnelAfter {
 		return conn, err
 	}
-	for _, proxy := range t.proxies() {
-		conn, err := p.connect(func(ctx context.Context) (net.Conn, error) { return proxy.openTunnel(ctx, p.id) })
-		if err == nil {
-			conn.proxy = proxy.id
+	for _, r := range p.tunnels() {
+		if conn, err := p.connect(r); err == nil {
 			return conn, nil
 		}
 	}
 	return nil, err
 }
 
-// proxies returns some random peers to try.
-func (t *Transport) proxies() (all []*peer) {
-	for _, p := range *t.peers.Load() {
-		if p.carriesTunnels() {
-			all = append(all, p)
+// tunnels returns some random routes to try.
+func (p *peer) tunnels() (all []route) {
+	if !p.transport.options.Running(p.id) {
+		return nil
+	}
+	for _, proxy := range *p.transport.peers.Load() {
+		if proxy != p && proxy.carriesTunnels() {
+			all = append(all, route{proxy})
 		}
 	}
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -71,13 +76,13 @@ func (t *Transport) proxies() (all []*peer) {
 // attempt, or a node that has just returned would be reached through whichever peer noticed that first.
 func (p *peer) carriesTunnels() bool {
 	conn, o := p.conn.Load(), &p.transport.options
-	return conn != nil && conn.proxy == "" && conn.version >= VersionTunnels && conn.silence.Load() == 0 &&
+	return conn != nil && conn.route == direct && conn.version >= VersionTunnels && conn.silence.Load() == 0 &&
 		time.Since(conn.clock.start) > max(o.DialTimeout, o.HandshakeTimeout)
 }
 
 // openTunnel returns a connection that this peer passes on to a target. It closes it if it cannot.
-func (p *peer) openTunnel(ctx context.Context, target string) (net.Conn, error) {
-	conn, err := p.dial(ctx)
+func (p *peer) openTunnel(ctx context.Context, by route, target string) (net.Conn, error) {
+	conn, err := p.dial(ctx, by)
 	if err != nil {
 		return nil, err
 	}
@@ -93,20 +98,16 @@ func (p *peer) openTunnel(ctx context.Context, target string) (net.Conn, error) 
 
 var errDirectLink = errors.New("the direct link works again")
 
-// leaveTunnel closes a tunneled connection once the direct link works, unless ctx ends first. A check asks the peer for
-// a tunnel to itself, since any other handshake would replace the connection.
+// leaveTunnel closes a tunneled connection once the direct link works, unless ctx ends first.
 func (p *peer) leaveTunnel(ctx context.Context, tunneled *outgoing) {
 	for passed := 0; passed < directChecks; {
 		if throttle.Sleep(ctx, directCheckPause) != nil {
 			return
 		}
-		conn, err := p.openTunnel(ctx, p.id)
-		if err != nil {
-			passed = 0
-			continue
-		}
-		conn.Close()
 		passed++
+		if !p.answersBy(ctx, direct, p.handshakePatience()) {
+			passed = 0
+		}
 	}
 	p.dialNow()
 	tunneled.close(errDirectLink)

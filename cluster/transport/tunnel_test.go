@@ -26,7 +26,7 @@ func withMesh(t *testing.T, change func(*transport.Options), test func(mesh, mem
 			all := []transport.Peer{peerOf("a"), peerOf("b"), peerOf("c"), peerOf("d")}
 			for _, p := range all {
 				m.nodes[p.ID] = start(t, m.Network, p.ID, func(o *transport.Options) {
-					o.Running = func(string) bool { return true }
+					o.Running, o.ProbeKind = func(string) bool { return true }, 1
 					if change != nil {
 						change(o)
 					}

@@ -1,0 +1,95 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/internal/throttle"
+)
+
+// Missed heartbeats and a failed dial take seconds to show that a link is down, because the peer may only be paused. If
+// it answers by another route and then not by the connection's own, the route is at fault, and is changed at once.
+
+// routePatience is the least time that a route gets to answer a probe, and then a handshake.
+const routePatience = 100 * time.Millisecond
+
+var errRouteDown = errors.New("the peer answers only by another route")
+
+// doubt has the connection's route checked. It does not block.
+func (w *endpoint) doubt() {
+	select {
+	case w.doubts <- struct{}{}:
+	default:
+	}
+}
+
+// CheckRoute has the route to a peer replaced if it has failed. It does not block. Suspect implies it.
+func (t *Transport) CheckRoute(id string) {
+	if p := (*t.peers.Load())[id]; p != nil {
+		if conn := p.conn.Load(); conn != nil {
+			conn.doubt()
+		}
+	}
+}
+
+// watchRoute closes a connection whose route has failed, and returns one that works. It returns the direct route if ctx
+// ends first.
+func (p *peer) watchRoute(ctx context.Context, conn *outgoing) route {
+	for {
+		select {
+		case <-conn.doubts:
+		case <-ctx.Done():
+			return direct
+		}
+		if other, found := p.findBetterRoute(ctx, conn); found {
+			p.dialNow()
+			conn.close(errRouteDown)
+			return other
+		}
+	}
+}
+
+// findBetterRoute keeps checking other routes until the peer replies on the connection.
+func (p *peer) findBetterRoute(ctx context.Context, conn *outgoing) (_ route, found bool) {
+	replies := p.counters.replies.Load()
+	silent := func() bool { return p.counters.replies.Load() == replies }
+	if conn.silence.Load() == 0 && p.transport.options.ProbeKind != 0 { // a suspected peer owes a reply already
+		p.probe()
+	}
+	for pause := routePatience; throttle.Sleep(ctx, pause) == nil && silent(); pause *= 2 {
+		for _, other := range p.alternatives(conn.route) {
+			began := time.Now()
+			if !p.answersBy(ctx, other, p.transport.options.Heartbeat) {
+				continue
+			}
+			patience := max(p.handshakePatience(), 2*time.Since(began))
+			return other, silent() && !p.answersBy(ctx, conn.route, patience) && silent()
+		}
+	}
+	return direct, false
+}
+
+// handshakePatience is how long a handshake may take by a route that works.
+func (p *peer) handshakePatience() time.Duration {
+	const roundTrips = 3 // including that of TCP
+	return routePatience + roundTrips*p.transport.Late(p.id)
+}
+
+// alternatives returns some routes other than one.
+func (p *peer) alternatives(to route) []route {
+	return slices.DeleteFunc(append([]route{direct}, p.tunnels()...), func(r route) bool { return r == to })
+}
+
+// answersBy reports whether the peer completes a handshake by a route in time. It asks the peer for a tunnel to itself,
+// since any other handshake would replace the connection.
+func (p *peer) answersBy(ctx context.Context, r route, within time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	conn, err := p.openTunnel(ctx, r, p.id)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
