@@ -26,10 +26,9 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 	}
 	return pubsub.New(pubsub.Options{
 		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger, Published: n.logPublished,
-		Subscribed:   func(k pubsub.Kind, name string, subscribed bool) { n.regions.NoteTopic(k, name, subscribed) },
-		Self:         n.peers.Self,
-		Slow:         n.peers.IsSlow,
-		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
+		Subscribed: func(k pubsub.Kind, name string, subscribed bool) { n.regions.NoteTopic(k, name, subscribed) },
+		Self:       n.peers.Self,
+		Slow:       n.peers.IsSlow,
 		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply)) {
 			if kind == pubsub.KindTopics {
@@ -42,6 +41,14 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 			return peers.WriteHedgeFactor * max(settings.HedgeDelay, settings.HedgeAfter(n.peers.Late(string(id))))
 		},
 	})
+}
+
+// channelsLink describes a connected peer.
+func (n *Node) channelsLink(id string) pubsub.Link {
+	return pubsub.Link{
+		Process: n.peers.Process(id), Sequenced: n.peers.Speaks(id, transport.VersionRetransmit),
+		KnowsForeign: n.peers.Speaks(id, transport.VersionClusterAdmin),
+	}
 }
 
 // publishEvent publishes a keyspace event.

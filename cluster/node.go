@@ -364,7 +364,7 @@ func (n *Node) peerUp(id string) {
 	n.databases.Announce(peer)
 	if n.peers.SpeaksV20(id) {
 		n.register.Up(id)
-		n.channels.Up(peer)
+		n.channels.Up(peer, n.channelsLink(id))
 		n.feed.Up(peer)
 		n.monitor.Up(peer)
 	}

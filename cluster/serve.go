@@ -81,7 +81,7 @@ func mayWait(kind uint8) bool {
 	case coordinator.KindRun, coordinator.KindRunWithin, coordinator.KindRunWithIDs, coordinator.KindReplicate,
 		coordinator.KindDigest, coordinator.KindReadDigest, coordinator.KindFollowerDigest, coordinator.KindHint,
 		coordinator.KindHintDigest, coordinator.KindPrepare, coordinator.KindProbe, pubsub.KindPublish,
-		peers.KindSlowNodes, coordinator.KindValidate:
+		pubsub.KindSequenced, peers.KindSlowNodes, coordinator.KindValidate:
 		return false
 	}
 	return true

@@ -234,3 +234,27 @@ func TestMessagesBypassACutLink(t *testing.T) {
 		})
 	}
 }
+
+func TestMessagesOutlastFaultsBetweenNodes(t *testing.T) {
+	for _, fault := range suddenFaults {
+		if !fault.serves && fault.name != "long pause" {
+			continue
+		}
+		synctest.Test(t, func(t *testing.T) {
+			c := listen(t)
+			defer c.Close()
+			(&clients{Cluster: c.Cluster}).slowLinks(3 * roundTrip)
+			time.AfterFunc(3*time.Second, func() { fault.begin(c.Cluster, 1, 0) })
+			time.AfterFunc(4*time.Second, c.Net.HealAll)
+			for range 1000 {
+				c.post(0, func(int64) {})
+				time.Sleep(9 * roundTrip) // fake time
+			}
+			time.Sleep(time.Second) // fake time
+			synctest.Wait()
+			if got := c.listeners[1].got; got != c.published {
+				t.Errorf("%s: %d of %d messages", fault.name, got, c.published)
+			}
+		})
+	}
+}

@@ -4,7 +4,7 @@ package pubsub
 // that may have any.
 func (s *Service) Receivers(m Message) (n int64) {
 	for _, p := range *s.peers.Load() {
-		if p.wants(m.Kind, m.Channel) {
+		if p.connected() && p.wants(m.Kind, m.Channel) {
 			n++
 		}
 	}

@@ -15,7 +15,7 @@ func (s *Service) PublishEvent(m Message, master ring.NodeID) {
 	s.deliver(at(master != s.o.Self))
 	for _, peer := range *s.peers.Load() {
 		if peer.wants(m.Kind, m.Channel) {
-			peer.post(newPublication(at(master != peer.id && s.o.KnowsForeign(peer.id)), 0, nil))
+			peer.post(newPublication(at(master != peer.id && peer.KnowsForeign), 0, nil))
 		}
 	}
 }

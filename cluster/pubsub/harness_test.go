@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -23,6 +24,8 @@ type harness struct {
 	got   map[*Subscriber][]string
 	// stopped is a node that is unresponsive, although it is connected.
 	stopped ring.NodeID
+	held    []func() // the requests that wait for it
+	link    Link     // of new connections
 }
 
 // link is a connection in one direction: requests go one way, replies come back.
@@ -35,7 +38,7 @@ type link struct {
 func newHarness(t *testing.T, seed uint64, nodes int) *harness {
 	w := &harness{
 		t: t, rng: rand.New(rand.NewPCG(seed, 0)), nodes: map[ring.NodeID]*Service{}, links: map[[2]ring.NodeID]*link{},
-		got: map[*Subscriber][]string{},
+		got: map[*Subscriber][]string{}, link: Link{Sequenced: true},
 	}
 	for i := range nodes {
 		id := nodeID(i)
@@ -51,7 +54,7 @@ func newHarness(t *testing.T, seed uint64, nodes int) *harness {
 		for b := range w.nodes {
 			if a != b {
 				w.links[[2]ring.NodeID{a, b}] = &link{up: true}
-				w.nodes[a].Up(b)
+				w.nodes[a].Up(b, w.link)
 			}
 		}
 	}
@@ -92,7 +95,7 @@ func (w *harness) cut(from, to int, cut bool) {
 	case changed && cut:
 		w.node(from).Down(nodeID(to))
 	case changed:
-		w.node(from).Up(nodeID(to))
+		w.node(from).Up(nodeID(to), w.link)
 	}
 }
 
@@ -126,13 +129,17 @@ func (w *harness) call(
 		defer w.mu.Unlock()
 		return l.up && l.breaks == breaks
 	}
-	time.AfterFunc(time.Until(at), func() {
+	var arrive func()
+	arrive = func() {
 		if !whole() {
 			finish(transport.Reply{Err: transport.ErrLost})
 			return
 		}
 		w.mu.Lock()
 		stopped := to == w.stopped || from == w.stopped
+		if stopped {
+			w.held = append(w.held, arrive)
+		}
 		w.mu.Unlock()
 		if stopped {
 			return
@@ -146,10 +153,13 @@ func (w *harness) call(
 				}
 			})
 		})
-		if err != nil {
+		if errors.Is(err, errGap) {
+			finish(transport.Reply{Status: statusRefused})
+		} else if err != nil {
 			w.t.Error(err)
 		}
-	})
+	}
+	time.AfterFunc(time.Until(at), arrive)
 	if timeout == 0 {
 		timeout = 2 * time.Second
 	}
@@ -277,7 +287,7 @@ func TestOrderOfPublisher(t *testing.T) {
 	})
 }
 
-// Connections that break lose messages, and repeat none. When all is well again all arrive.
+// Connections that break repeat no message. When all is well again all arrive.
 func TestBrokenConnections(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
@@ -352,6 +362,9 @@ func TestStoppedNode(t *testing.T) {
 		w.mu.Lock()
 		w.stopped = ""
 		w.mu.Unlock()
+		for _, arrive := range w.held {
+			arrive()
+		}
 		time.Sleep(2 * lease) // fake time
 		if n := w.publish(0, Channel, "c", "x"); n != 2 {
 			t.Errorf("%d receivers after the pause", n)

@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -15,11 +16,13 @@ const (
 	followPause = lease
 )
 
-// peer is another node, for as long as it is reachable.
+// peer is another node, until it restarts or has been disconnected for keepFor.
 type peer struct {
+	Link
 	s      *Service
 	id     ring.NodeID
 	outbox outbox
+	lost   atomic.Pointer[time.Time] // when it was disconnected; nil while it is connected
 
 	mu sync.Mutex // guards the fields below; not held across calls
 	// epoch and acked identify the node's state that filter reflects. filter is valid before until.
@@ -32,13 +35,14 @@ type peer struct {
 }
 
 // wants reports whether the node may have subscribers for a message, which it may if its subscriptions are unknown. It
-// starts following the node if needed.
+// starts following the node if needed. For a disconnected node the last known subscriptions count.
 func (p *peer) wants(k Kind, channel []byte) bool {
 	now := p.s.o.Now()
 	p.mu.Lock()
 	p.used = now
-	wanted := !now.Before(p.until) || p.filter.Wants(k, channel)
-	startPoll := !p.polling && !now.Before(p.next)
+	connected := p.connected()
+	wanted := p.until.IsZero() || (connected && !now.Before(p.until)) || p.filter.Wants(k, channel)
+	startPoll := connected && !p.polling && !now.Before(p.next)
 	p.polling = p.polling || startPoll
 	p.mu.Unlock()
 	if startPoll {

@@ -3,7 +3,6 @@ package pubsub
 import (
 	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,9 +37,8 @@ type Options struct {
 	Slow func(id ring.NodeID) bool
 	// Timeout returns how long to wait for a node's receiver count.
 	Timeout func(id ring.NodeID) time.Duration
-	// Self is this node. KnowsForeign reports whether another node's version understands Message.Foreign.
-	Self         ring.NodeID
-	KnowsForeign func(id ring.NodeID) bool
+	// Self is this node.
+	Self ring.NodeID
 	// Now is used to measure durations. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -48,8 +46,12 @@ type Options struct {
 
 // Service implements publishing and subscribing on one node. It is safe for concurrent use.
 type Service struct {
-	o     Options
-	peers atomic.Pointer[[]*peer] // the reachable nodes; copy-on-write
+	o       Options
+	peers   atomic.Pointer[[]*peer] // copy-on-write
+	inboxes sync.Map                // *inbox by ring.NodeID
+
+	linksMu  sync.Mutex // guards outboxes, and changes of peers
+	outboxes uint64     // counts those ever made
 
 	mu        sync.RWMutex // guards the fields below; held during delivery
 	table     topicTable
@@ -77,25 +79,6 @@ func New(o Options) *Service {
 	s.peers.Store(&[]*peer{})
 	s.followers = followers{s: s, epoch: rand.Uint64() | 1, last: 1, all: map[ring.NodeID]*follower{}}
 	return s
-}
-
-// Up reports that a node which understands this service's requests is reachable. For one node, Up and Down alternate.
-func (s *Service) Up(id ring.NodeID) { s.change(id, &peer{s: s, id: id}) }
-
-// Down reports that a node is no longer reachable.
-func (s *Service) Down(id ring.NodeID) { s.change(id, nil) }
-
-func (s *Service) change(id ring.NodeID, to *peer) {
-	for {
-		before := s.peers.Load()
-		after := slices.DeleteFunc(slices.Clone(*before), func(p *peer) bool { return p.id == id })
-		if to != nil {
-			after = append(after, to)
-		}
-		if s.peers.CompareAndSwap(before, &after) {
-			return
-		}
-	}
 }
 
 // Subscribe subscribes a client to a topic. It returns false if the client was already subscribed.
@@ -217,17 +200,32 @@ func (s *Service) deliver(m Message) (receivers int64) {
 	return s.deliverLocked(m)
 }
 
-// deliverAll delivers messages from another node.
-func (s *Service) deliverAll(messages []Message) []int64 {
-	receivers := make([]int64, len(messages))
+// inbox orders the requests of one node, which may arrive on two connections.
+type inbox struct {
+	mu     sync.Mutex // guards window; held during delivery
+	window receiveWindow
+}
+
+// receive delivers the messages of another node's request, unless it has before. seq is nil for KindPublish.
+func (s *Service) receive(from ring.NodeID, seq *sequence, messages []Message) (receivers []int64, err error) {
 	s.o.Begin()
 	defer s.o.End()
+	if seq != nil {
+		stored, _ := s.inboxes.LoadOrStore(from, &inbox{})
+		in := stored.(*inbox)
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		if isNew, err := in.window.accept(*seq); !isNew {
+			return nil, err
+		}
+	}
+	receivers = make([]int64, len(messages))
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for i, m := range messages {
 		receivers[i] = s.deliverLocked(m)
 	}
-	return receivers
+	return receivers, nil
 }
 
 func (s *Service) deliverLocked(m Message) (receivers int64) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -18,10 +19,15 @@ const (
 	KindPublish uint8 = 81
 	// KindTopics queries a node's subscriptions.
 	KindTopics uint8 = 82
+	// KindSequenced is KindPublish with a sequence, and replaces it since protocol version 36. The reply to a duplicate
+	// is empty.
+	KindSequenced uint8 = 85
 )
 
 // Handles reports whether requests of a kind are for Serve.
-func Handles(kind uint8) bool { return kind >= KindFollow && kind <= KindTopics }
+func Handles(kind uint8) bool {
+	return (kind >= KindFollow && kind <= KindTopics) || kind == KindSequenced
+}
 
 const (
 	statusOK uint8 = iota
@@ -33,13 +39,16 @@ var (
 	ErrMalformed = errors.New("malformed message about channels")
 
 	errRefused = errors.New("refused")
+	errGap     = errors.New("earlier messages are missing")
 )
 
 // Serve handles a request from another node. It does not block.
 func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 	reply := func(payload []byte) { r.Respond(statusOK, payload) }
 	if err := s.serve(from, r.Kind, r.Payload, reply); err != nil {
-		s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind, "error", err)
+		if !errors.Is(err, errGap) {
+			s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind, "error", err)
+		}
 		r.Respond(statusRefused)
 	}
 }
@@ -55,12 +64,12 @@ func (s *Service) serve(from ring.NodeID, kind uint8, payload []byte, reply func
 		s.mu.Lock()
 		s.followers.follow(from, epoch, acked, reply)
 		s.unlock()
-	case KindPublish:
-		messages, err := decodeMessages(payload)
+	case KindPublish, KindSequenced:
+		receivers, err := s.serveMessages(from, kind, payload)
 		if err != nil {
 			return err
 		}
-		reply(appendReceivers(nil, s.deliverAll(messages)))
+		reply(appendReceivers(nil, receivers))
 	case KindTopics:
 		q, err := decodeQuery(payload)
 		if err != nil {
@@ -71,6 +80,39 @@ func (s *Service) serve(from ring.NodeID, kind uint8, payload []byte, reply func
 		return ErrMalformed
 	}
 	return nil
+}
+
+func (s *Service) serveMessages(from ring.NodeID, kind uint8, payload []byte) (receivers []int64, err error) {
+	var seq *sequence
+	if kind == KindSequenced {
+		decoded, err := decodeSequence(payload)
+		if err != nil {
+			return nil, err
+		}
+		seq, payload = &decoded, payload[sequenceSize:]
+	}
+	messages, err := decodeMessages(payload)
+	if err != nil {
+		return nil, err
+	}
+	return s.receive(from, seq, messages)
+}
+
+const sequenceSize = 3 * 8
+
+func appendSequence(b []byte, s sequence) []byte {
+	b = slices.Grow(b, sequenceSize)
+	for _, n := range []uint64{s.epoch, s.number, s.oldest} {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+// decodeSequence decodes the start of a request.
+func decodeSequence(b []byte) (sequence, error) {
+	r := wire.NewReader(b[:min(len(b), sequenceSize)])
+	s := sequence{r.Uint64LE(), r.Uint64LE(), r.Uint64LE()}
+	return s, r.Err(ErrMalformed)
 }
 
 // foreignBit in the kind of a message is Message.Foreign.

@@ -28,6 +28,9 @@ func FuzzMessages(f *testing.F) {
 			}
 			same(t, m, again, decodeMessages)
 		}
+		if s, err := decodeSequence(b); err == nil {
+			same(t, s, appendSequence(nil, s), decodeSequence)
+		}
 		if n, err := decodeUpdate(b); err == nil {
 			same(t, n, appendUpdate(nil, n), decodeUpdate)
 		}

@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionStaleCounts
+	maxVersion       = VersionRetransmit
 )
 
 const (
@@ -67,6 +67,8 @@ const (
 	VersionBarrier uint8 = 34
 	// VersionStaleCounts lets a node that has missed writes say so after its key counts. Earlier ones ignore that.
 	VersionStaleCounts uint8 = 35
+	// VersionRetransmit numbers published messages, so that they can be sent again after a lost connection.
+	VersionRetransmit uint8 = 36
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
