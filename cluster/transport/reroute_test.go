@@ -84,3 +84,14 @@ func TestTunnelOutlastsASlowLink(t *testing.T) {
 		m.wantRoute("direct")
 	})
 }
+
+func TestShortCutHasAShortTunnel(t *testing.T) {
+	withMesh(t, nil, func(m mesh, _ memnet.Mode) {
+		m.nodes["d"].Close()
+		m.CutBoth("a", "b", memnet.Silent)
+		m.suspect()
+		m.wantProxy(310*time.Millisecond, "a", "b", "c")
+		m.HealAll()
+		m.wantProxy(500*time.Millisecond, "a", "b", "")
+	})
+}

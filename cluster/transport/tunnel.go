@@ -24,8 +24,9 @@ const (
 	tunnelAfter = 250 * time.Millisecond
 	// maxProxies is how many are tried after each direct attempt.
 	maxProxies = 3
-	// A tunnel is given up after directChecks successful checks of the direct link in a row.
-	directChecks, directCheckPause = 3, time.Second
+	// A tunnel is given up after directChecks successful checks of the direct link in a row. They span as long as it
+	// was down, within limits: a flapping link should stay unused, but a tunnel fails with its proxy.
+	directChecks, minCheckPause, maxCheckPause = 3, 100 * time.Millisecond, time.Second
 )
 
 // route is the proxy through which a peer is dialed.
@@ -100,13 +101,13 @@ var errDirectLink = errors.New("the direct link works again")
 
 // leaveTunnel closes a tunneled connection once the direct link works, unless ctx ends first.
 func (p *peer) leaveTunnel(ctx context.Context, tunneled *outgoing) {
-	for passed := 0; passed < directChecks; {
-		if throttle.Sleep(ctx, directCheckPause) != nil {
+	for passed, pause := 0, minCheckPause; passed < directChecks; {
+		if throttle.Sleep(ctx, pause) != nil {
 			return
 		}
 		passed++
 		if !p.answersBy(ctx, direct, p.handshakePatience()) {
-			passed = 0
+			passed, pause = 0, min(max(time.Since(tunneled.clock.start)/directChecks, minCheckPause), maxCheckPause)
 		}
 	}
 	p.dialNow()
