@@ -59,6 +59,7 @@ func (s *Service) runTxns(jobs []*job) error {
 type attempt struct {
 	s      *Service
 	id     requestID
+	view   *view              // when it began
 	txns   []*transaction.Txn // those that have not aborted
 	quorum ring.Quorum
 	by     uint64 // the client, if there is only one
@@ -91,7 +92,7 @@ type part struct {
 }
 
 func (s *Service) newAttempt(jobs []*job) (a *attempt, err error) {
-	a = &attempt{s: s, partOf: map[object.Slot]*part{}, keys: map[object.Key]*part{}}
+	a = &attempt{s: s, view: s.view.Load(), partOf: map[object.Slot]*part{}, keys: map[object.Key]*part{}}
 	writes := false
 	for _, j := range jobs {
 		if j.txn.Err == nil {

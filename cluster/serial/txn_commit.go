@@ -34,6 +34,9 @@ func (a *attempt) lock() error {
 		if first < 0 {
 			return nil
 		}
+		if first > 0 && a.view != a.s.view.Load() { // the groups may have another order now
+			return errConflict
+		}
 		a.unlock(a.parts[first+1:])
 		if err := a.lockParts(opLock, a.parts[first:first+1]); err != nil {
 			return err
