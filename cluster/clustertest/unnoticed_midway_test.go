@@ -57,6 +57,18 @@ var suddenFaults = []suddenFault{
 		c.Kill(node, 100)
 		_ = c.Nodes[node].Store.Close()
 	}},
+	{"isolation", false, func(c *Cluster, node, _ int) {
+		for other := range c.Nodes {
+			c.Net.CutBoth(c.Nodes[node].Host, c.Nodes[other].Host, memnet.Silent)
+		}
+	}},
+	{"clock jump", true, func(c *Cluster, node, other int) {
+		c.SetClock(node, time.Duration(other-2)*200*time.Millisecond)
+	}},
+	{"slowness", true, func(c *Cluster, node, other int) {
+		(&clients{Cluster: c}).delayFrom(node, 20*time.Millisecond<<(other%3))
+		time.Sleep(time.Duration(other) * time.Second) // fake time
+	}},
 }
 
 // As TestOneClientDoesNotNoticeFailures, but each fault begins in the middle of several clients' pipelines. They use
@@ -76,6 +88,7 @@ func TestFaultsInTheMiddleOfCommands(t *testing.T) {
 				for i := 0; i < 18 && !t.Failed(); i++ {
 					c.interrupt(tenants, suddenFaults[c.random.IntN(len(suddenFaults))])
 				}
+				c.replaceUnderLoad(tenants)
 			})
 		})
 	}
@@ -105,6 +118,22 @@ func (c *comparison) interrupt(tenants []*tenant, fault suddenFault) {
 		time.Sleep(20 * roundTrip) // fake time
 	})
 	c.AwaitConnected()
+}
+
+// replaceUnderLoad has a node join, and another leave.
+func (c *comparison) replaceUnderLoad(tenants []*tenant) {
+	joins, leaves := c.Reserve(), c.anyMember(-1)
+	c.slowLinks(roundTrip / 2)
+	underLoad(tenants, -1, "a node joins", func() {
+		c.Start(joins)
+		c.Await("the join", func() bool { return !c.Nodes[joins].Joining() })
+	})
+	c.members[slices.Index(c.members, leaves)] = joins
+	underLoad(tenants, -1, fmt.Sprintf("node %d leaves", leaves), func() {
+		c.wantWords(c.t, leaves, "RING LEAVE "+string(c.Nodes[leaves].ID), "OK")
+		c.Await("the departure", func() bool { return len(c.Nodes[joins].Status().Nodes) == len(c.members) })
+		c.Stop(leaves)
+	})
 }
 
 // underLoad has the tenants send commands to all nodes but one, until shortly after an event.
