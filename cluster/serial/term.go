@@ -149,6 +149,9 @@ func (t *term) noteProgress(q *request) {
 }
 
 func (t *term) admit(p *pending) {
+	if p.locksSlots() {
+		t.supersede(p)
+	}
 	switch {
 	case !p.readsKeys():
 		t.enqueue(p)

@@ -3,6 +3,7 @@ package serial
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -72,6 +73,25 @@ func (t *term) revoke(txn requestID, slots []object.Slot) {
 		if held := t.locks[slot]; held != nil && held.txn == txn {
 			t.release(held)
 		}
+	}
+}
+
+// supersede cancels the earlier attempts of a request for a lock, whose grants its origin will not learn of. The
+// transaction would otherwise wait for its own lock, or hold one out of order.
+func (t *term) supersede(p *pending) {
+	if t.lockOf(p.request) == nil {
+		t.revoke(p.txn, p.slots)
+	}
+	cancel := func(earlier *pending) {
+		if earlier.txn == p.txn && earlier.locksSlots() && earlier.slots[0] == p.slots[0] {
+			earlier.deadline = time.Time{}
+		}
+	}
+	for earlier := range t.admitting {
+		cancel(earlier)
+	}
+	for _, earlier := range t.queue {
+		cancel(earlier)
 	}
 }
 
