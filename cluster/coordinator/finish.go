@@ -3,8 +3,6 @@ package coordinator
 import (
 	"errors"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/engine/object"
@@ -78,22 +76,8 @@ func (b *batch) finishReads() {
 		return
 	}
 	c := b.c
-	var first sync.Once
-	resume := func(kept bool) {
-		first.Do(func() {
-			c.running.resume(commands, b.finish, func() {
-				finished := kept
-				if !kept {
-					finished = b.rerun(commands)
-				}
-				callIfFinished(finished, b.finish)
-			})
-		})
-	}
-	timer := time.AfterFunc(b.settings.Timeout/2, func() { resume(true) })
-	c.replica.whenShared(all, func(kept bool) {
-		timer.Stop()
-		resume(kept)
+	c.replica.awaitShared(all, b.settings.Timeout/2, func(kept bool) {
+		c.running.resume(commands, b.finish, func() { callIfFinished(kept || b.rerun(commands), b.finish) })
 	})
 }
 

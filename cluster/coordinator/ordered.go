@@ -62,6 +62,10 @@ func (c *Coordinator) CountsForReads() bool {
 	return !c.Incomplete() && !c.replica.inDoubt.overdue() && !c.replica.refusals.some.Load()
 }
 
+// MayRollBack reports whether a key has a change that only this store holds, and may yet discard.
+// Refresh waits for the outcome.
+func (c *Coordinator) MayRollBack(key object.Key) bool { return c.replica.unshared.Has(key) }
+
 // Replicate runs only the replicate phase, for changes that the local store has. It calls done, possibly before it
 // returns, with whether they have their write quorum.
 func (c *Coordinator) Replicate(changes []engine.Proposal, choice ring.Quorum, done func(stored bool)) {

@@ -122,6 +122,28 @@ func (rep *replica) whenShared(all []exposed, then func(kept bool)) {
 	}
 }
 
+// awaitShared is whenShared with a timeout, after which the changes count as kept.
+func (rep *replica) awaitShared(all []exposed, longest time.Duration, then func(kept bool)) {
+	timer := time.AfterFunc(longest, func() { then(true) })
+	rep.whenShared(all, func(kept bool) {
+		if timer.Stop() {
+			then(kept)
+		}
+	})
+}
+
+// unsharedOf returns the keys of some commands that have unshared changes.
+func (rep *replica) unsharedOf(commands []*Command) (all []exposed) {
+	for i := 0; i < len(commands) && rep.unshared.Any(); i++ {
+		for key := range commands[i].Keys {
+			if rep.unshared.Has(key) {
+				all = append(all, exposed{key: key})
+			}
+		}
+	}
+	return all
+}
+
 // respondWhenShared responds to a coordinator once the exposed changes are shared, and refuses if any was rolled back.
 func (rep *replica) respondWhenShared(request *transport.Request, status uint8, reply []byte, all []exposed) {
 	if len(all) == 0 || mutant.ShowsUnreplicated {

@@ -49,6 +49,7 @@ type Coordinator interface {
 	Release()
 	AtRelease(func())
 	CountsForReads() bool
+	MayRollBack(key object.Key) bool
 	Refresh(commands []*coordinator.Command, done func())
 	Lagging() bool
 	Fetch(request coordinator.Fetch, done func(error))

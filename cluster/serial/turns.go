@@ -81,11 +81,22 @@ func (t *term) awaitGate(p *pending) {
 // enterQueue queues a request that has entered the gate, after a round of reads unless its origin has saved that. One
 // that enters again does not read again: those that need no reads would overtake it each time.
 func (t *term) enterQueue(p *pending) {
-	if p.unchecked = !p.refreshed && t.countsRead(&p.read); p.unchecked || p.refreshed {
+	if p.unchecked = !p.refreshed && t.countsRead(&p.read); (p.unchecked || p.refreshed) && !t.mayRollBack(p) {
 		t.enqueue(p)
 	} else {
 		t.refresh(p)
 	}
+}
+
+// mayRollBack reports whether a leaderless write of a request's keys has left the gate without reaching another store.
+// No acceptor could apply a change on top of it.
+func (t *term) mayRollBack(p *pending) bool {
+	for key := range p.allKeys {
+		if t.s.Coordinator.MayRollBack(key) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *Service) leaveGate(slots []object.Slot) { s.Gate.Leave(s.side(), slots) }

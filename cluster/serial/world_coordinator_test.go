@@ -80,6 +80,8 @@ func (p *process) busy() bool {
 	return p.blocked.Load() != 0 || !drained.Load()
 }
 
+func (p *process) MayRollBack(object.Key) bool { return false }
+
 func (p *process) CountsForReads() bool { return !p.NeedsBootstrap() }
 
 // AtRelease waits long enough for the commands of several clients to share a request.
