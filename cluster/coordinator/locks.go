@@ -154,7 +154,7 @@ func (c *Coordinator) LockKeys(id LockID, keys []object.Key, answer func(LockOut
 }
 
 // lockOverdue is the age at which locks suggest that their release was lost.
-const lockOverdue = 100 * time.Millisecond
+const lockOverdue = 50 * time.Millisecond
 
 // expireLocks releases a transaction's locks after a timeout. A failed link is noticed sooner, and leads to PeerLost.
 func (c *Coordinator) expireLocks(id LockID, timeout time.Duration) {

@@ -58,7 +58,7 @@ func (p *peer) findBetterRoute(ctx context.Context, conn *outgoing) (_ route, fo
 	if conn.silence.Load() == 0 && p.transport.options.ProbeKind != 0 { // a suspected peer owes a reply already
 		p.probe()
 	}
-	for pause := routePatience; throttle.Sleep(ctx, pause) == nil && silent(); pause *= 2 {
+	for pause := routePatience; holdsFor(ctx, pause, silent); pause *= 2 {
 		for _, other := range p.alternatives(conn.route) {
 			began := time.Now()
 			if !p.answersBy(ctx, other, p.transport.options.Heartbeat) {
@@ -69,6 +69,17 @@ func (p *peer) findBetterRoute(ctx context.Context, conn *outgoing) (_ route, fo
 		}
 	}
 	return direct, false
+}
+
+// holdsFor reports whether a condition lasts for some time. It gives up early, because the next check may be due.
+func holdsFor(ctx context.Context, d time.Duration, holds func() bool) bool {
+	const polls = 5
+	for range polls {
+		if throttle.Sleep(ctx, d/polls) != nil || !holds() {
+			return false
+		}
+	}
+	return true
 }
 
 // handshakePatience is how long a handshake may take by a route that works.

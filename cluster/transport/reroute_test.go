@@ -30,14 +30,14 @@ func TestSilentRouteIsReplacedEarly(t *testing.T) {
 			m.nodes["d"].Close()
 			m.Cut(link[0], link[1], memnet.Silent)
 			m.suspect()
-			m.wantProxy(310*time.Millisecond, "a", "b", "c")
-			m.wantProxy(310*time.Millisecond, "b", "a", "c")
+			m.wantProxy(230*time.Millisecond, "a", "b", "c")
+			m.wantProxy(230*time.Millisecond, "b", "a", "c")
 			m.wantRoute("c")
 
 			m.HealAll()
 			m.Partition(memnet.Silent, []string{"c"}, []string{"a", "b"})
 			m.suspect()
-			m.wantProxy(310*time.Millisecond, "a", "b", "")
+			m.wantProxy(230*time.Millisecond, "a", "b", "")
 		})
 	}
 }
@@ -46,7 +46,7 @@ func TestIdleRouteIsReplacedAfterOneHeartbeat(t *testing.T) {
 	withMesh(t, nil, func(m mesh, _ memnet.Mode) {
 		m.nodes["d"].Close()
 		m.CutBoth("a", "b", memnet.Silent)
-		m.wantProxy(1210*time.Millisecond, "a", "b", "c")
+		m.wantProxy(1130*time.Millisecond, "a", "b", "c")
 	})
 }
 
@@ -90,7 +90,7 @@ func TestShortCutHasAShortTunnel(t *testing.T) {
 		m.nodes["d"].Close()
 		m.CutBoth("a", "b", memnet.Silent)
 		m.suspect()
-		m.wantProxy(310*time.Millisecond, "a", "b", "c")
+		m.wantProxy(230*time.Millisecond, "a", "b", "c")
 		m.HealAll()
 		m.wantProxy(500*time.Millisecond, "a", "b", "")
 	})
