@@ -73,7 +73,7 @@ func TestResetsUnderContention(t *testing.T) {
 				defer c.Close()
 				c.slowLinks(roundTrip / 2)
 				for seed := range 10 * *comparisons {
-					time.Sleep(time.Duration(2+seed%2*9) * time.Second) // fake time; after 10 s a SET need not read first
+					time.Sleep(time.Duration(2+seed%2*9) * time.Second) // fake time; after 10 s, SET does not read
 					c.contend(t, seed, lines, func() {
 						time.Sleep(20*roundTrip + time.Duration(seed%8)*roundTrip/4) // fake time
 						c.Net.CutBoth(c.Nodes[seed%3].Host, c.Nodes[(seed+1)%3].Host, memnet.Reset)
