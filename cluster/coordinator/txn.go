@@ -20,13 +20,14 @@ import (
 // The caller must hold the keys' locks, or concurrent writes create siblings.
 func (c *Coordinator) ExecuteTxn(parts []*Command, fn engine.Func, done func()) bool {
 	unshared := c.replica.unsharedOf(parts) // if one were rolled back, the transaction would be too, in part
-	if len(unshared) == 0 && !c.replica.inDoubt.overdue() {
+	overdue := c.replica.inDoubt.overdue()
+	if len(unshared) == 0 && !overdue {
 		return c.begin(parts, fn, false, done)
 	}
 	ready := func(bool) {
 		c.running.resume(parts, done, func() { callIfFinished(c.begin(parts, fn, false, done), done) })
 	}
-	if waits := c.replica.inDoubt.wait(parts, c.Settings().Timeout/2, ready); waits {
+	if waits := overdue && c.replica.inDoubt.wait(parts, c.Settings().Timeout/2, ready); waits {
 		return false
 	}
 	if len(unshared) > 0 {
