@@ -35,7 +35,7 @@ func (s *Service) Up(id ring.NodeID, link Link) {
 	p.resume()
 }
 
-// Down reports that a node is no longer reachable.
+// Down reports that a node is unreachable. Its messages are kept for keepFor.
 func (s *Service) Down(id ring.NodeID) {
 	p, now := s.peerOf(id), new(s.o.Now())
 	if p == nil {

@@ -70,7 +70,8 @@ func runSchedule(w *world, rng *rand.Rand) {
 	for _, s := range w.sites {
 		client, faults := rand.New(rand.NewPCG(rng.Uint64(), 0)), rand.New(rand.NewPCG(rng.Uint64(), 0))
 		all.Go(func() {
-			for ; time.Now().Before(end); time.Sleep(time.Duration(client.IntN(200)) * time.Millisecond) {
+			pause := func() { time.Sleep(time.Duration(client.IntN(200)) * time.Millisecond) } // fake time
+			for ; time.Now().Before(end); pause() {
 				l.step(s, client.IntN(len(s.Nodes)), client)
 				if gapless {
 					s.transferAndAudit(client)
@@ -79,14 +80,14 @@ func runSchedule(w *world, rng *rand.Rand) {
 		})
 		all.Go(func() {
 			for time.Now().Before(end) {
-				time.Sleep(time.Duration(faults.IntN(6000)) * time.Millisecond)
+				time.Sleep(time.Duration(faults.IntN(6000)) * time.Millisecond) // fake time
 				s.injectFault(faults, gapless)
 			}
 		})
 	}
 	all.Wait()
 	w.settle()
-	for began := time.Now(); w.difference() != ""; time.Sleep(2 * time.Second) {
+	for began := time.Now(); w.difference() != ""; time.Sleep(2 * time.Second) { // fake time
 		if time.Since(began) > 2*time.Minute {
 			w.t.Fatal(w.difference())
 		}
@@ -108,7 +109,7 @@ func (s *site) injectFault(rng *rand.Rand, gapless bool) {
 	lasts, other := time.Duration(rng.IntN(1<<(7+rng.IntN(8))))*time.Millisecond, w.sites[rng.IntN(len(w.sites))]
 	partition := func(one, two []string) {
 		w.net.Partition(memnet.Mode(rng.IntN(2)), one, two)
-		time.Sleep(lasts)
+		time.Sleep(lasts) // fake time
 		for _, a := range one {
 			for _, b := range two {
 				w.net.HealBoth(a, b)
@@ -122,7 +123,7 @@ func (s *site) injectFault(rng *rand.Rand, gapless bool) {
 			return
 		}
 		defer w.cutting.Unlock()
-		defer time.Sleep(3 * time.Second)
+		defer time.Sleep(3 * time.Second) // fake time
 		fault, lasts = fault%2, min(lasts, time.Second)
 	}
 	w.t.Logf("%s: region %s, node %d: fault %d for %s", time.Now().Format("04:05.000"), s.name, node, fault, lasts)
@@ -137,11 +138,11 @@ func (s *site) injectFault(rng *rand.Rand, gapless bool) {
 			nodes = rng.Perm(len(s.Nodes))
 		}
 		s.kill(0, nodes...)
-		time.Sleep(lasts)
+		time.Sleep(lasts) // fake time
 		s.restart(nodes...)
 	case 4:
 		s.Stall(node, lasts)
-		time.Sleep(lasts)
+		time.Sleep(lasts) // fake time
 	case 5:
 		s.SetClock(node, time.Duration(rng.IntN(800)-400)*time.Millisecond)
 	}

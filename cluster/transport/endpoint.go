@@ -63,9 +63,9 @@ type endpoint struct {
 	ended   chan struct{} // closed with the connection
 	drained sync.Cond     // signaled when bytes are written or the endpoint is closed
 
-	doubts    chan struct{} // for watchRoute; nil at the accepting end
-	heartbeat *time.Timer
-	missed    int // consecutive periods without input
+	routeChecks chan struct{} // for watchRoute; nil at the accepting end
+	heartbeat   *time.Timer
+	missed      int // consecutive periods without input
 
 	period   time.Duration // of heartbeats
 	received atomic.Bool   // bytes arrived since the last heartbeat
@@ -262,7 +262,7 @@ func (w *endpoint) onHeartbeat() {
 		w.missed = 0
 	} else {
 		w.missed++
-		w.doubt()
+		w.checkRoute()
 	}
 	if w.missed >= missedHeartbeats {
 		w.closeLocked(errNoHeartbeat)

@@ -340,7 +340,7 @@ func (o *outgoing) fail() {
 func newOutgoing(p *peer, by route, conn net.Conn, to acceptorInfo, clock stopwatch) *outgoing {
 	o := &outgoing{peer: p, route: by, process: to.process, version: to.version, sweepAt: math.MaxInt64}
 	o.open(conn, clock, p.transport)
-	o.doubts = make(chan struct{}, 1)
+	o.routeChecks = make(chan struct{}, 1)
 	o.sending, o.sent = o.stampPart, o.sentPart
 	return o
 }

@@ -17,10 +17,10 @@ const routePatience = 100 * time.Millisecond
 
 var errRouteDown = errors.New("the peer answers only by another route")
 
-// doubt has the connection's route checked. It does not block.
-func (w *endpoint) doubt() {
+// checkRoute has the connection's route checked. It does not block.
+func (w *endpoint) checkRoute() {
 	select {
-	case w.doubts <- struct{}{}:
+	case w.routeChecks <- struct{}{}:
 	default:
 	}
 }
@@ -29,7 +29,7 @@ func (w *endpoint) doubt() {
 func (t *Transport) CheckRoute(id string) {
 	if p := (*t.peers.Load())[id]; p != nil {
 		if conn := p.conn.Load(); conn != nil {
-			conn.doubt()
+			conn.checkRoute()
 		}
 	}
 }
@@ -39,7 +39,7 @@ func (t *Transport) CheckRoute(id string) {
 func (p *peer) watchRoute(ctx context.Context, conn *outgoing) route {
 	for {
 		select {
-		case <-conn.doubts:
+		case <-conn.routeChecks:
 		case <-ctx.Done():
 			return direct
 		}

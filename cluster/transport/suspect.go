@@ -39,7 +39,7 @@ func (o *outgoing) suspect(after time.Duration) {
 	oldest, waiting := o.calls.oldest()
 	if silence := now - max(oldest, o.lastReply); waiting && silence >= after.Microseconds() {
 		before := o.silence.Swap(max(1, silence))
-		o.doubt()
+		o.checkRoute()
 		if report := o.peer.transport.options.Events.Silent; report != nil {
 			report(time.Duration(before)*time.Microsecond, time.Duration(silence)*time.Microsecond)
 		}
