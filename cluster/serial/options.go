@@ -76,6 +76,7 @@ type Peers interface {
 	IsSlow(ring.NodeID) bool
 	IsBootstrapping(ring.NodeID) bool
 	Reach(id string) (up bool, silence time.Duration)
+	StableFor() time.Duration
 	Late(id string) time.Duration
 	Probe(id string)
 	Suspect(id string, after time.Duration)

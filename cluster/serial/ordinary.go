@@ -87,10 +87,10 @@ func (g *group) fallbacks(q *request) []ring.NodeID {
 	return g.view.table.Fallbacks(q.slots[0])
 }
 
-// mayGoUnordered reports whether a request could meet its quorums as a leaderless write while no majority answers. With
-// the defaults on three nodes it cannot, and trying would only let two nodes run it concurrently.
+// mayGoUnordered reports whether a request could meet its quorums as a leaderless write without a majority. With the
+// defaults on three nodes it cannot, and trying would only let two nodes run it concurrently.
 func (s *Service) mayGoUnordered(g *group, q *request) bool {
-	return s.ordinary && q.readsKeys() && !q.retry && (len(g.fallbacks(q)) > 0 || int(q.quorum.R) < g.majority() ||
+	return s.ordinary && q.readsKeys() && (len(g.fallbacks(q)) > 0 || int(q.quorum.R) < g.majority() ||
 		(q.quorum.W > 0 && int(q.quorum.W) < g.majority()))
 }
 

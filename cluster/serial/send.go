@@ -22,7 +22,7 @@ var (
 	errRegrouped = errors.New("the slots have different leaders")
 )
 
-// majorityTicks is for how many hedge delays a serial request waits for connections to a majority.
+// majorityTicks is for how many hedge delays a request waits for connections to a majority.
 const majorityTicks = 10
 
 // delivery sends a request to its group's primaries in turn, until one gives a final response or the timeout has
@@ -119,7 +119,7 @@ func (d *delivery) next() {
 		return
 	}
 	if (d.attempts > 0 && time.Since(d.began) >= d.timeout()) || s.stopping() {
-		d.giveUp()
+		d.fail(d.err)
 		return
 	}
 	if len(d.commands) > 0 && d.commands[0].Late() { // all have the same deadline
@@ -133,12 +133,13 @@ func (d *delivery) next() {
 		s.resume(d.attempt)
 	case found:
 		d.attempt()
-	case !d.retry && d.hopeless():
-		d.err = errNoMajority
-		d.giveUp()
-	default:
+	case d.retry || !d.hopeless():
 		d.tried, d.hopeful = nil, false
 		time.AfterFunc(s.backoff(d.attempts), d.next)
+	case s.mayGoUnordered(d.group, &d.request):
+		d.fail(coordinator.ErrUnordered)
+	default:
+		d.fail(errNoMajority)
 	}
 }
 
@@ -151,15 +152,14 @@ func (d *delivery) timeout() time.Duration {
 	return d.s.timeout()
 }
 
-// hopeless reports whether to stop after all primaries were tried. Nodes that are only unresponsive may be busy, and
-// are worth waiting for unless there is another way.
+// hopeless reports whether to stop after all primaries were tried. Nodes that are only unresponsive may be busy, or
+// this one has been, so they are worth waiting for.
 func (d *delivery) hopeless() bool {
 	s := d.s
 	if !s.ordinary || !d.readsKeys() {
 		return time.Since(d.began) > majorityTicks*s.tick() && s.cutOff(d.group)
 	}
-	return (!d.hopeful && (len(d.tried) > 0 || s.cutOff(d.group))) ||
-		(s.mayGoUnordered(d.group, &d.request) && !s.hasMajority(d.group))
+	return !d.hopeful && (len(d.tried) > 0 || s.cutOff(d.group)) && !s.mayReconnect()
 }
 
 func (d *delivery) attempt() {
@@ -243,22 +243,13 @@ func (d *delivery) replyBytes() int {
 	return n
 }
 
-func (d *delivery) giveUp() {
-	switch {
-	case d.s.mayGoUnordered(d.group, &d.request) && !d.s.stopping():
-		d.fail(coordinator.ErrUnordered)
-	case d.s.ordinary && errors.Is(d.err, errNoMajority):
-		d.fail(coordinator.ErrClusterDown)
-	default:
-		d.fail(d.err)
-	}
-}
-
 // fail ends the delivery on another goroutine. The requests behind it may fail at once too, and would all nest.
 func (d *delivery) fail(err error) {
-	d.err = err
-	if d.retry {
+	switch d.err = err; {
+	case d.retry:
 		d.err = coordinator.ErrNoQuorum
+	case d.s.ordinary && errors.Is(err, errNoMajority):
+		d.err = coordinator.ErrClusterDown
 	}
 	d.s.resume(d.end)
 }

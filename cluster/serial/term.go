@@ -336,7 +336,7 @@ func (t *term) check() bool {
 		switch why := t.mayLead(); {
 		case t.ended:
 		case why == statusNoMajority && len(t.locks)+len(t.txns) == 0: // the acceptors may only be slow
-			t.refuseWaiting(why, func(p *pending) bool { return !p.local || t.s.mayGoUnordered(t.group, p.request) })
+			t.refuseWaiting(why, func(p *pending) bool { return !p.local })
 			t.step()
 		case why != statusOK && t.batch == nil:
 			t.end()

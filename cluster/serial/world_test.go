@@ -302,6 +302,7 @@ func (p *process) Sleep(d time.Duration) bool         { return throttle.Sleep(p.
 func (p *process) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (p *process) AllSpeak(uint8) bool                { return true }
 func (p *process) IsBootstrapping(ring.NodeID) bool   { return false }
+func (p *process) StableFor() time.Duration           { return time.Hour }
 func (p *process) Late(string) time.Duration          { return 0 }
 func (p *process) IsSlow(ring.NodeID) bool            { return false }
 func (p *process) Probe(string)                       {}

@@ -136,20 +136,25 @@ func (p *peer) use(conn *outgoing) route {
 	}
 	p.ahead.Store(0)
 	p.process.Store(conn.process)
-	p.conn.Store(conn)
+	p.setConn(conn)
 	p.transport.options.Events.Up(p.id)
 
 	conn.serve()
 	<-written
 
 	p.transport.options.Events.Closing(p.id)
-	p.conn.Store(nil)
+	p.setConn(nil)
 	p.noteClock(conn.cause)
 	logger.Info("peer is down", "cause", conn.cause)
 	p.transport.options.Events.Down(p.id)
 	conn.fail()
 	cancel()
 	return <-next
+}
+
+func (p *peer) setConn(conn *outgoing) {
+	p.transport.lastChange.Store(int64(time.Since(p.transport.begun)))
+	p.conn.Store(conn)
 }
 
 // noteClock records the peer's clock offset if err refused it for being too far ahead.

@@ -84,6 +84,11 @@ func (t *Transport) Reach(id string) (up bool, silence time.Duration) {
 	return true, time.Duration(conn.silence.Load()) * time.Microsecond
 }
 
+// StableFor returns for how long no peer has connected or disconnected.
+func (t *Transport) StableFor() time.Duration {
+	return time.Since(t.begun) - time.Duration(t.lastChange.Load())
+}
+
 // progressWindow is how recently a part must have been sent for a message to count as making progress.
 const progressWindow = 500 * time.Millisecond
 

@@ -31,6 +31,7 @@ type Transport struct {
 	process          uint64       // random; distinguishes this process from others with its id
 	longs            atomic.Int64 // long messages not yet fully sent
 	lastSlowTransfer atomic.Int64 // when a slow transfer was last seen, in microseconds since begun; 0 for never
+	lastChange       atomic.Int64 // when a peer last came or went, in nanoseconds since begun
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
