@@ -78,3 +78,16 @@ func TestFullCoordinatorPassesOnWhatItCannotFetch(t *testing.T) {
 		c.want(0, "del k", "(integer) 1")
 	})
 }
+
+// A pop from the first primary's stale copy would take another element than the client gets.
+func TestFullCoordinatorRunsNothingOnWhatItCannotMerge(t *testing.T) {
+	withTrio(t, func(c trio) {
+		c.want(1, "rpush k a b", "(integer) 2")
+		c.setFree(1<<20, 0)
+		c.want(1, "rpush k c d e f", "(integer) 6")
+		c.setFree(1<<20, 1, 2)
+		c.want(1, "quorum w 1;rpop k;rpop k", "OK f e")
+		c.setFree(1<<30, 0, 1, 2)
+		c.want(1, "quorum r 3 -- lrange k 0 -1", "a b c d")
+	})
+}

@@ -10,9 +10,34 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// run is the run phase: it executes the commands in order. A read-only batch bypasses the shards, unless it is atomic
-// or must merge first. It reuses the view of the read phase if that is still current.
+// run is the run phase. It first merges what the replicas have returned.
 func (b *batch) run() {
+	if len(b.merges) == 0 {
+		b.runCommands()
+		return
+	}
+	for _, m := range b.merges {
+		b.tasks = append(b.tasks, &m.Task)
+	}
+	callIfFinished(b.c.Store.Do(b.tasks, b.merged), b.merged)
+}
+
+// merged refuses the commands that would run without data that they should see, and runs the others.
+func (b *batch) merged() {
+	for _, m := range b.merges {
+		if m.Err != nil && !m.op.finished() {
+			m.op.fail(errorOf(m.Err))
+			m.op.read.lagging, b.lagging = true, true
+		}
+	}
+	clear(b.tasks)
+	b.tasks, b.viewStale = b.tasks[:0], true
+	b.runCommands()
+}
+
+// runCommands executes the commands in order. A read-only batch bypasses the shards, unless it is atomic. It reuses the
+// view of the read phase if that is still current.
+func (b *batch) runCommands() {
 	if b.txn != nil {
 		b.runTxn()
 		return
@@ -21,14 +46,11 @@ func (b *batch) run() {
 		b.refuseBehindLagging()
 	}
 	b.viewStale = b.viewStale || (b.view != nil && b.votedMeanwhile())
-	if b.unconfirmed || b.viewStale || len(b.merges) > 0 {
+	if b.unconfirmed || b.viewStale {
 		b.failFollowerReads() // they would not see exactly what was confirmed
 	}
-	for _, m := range b.merges {
-		b.tasks = append(b.tasks, &m.Task)
-	}
 	if b.refreshes {
-		callIfFinished(b.c.Store.Do(b.tasks, b.resume), b.resume)
+		b.ran()
 		return
 	}
 	for i := range b.ops {
@@ -38,7 +60,7 @@ func (b *batch) run() {
 	}
 	b.inDoubt = trackInDoubt(&b.c.replica.inDoubt, b.ops)
 	start := b.c.Store.Do
-	if !b.writes && !b.atomic && len(b.merges) == 0 {
+	if !b.writes && !b.atomic {
 		start = b.c.Store.Read
 		if b.view != nil && !b.viewStale {
 			start = b.view.Read
@@ -59,11 +81,6 @@ func (b *batch) ran() {
 	b.unplan()
 	if b.nearExpiry.Load() {
 		b.failFollowerReads()
-	}
-	for _, m := range b.merges {
-		if m.Err != nil && m.op.Err == nil {
-			m.op.Err = m.Err // the command ran without data that it should have seen
-		}
 	}
 	for i := range b.ops {
 		switch o := &b.ops[i]; {

@@ -106,8 +106,7 @@ func (s *txn) part(key object.Key) int {
 	return -1
 }
 
-// runTxn is the run phase of a transaction: it merges what the replicas returned, and then commits. If one part has
-// failed, all fail.
+// runTxn runs and commits the transaction function. If one part has failed, all fail.
 func (b *batch) runTxn() {
 	for i := range b.ops {
 		if failed := b.ops[i].command.Err; failed != nil && !mutant.RunsInPart {
@@ -115,27 +114,6 @@ func (b *batch) runTxn() {
 				b.ops[j].fail(failed)
 			}
 			b.finish()
-			return
-		}
-	}
-	for _, m := range b.merges {
-		b.tasks = append(b.tasks, &m.Task)
-	}
-	if len(b.merges) == 0 {
-		b.commitTxn()
-		return
-	}
-	callIfFinished(b.c.Store.Do(b.tasks, b.commitTxn), b.commitTxn)
-}
-
-// commitTxn runs and commits the transaction function, after the merges.
-func (b *batch) commitTxn() {
-	for _, m := range b.merges {
-		if m.Err != nil { // the function would run without data that it should see
-			for i := range b.ops {
-				b.ops[i].Err = m.Err
-			}
-			b.ran()
 			return
 		}
 	}
