@@ -43,17 +43,16 @@ func TestFullDiskGivesUpItsSlots(t *testing.T) {
 	})
 }
 
-func TestSerialKeysCanBeReadAndDeletedOnFullDisks(t *testing.T) {
+func TestKeysCanBeReadAndDeletedOnFullDisks(t *testing.T) {
 	for _, full := range [][]int{{0, 1}, {1, 2}, {0, 1, 2}} {
-		withSerialKeys(t, 3, func(t *testing.T, all *clients) {
-			c := trio{all, t, all.preferred("k")}
+		withTrio(t, func(c trio) {
 			c.repeat(0, 3, "<mset {k}# v a# v;rpush k x;>")
 			c.setFree(1<<20, full...)
 			for place := range 3 {
-				for _, write := range []string{"rpush k y", "mset {k}m v m v", "eval redis.call('rpush','k',1) 1 k"} {
+				for _, write := range []string{"rpush k y", "msetnx {k}m v m v", "eval redis.call('rpush','k',1) 1 k"} {
 					got, rounds := c.repeat(c.nodes[place], 0, write)
 					if !strings.Contains(got, "MISCONF") || rounds > failoverRounds {
-						t.Errorf("full %v, %s at %d: %s after %d round trips", full, write, place, got, rounds)
+						c.t.Errorf("full %v, %s at %d: %s after %d round trips", full, write, place, got, rounds)
 					}
 				}
 				line := strings.ReplaceAll("lpop k;mget {k}# a#;del {k}# a#", "#", itoa(place))

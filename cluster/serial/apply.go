@@ -80,7 +80,7 @@ func (a *application) end() {
 			}
 		case errors.Is(c.Err, engine.ErrClosed), errors.Is(c.Err, engine.ErrFailed):
 			failure = c.Err
-		case errors.Is(c.Err, errBehind):
+		case errors.Is(c.Err, errBehind) && (a.usesReserve || !s.Store.DiskNearlyFull()):
 			s.backfill(a.leader, c.changes)
 			fallthrough
 		default:
@@ -125,7 +125,7 @@ func (c *slotChanges) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
-	if c.a.s.ordinary || c.a.usesReserve {
+	if c.a.usesReserve {
 		access.UseReservedSpace() // the vote reports a full disk, and then no more changes follow
 	}
 	for i := range c.changes {

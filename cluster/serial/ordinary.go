@@ -14,13 +14,13 @@ import (
 // cannot order ends with coordinator.ErrUnordered. The caller runs that as a leaderless write, or as a serial one if a
 // pattern was added meanwhile.
 
-// admitOrdinary passes a request to the gate, unless it would lock a serial key, a disk is full, or too few nodes are
-// connected for its W.
+// admitOrdinary passes a request to the gate, unless it would lock a serial key, only fallbacks have space, or
+// too few nodes are connected for its W.
 func (t *term) admitOrdinary(p *pending) {
 	switch w := int(p.quorum.W); {
 	case slices.ContainsFunc(p.keys, t.view.matches):
 		t.fail(statusUnordered, p)
-	case !p.retry && (t.full.Load() != 0 || t.s.Store.DiskNearlyFull()):
+	case !p.retry && t.lacksSpace() && t.s.mayGoUnordered(t.group, p.request):
 		t.fail(statusUnordered, p)
 		t.entryDue = true // whose votes tell when there is space again
 		t.schedule()
@@ -35,7 +35,8 @@ func (t *term) admitOrdinary(p *pending) {
 // get hints, they also go through the replicate phase of a leaderless write.
 func (t *term) replicate(p *pending) {
 	waits := int(p.quorum.W) > t.majority()
-	hints := t.s.ordinary && len(t.fallbacks(p.request)) > 0 && t.s.countConnected(t.Replicas) < len(t.Replicas)
+	hints := t.s.ordinary && len(t.fallbacks(p.request)) > 0 &&
+		(t.full.Load() != 0 || t.s.countConnected(t.Replicas) < len(t.Replicas))
 	if !waits && (!hints || t.stopped) {
 		t.answer(p, response{})
 		return
@@ -96,8 +97,7 @@ func (s *Service) mayGoUnordered(g *group, q *request) bool {
 
 // leavesUnordered reports whether a leaderless write may succeed where a proposal has failed.
 func (s *Service) leavesUnordered(err error) bool {
-	return s.ordinary &&
-		(errors.Is(err, errTooLarge) || errors.Is(err, engine.ErrTooLarge) || errors.Is(err, engine.ErrDiskFull))
+	return s.ordinary && (errors.Is(err, errTooLarge) || errors.Is(err, engine.ErrTooLarge))
 }
 
 // quorumOf returns what a request needs besides a majority. W is 0 unless it may write.

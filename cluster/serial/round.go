@@ -99,10 +99,11 @@ func (r *round) voteOf(id ring.NodeID, answer response) vote {
 	v.node = id
 	v.granted = v.granted && err == nil && answer.status == statusOK && len(v.roots) == len(r.own.compare) &&
 		(r.own.phase != phasePrepare || len(v.rows) > 0)
-	if e := r.own.entry; (!v.granted || v.incomplete) && e != nil && e.hasChanges() && r.t.s.connected(id) {
+	mayMiss := !v.granted || v.incomplete || v.full
+	if e := r.own.entry; mayMiss && e != nil && e.hasChanges() && r.t.s.connected(id) {
 		r.t.s.Missed(id, setOf(append(slotsOf(e.previous), slotsOf(e.changes)...)))
 	}
-	if len(v.missing) > 0 && r.own.entry != nil {
+	if len(v.missing) > 0 && !v.full && r.own.entry != nil {
 		r.t.s.fetchSiblings(id, r.own.entry, v.missing)
 	}
 	return v

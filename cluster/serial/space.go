@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// An acceptor with a nearly full disk votes, but applies no serial change that adds data, and says so. That costs
+// An acceptor with a nearly full disk votes, but applies no change that adds data, and says so. That costs
 // nothing while the others are a quorum. Otherwise the leader lets no further command add data, and the acceptors use
 // their reserved space for what is already committed, so that its slots can still be read and emptied.
 
@@ -26,7 +26,7 @@ func (l *leader) noteFull(id ring.NodeID, full bool) {
 // lacksSpace reports whether too few acceptors could apply a change that adds data.
 func (l *leader) lacksSpace() bool {
 	full := l.full.Load()
-	if full == 0 || l.s.ordinary {
+	if full == 0 {
 		return false
 	}
 	var roomy []voter
