@@ -22,6 +22,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/disk/disktest"
 )
 
 // Config holds the settings that all nodes of a cluster share.
@@ -43,6 +44,8 @@ type Config struct {
 	LongBytes int
 	// MaxWhole limits the size in bytes of an object that is sent in one message; 0 keeps the default.
 	MaxWhole int64
+	// FreeBytes is the initial free space of each 1 GB disk. With 0 disks do not report it.
+	FreeBytes uint64
 	// RepairRate is the anti-entropy rate in bytes per second. 0 pauses it, for tests of what must work without it.
 	RepairRate int64
 	// Backlog is the memory for recent deltas of large objects, in bytes.
@@ -125,6 +128,7 @@ type Node struct {
 	c             *Cluster
 	state         ring.State // used when it starts without member records
 	disk          *faultyDisk
+	freeBytes     uint64 // of its disk, and of any that replaces it
 	gate          *gate
 	stall         stall
 	offset        atomic.Int64 // clock offset, a time.Duration
@@ -176,6 +180,7 @@ func (c *Cluster) add(state ring.State) *Node {
 		c: c, state: state, disk: newDisk(), Host: fmt.Sprintf("10.0.%d.%d", c.config.Subnet, len(c.Nodes)+1),
 		ID: ring.NodeID(fmt.Sprintf("%016x%016x%08x", c.rng.Uint64(), c.rng.Uint64(), c.rng.Uint32())),
 	}
+	n.freeBytes = c.config.FreeBytes
 	c.Nodes = append(c.Nodes, n)
 	return n
 }
@@ -232,6 +237,9 @@ func (n *Node) start() error {
 		log = slog.New(c.config.Log).With("node", n.Host)
 	}
 	n.gate = &gate{Host: c.Net.Host(n.Host), stall: &n.stall}
+	if n.freeBytes != 0 {
+		disktest.SetFree(n.disk.mem, n.freeBytes)
+	}
 	o := engine.DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Sync, o.Logger = "/data", n.disk, 1, 4<<20, c.config.Sync, log
 	o.MaxSiblings, o.HintBytes, o.MaxDrift = c.config.MaxSiblings, c.config.HintBytes, c.config.MaxDrift

@@ -80,6 +80,7 @@ func (c *Cluster) FailDisk(i int, fault *DiskFault) {
 // SetFree sets the free space that a node's 1 GB disk reports. The store notices when it starts, or within a second if
 // the disk already reported its free space.
 func (c *Cluster) SetFree(i int, bytes uint64) {
+	c.Nodes[i].freeBytes = bytes
 	disktest.SetFree(c.Nodes[i].disk.mem, bytes)
 }
 

@@ -130,7 +130,7 @@ func (m *bankClient) transact(commands [][]string) (outcome, []any) {
 			return acknowledged, reply
 		}
 	case error:
-		if strings.HasPrefix(reply.Error(), "CLUSTERDOWN") {
+		if m.w.plan.isRefusal(reply.Error()) {
 			return refused, nil
 		}
 		if strings.HasPrefix(reply.Error(), "NOQUORUM") {

@@ -235,6 +235,19 @@ var allFaults = []*fault{
 	},
 }
 
+// The free space of disks, in bytes.
+const emptyDisk, nearlyFullDisk = 1 << 30, 1 << 20
+
+// lowSpace makes stores refuse to add data. They keep running.
+var lowSpace = &fault{
+	text: nodeFor("node %d's disk is nearly full for %s"),
+	run: func(w *harness, e event) {
+		w.members[e.nodes[0]].hold(func(m *member) { w.c.SetFree(m.index, nearlyFullDisk) })
+		time.Sleep(e.lasts) // fake time
+		w.members[e.nodes[0]].hold(func(m *member) { w.c.SetFree(m.index, emptyDisk) })
+	},
+}
+
 // skew returns a clock offset within the allowed drift. Two nodes' clocks differ by at most 5 s, and the timestamps of
 // a store that crashed, or whose clock jumped back, are no further ahead of its own clock.
 func skew(e event) time.Duration {

@@ -113,6 +113,9 @@ func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	config.RepairRate, config.ReapPause, config.InlineBytes = p.repairRate, p.reapPause, p.inline
 	config.Backlog, config.LongBytes, config.SerialKeys = p.backlog, p.long, p.serialKeys
 	config.AssumeDevice, config.Tunnels = onDevice(p.seed), p.seed%5 < 2
+	if p.fillsDisks() {
+		config.FreeBytes = emptyDisk
+	}
 	config.Settings = coordinator.Settings{
 		SlowThreshold: 10 * time.Millisecond,
 		Quorum:        ring.Quorum{R: uint8(p.r), W: uint8(p.w)}, HedgeDelay: p.hedge, Timeout: p.timeout,

@@ -170,7 +170,28 @@ func (p *plan) drawEvents(rng *rand.Rand, size sizes) {
 		p.events = append(p.events,
 			event{fault: slowLinks, nodes: []int{0}, delay: 25 * time.Millisecond, lasts: p.safety / 2})
 	}
+	if p.seed%7 < 2 && os.Getenv("KINDRED_MUTANT") == "" {
+		p.drawLowSpace(rand.New(rand.NewPCG(p.seed, 4)))
+	}
 	slices.SortStableFunc(p.events, func(a, b event) int { return int(a.at - b.at) })
+}
+
+// drawLowSpace fills some disks, or all. Stores check their space once a second.
+func (p *plan) drawLowSpace(rng *rand.Rand) {
+	for _, node := range rng.Perm(p.all())[:1+rng.IntN(p.all())] {
+		at := upTo(rng, p.safety/2)
+		p.events = append(p.events,
+			event{fault: lowSpace, nodes: []int{node}, at: at, lasts: time.Second + upTo(rng, p.safety/2-time.Second)})
+	}
+}
+
+func (p *plan) fillsDisks() bool {
+	return slices.ContainsFunc(p.events, func(e event) bool { return e.fault == lowSpace })
+}
+
+// isRefusal reports whether an error reply promises that the command had no effect.
+func (p *plan) isRefusal(reply string) bool {
+	return strings.HasPrefix(reply, "CLUSTERDOWN") || p.fillsDisks() && strings.HasPrefix(reply, "MISCONF")
 }
 
 // destroys reports whether some store is destroyed, or loses what it has acknowledged.

@@ -145,7 +145,7 @@ func (h *serialHistory) do(node int, g keyGroup, commands []serialCommand) outco
 	switch {
 	case !survived || strings.HasPrefix(text, "NOQUORUM"):
 		got = indeterminate
-	case strings.HasPrefix(text, "CLUSTERDOWN"):
+	case h.w.plan.isRefusal(text):
 		got = refused
 	case reads && g[0] == 'o' && strings.HasPrefix(text, "ERR clock drift"): // its coordinator cannot merge
 		got = refused
