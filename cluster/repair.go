@@ -17,7 +17,7 @@ func (n *Node) newRepairer(
 	return antientropy.New(antientropy.Options{
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
 		ReapPause: o.ReapPause, Without: brokenRules(),
-		InDoubt: n.coordinator.InDoubt,
+		InDoubt: n.coordinator.InDoubt, BeforeReap: n.coordinator.BeforeReap,
 		CatchUp: catchUp, AwaitRoom: n.sweeper.AwaitRoom,
 		Copies: antientropy.LargeObject{
 			Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push,

@@ -67,6 +67,8 @@ type Options struct {
 	Peers    Peers
 	Ring     func() *ring.Table
 	Settings func() Settings
+	// BeforeReap, if not nil, is called while the store still has a key's tombstone.
+	BeforeReap func(object.Key)
 	// CatchUp reconciles a large collection with a peer, and calls done once, from any goroutine. If it is nil, such
 	// objects are transferred whole.
 	CatchUp func(peer ring.NodeID, key object.Key, done func(error))

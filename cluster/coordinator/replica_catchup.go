@@ -21,12 +21,12 @@ import (
 // deltasBytes is about how many bytes of deltas are sent in one message.
 const deltasBytes = 128 << 10
 
-// catchUp pulls a key from a replica and then pushes it back, so that both are equal. done is called once, from any
-// goroutine.
+// catchUp pulls a key from a replica and then pushes it back, so that both are equal. A replica that refuses to answer
+// may be waiting for just that push, and its own repair sends what it has. done is called once, from any goroutine.
 func (rep *replica) catchUp(peer ring.NodeID, key object.Key, done func(error)) {
 	at := peerKey{peer, key}
 	rep.pull(at, inPages(rep.CopyFrom, at, func(err error) {
-		if err != nil {
+		if err != nil && !errors.Is(err, errRefused) {
 			done(err)
 			return
 		}

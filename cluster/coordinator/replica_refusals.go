@@ -32,7 +32,7 @@ const (
 	// refusalsPoll is how often the node checks whether the refused changes have arrived.
 	refusalsPoll = 10 * time.Second
 	// refusalsTTL is the time after the last refusal by which hints and repair have delivered everything. Without it, a
-	// key whose tombstone was reaped would count as incomplete forever.
+	// key whose refused change was lost would count as incomplete forever.
 	refusalsTTL = 10 * time.Minute
 )
 
@@ -111,6 +111,9 @@ func (rep *replica) pollRefusals() {
 		})
 	})
 }
+
+// BeforeReap takes the last chance to see that a key's refused changes have arrived.
+func (c *Coordinator) BeforeReap(key object.Key) { c.replica.missesRefused(key) }
 
 // missesRefused reports whether the store still misses a change of the key that it refused.
 func (rep *replica) missesRefused(key object.Key) bool {

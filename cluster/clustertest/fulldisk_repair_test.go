@@ -1,0 +1,69 @@
+package clustertest
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/ring"
+)
+
+// withSmallDisks runs a test on five nodes without hints, so that only repair delivers what a full disk has refused.
+func withSmallDisks(t *testing.T, test func(c trio)) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.FreeBytes, config.RepairRate, config.ReapPause = 1<<30, 1<<20, 100*time.Millisecond
+		config.Settings.Quorum = ring.Quorum{R: 1, W: 1, Strict: ring.Strict}
+		config.Settings.Timeout = 200 * time.Millisecond // tombstones live for a few of these
+		c := newClients(t, config)
+		defer c.Close()
+		test(trio{c, t, c.preferred("k")})
+	})
+}
+
+// leaveSpaceAt fills the disks of all primaries but some.
+func (c trio) leaveSpaceAt(places ...int) {
+	for _, node := range c.nodes[:3] {
+		c.SetFree(node, 1<<20)
+	}
+	for _, place := range places {
+		c.SetFree(c.nodes[place], 1<<30)
+	}
+	time.Sleep(time.Second + time.Millisecond) // fake time
+}
+
+func (c trio) pauseRepair(paused bool) {
+	for _, node := range c.Nodes {
+		node.RepairPause(paused)
+	}
+}
+
+// A replica answers no read of a key until it has what it refused, so here each exchange meets such a key.
+func TestRepairAfterAllReplicasRefusedAWrite(t *testing.T) {
+	withSmallDisks(t, func(c trio) {
+		c.pauseRepair(true)
+		for place := range 3 {
+			c.leaveSpaceAt(place)
+			c.repeat(c.nodes[place], treeElements, "sadd {k}"+itoa(place)+"< member#>")
+			time.Sleep(time.Second) // fake time
+		}
+		c.leaveSpaceAt(0, 1, 2)
+		c.pauseRepair(false)
+		time.Sleep(20 * time.Second) // fake time
+		c.want(3, "quorum r 3 -- exists {k}0 {k}1 {k}2", "(integer) 3")
+	})
+}
+
+func TestRefusedKeyCanBeReadAfterItsDeletion(t *testing.T) {
+	for _, remove := range []string{"del k", "flushall", "pexpire k 100"} {
+		withSmallDisks(t, func(c trio) {
+			c.leaveSpaceAt(0)
+			c.want(0, "set k v", "OK")
+			time.Sleep(time.Second) // fake time
+			c.repeat(c.nodes[0], 0, remove)
+			c.leaveSpaceAt(0, 1, 2)
+			time.Sleep(30 * time.Second) // fake time
+			c.want(3, "quorum r 3 -- get k", "(nil)")
+		})
+	}
+}
