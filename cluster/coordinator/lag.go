@@ -90,7 +90,7 @@ func (c *Coordinator) Fetch(request Fetch, done func(error)) {
 	default:
 		patience := max(lateHedges*c.Settings().HedgeDelay, lateTails*c.Peers.Late(string(f.From)))
 		f.timer = time.AfterFunc(patience, func() { c.running.do(f.checkLate) })
-		c.replica.pull(peerKey{f.From, f.Key}, f.pulled)
+		c.replica.pullUpTo(peerKey{f.From, f.Key}, f.Needed, f.pulled)
 	}
 }
 
@@ -108,7 +108,7 @@ type fetch struct {
 
 func (f *fetch) checkLate() {
 	c := f.c
-	if up, silence := c.Peers.Reach(string(f.From)); !up || silence > 0 || c.covers(f.Key, f.Needed) {
+	if up, silence := c.Peers.Reach(string(f.From)); !up || silence > 0 || c.replica.covers(f.Key, f.Needed) {
 		return // not this store's fault
 	}
 	own, _ := c.Store.Peek(f.Key)
@@ -153,7 +153,7 @@ func (f *fetch) awaitCopy(copied chan struct{}) {
 		case <-copied:
 		case <-time.After(f.c.Settings().Timeout / 2):
 		}
-		if f.c.covers(f.Key, f.Needed) {
+		if f.c.replica.covers(f.Key, f.Needed) {
 			f.done(nil)
 		} else {
 			f.done(ErrLagging)
@@ -197,11 +197,6 @@ func (c *Coordinator) copyFrom(at peerKey) (copied chan struct{}) {
 	// What the store misses may be a bulk change that it is still applying.
 	c.Store.AfterSlow(at.key.Slot(), func(error) { c.replica.pull(at, inPages(c.CopyFrom, at, pullRest)) })
 	return copied
-}
-
-func (c *Coordinator) covers(key object.Key, context causal.Context) bool {
-	own, _ := c.Store.Peek(key)
-	return len(context) == 0 || (own != nil && own.Context.CoversAll(context))
 }
 
 // replaceable reports whether another primary could run the command. mu must be held.

@@ -181,16 +181,37 @@ func (rep *replica) pushWhole(at peerKey, done func(error)) {
 	})
 }
 
-// pull fetches from a replica the changes of a key that the local store misses. Concurrent calls share one pull. done
-// is called once, from any goroutine.
-func (rep *replica) pull(at peerKey, done func(error)) {
+// pull makes the local store cover what a replica now has of a key. done is called once, from any goroutine.
+func (rep *replica) pull(at peerKey, done func(error)) { rep.pullUpTo(at, nil, done) }
+
+// pullUpTo is pull, but needs only a context, if that is not empty. Concurrent calls share their requests. One that is
+// already in flight may be answered with an older version, and is then followed by another.
+func (rep *replica) pullUpTo(at peerKey, needed causal.Context, done func(error)) {
+	rep.sharePull(at, done, func(err error) {
+		if err != nil || (len(needed) > 0 && rep.covers(at.key, needed)) {
+			done(err)
+		} else {
+			rep.sharePull(at, done, done)
+		}
+	})
+}
+
+// sharePull starts a pull that ends with own, or joins the running one, which then ends with joined.
+func (rep *replica) sharePull(at peerKey, own, joined func(error)) {
 	rep.pullsMu.Lock()
-	waiting, under := rep.pulls[at]
-	rep.pulls[at] = append(waiting, done)
-	rep.pullsMu.Unlock()
-	if !under {
-		rep.pullFrom(at, false)
+	if waiting, running := rep.pulls[at]; running {
+		rep.pulls[at] = append(waiting, joined)
+		rep.pullsMu.Unlock()
+		return
 	}
+	rep.pulls[at] = []func(error){own}
+	rep.pullsMu.Unlock()
+	rep.pullFrom(at, false)
+}
+
+func (rep *replica) covers(key object.Key, context causal.Context) bool {
+	own, _ := rep.Store.Peek(key)
+	return len(context) == 0 || (own != nil && own.Context.CoversAll(context))
 }
 
 func (rep *replica) pulled(at peerKey, err error) {
