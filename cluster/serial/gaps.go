@@ -146,8 +146,7 @@ func (s *Service) obtain(f coordinator.Fetch) error {
 		return nil
 	}
 	g, silent := s.view.Load().groupOf(f.Key.Slot()), []ring.NodeID(nil)
-	// Each is asked twice, because the first fetch may join one that began before it had the version.
-	for _, f.From = range slices.Concat([]ring.NodeID{f.From}, g.Replicas, g.Replicas) {
+	for _, f.From = range slices.Concat([]ring.NodeID{f.From}, g.Replicas) {
 		if f.From == s.Self {
 			continue
 		}
