@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -88,5 +89,23 @@ func TestFullCoordinatorRunsNothingOnWhatItCannotMerge(t *testing.T) {
 		c.want(1, "quorum w 1;rpop k;rpop k", "OK f e")
 		c.setFree(1<<30, 0, 1, 2)
 		c.want(1, "quorum r 3 -- lrange k 0 -1", "a b c d")
+	})
+}
+
+// The first primary takes over before the others know of its disk, and adopts a change that it cannot apply.
+func TestFullLeaderThatIsBehindYields(t *testing.T) {
+	withTrio(t, func(c trio) {
+		c.repeat(c.nodes[1], treeElements, "rpush k< element#>")
+		c.Stop(c.nodes[0])
+		c.SetFree(c.nodes[0], 1<<20)
+		var pushes sync.WaitGroup
+		pushes.Go(func() {
+			for i := range 100 {
+				c.want(1, "rpush k x", "(integer) "+itoa(treeElements+i+1))
+			}
+		})
+		time.Sleep(20 * roundTrip) // fake time
+		c.Start(c.nodes[0])
+		pushes.Wait()
 	})
 }

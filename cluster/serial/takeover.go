@@ -171,9 +171,9 @@ func (t *term) valid() bool {
 		(!t.outbid() || (len(t.locks) > 0 && time.Since(t.began) < s.timeout()/4))
 }
 
-// yields reports whether slots wait for this node to catch up, while another could lead.
+// yields reports whether slots wait for this node to catch up or to get space, while another could lead.
 func (t *term) yields() bool {
 	s := t.s
-	return t.behind && s.Coordinator.Lagging() && !s.Peers.IsSlow(s.Peers.FirstOf(t.Primaries, nil, math.MaxInt64)) &&
-		s.Peers.IsSlow(s.Self)
+	return t.behind && (s.Coordinator.Lagging() || s.Store.DiskNearlyFull()) && s.Peers.IsSlow(s.Self) &&
+		!s.Peers.IsSlow(s.Peers.FirstOf(t.Primaries, nil, math.MaxInt64))
 }
