@@ -86,15 +86,19 @@ func (c *clients) do(node int, args []string) []string { return c.pipeline(node,
 
 // pipeline sends commands to a node in one batch and returns their concatenated replies as text.
 func (c *clients) pipeline(node int, commands [][]string) []string {
+	s := c.session(node)
+	defer s.handler.Closed(s.Session)
+	return s.serve(c.t, batchOf(commands))
+}
+
+func batchOf(commands [][]string) [][][]byte {
 	batch := make([][][]byte, len(commands))
 	for i, args := range commands {
 		for _, a := range args {
 			batch[i] = append(batch[i], []byte(a))
 		}
 	}
-	s := c.session(node)
-	defer s.handler.Closed(s.Session)
-	return s.serve(c.t, batch)
+	return batch
 }
 
 // client is a connection to a node that stays open.

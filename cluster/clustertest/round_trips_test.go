@@ -25,15 +25,19 @@ func flat(replies []string) string {
 
 var repeatedPart = regexp.MustCompile(`<.*?>`)
 
-// repeat sends a pipeline in which each <part> occurs n times, with # counting them.
-func (c *clients) repeat(node, n int, pattern string) (replies string, rounds int) {
-	line := repeatedPart.ReplaceAllStringFunc(pattern, func(part string) (all string) {
+// repeatParts returns a line in which each <part> occurs n times, with # counting them.
+func repeatParts(pattern string, n int) string {
+	return repeatedPart.ReplaceAllStringFunc(pattern, func(part string) (all string) {
 		for i := range n {
 			all += strings.ReplaceAll(part[1:len(part)-1], "#", itoa(i))
 		}
 		return all
 	})
-	began := time.Now()
+}
+
+// repeat sends a pipeline with its parts repeated.
+func (c *clients) repeat(node, n int, pattern string) (replies string, rounds int) {
+	line, began := repeatParts(pattern, n), time.Now()
 	replies = flat(c.pipeline(node, commandsOf(strings.TrimSuffix(line, ";"))))
 	return replies, int(time.Since(began) / roundTrip)
 }
