@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -127,7 +128,7 @@ func (d *delivery) next() {
 		return
 	}
 	d.attempts++
-	d.leader = s.Peers.FirstOf(d.group.Primaries, d.tried, silentTicks*s.tick())
+	d.leader = d.nextLeader()
 	switch found := d.leader != "" && s.responsive(d.leader); {
 	case found && d.size() > largeEntry:
 		s.resume(d.attempt)
@@ -141,6 +142,17 @@ func (d *delivery) next() {
 	default:
 		d.fail(errNoMajority)
 	}
+}
+
+// nextLeader returns the primary to try, or "". The granter of a lock goes first: a takeover would end the lock.
+func (d *delivery) nextLeader() ring.NodeID {
+	if d.attempts == 1 && d.token != (lockToken{}) {
+		granter := d.group.view.nodes[d.token.ballot.store]
+		if slices.Contains(d.group.Primaries, granter) && d.s.responsive(granter) {
+			return granter
+		}
+	}
+	return d.s.Peers.FirstOf(d.group.Primaries, d.tried, silentTicks*d.s.tick())
 }
 
 // timeout returns for how long attempts may begin. Before a node learns that it is the slow one, it takes its leaders
