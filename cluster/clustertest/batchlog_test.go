@@ -52,6 +52,37 @@ func TestTransactionIsAtomicWhenItsNodeDies(t *testing.T) {
 	})
 }
 
+// The replicas of one key refuse it until the transaction's node is back, without its store.
+func TestReplayOutlastsTheReturnOfItsSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.FreeBytes = 7, 1<<30
+		c := newClients(t, config)
+		defer c.Close()
+		const lost = 0
+		one, two, _, others := keysOfOthers(c.Cluster, lost)
+		setFree := func(bytes uint64) {
+			for _, i := range others {
+				c.SetFree(i, bytes)
+			}
+			time.Sleep(2 * time.Second) // fake time
+		}
+		setFree(1 << 20)
+		got, _ := c.repeat(lost, 0, "quorum strict;mset "+one+" new "+two+" new")
+		if !strings.Contains(got, "NOQUORUM") {
+			t.Fatalf("without a quorum: %q", got)
+		}
+		c.Crash(lost)
+		c.Wipe(lost)
+		c.Start(lost)
+		time.Sleep(10 * time.Second) // fake time
+		setFree(1 << 30)
+		if got, _ := c.repeat(1, 0, "get "+one+";get "+two); got != "new new" {
+			t.Error(got)
+		}
+	})
+}
+
 // A transaction without a quorum stays in another node's batch log for a while. Keys that are deleted meanwhile stay
 // deleted, even though the node that ran it dies.
 func TestBatchLogDoesNotResurrectKeys(t *testing.T) {

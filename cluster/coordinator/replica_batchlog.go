@@ -24,6 +24,8 @@ const (
 	maxBatchLog = 64 << 20
 	// batchLogTTL is how long an unreleased entry is kept. By then the sender or its hints have delivered everything.
 	batchLogTTL = time.Minute
+	// maxReplayPause bounds the backoff of a replay.
+	maxReplayPause = 500 * time.Millisecond
 	// maxLogNodes is how many nodes are tried for an entry. If none accepts it, the transaction proceeds without one.
 	maxLogNodes = 2
 )
@@ -33,6 +35,8 @@ type batchLog struct {
 	mu   sync.Mutex // guards the fields below
 	of   map[string][]*batchLogEntry
 	size int
+	// replaying has the entries between take and replayed.
+	replaying map[*batchLogEntry]bool
 }
 
 type batchLogEntry struct {
@@ -51,7 +55,7 @@ func (k *batchLog) keep(from string, b *batchLogEntry) bool {
 		return false
 	}
 	if k.of == nil {
-		k.of = map[string][]*batchLogEntry{}
+		k.of, k.replaying = map[string][]*batchLogEntry{}, map[*batchLogEntry]bool{}
 	}
 	k.of[from] = append(k.of[from], b)
 	k.size += len(b.items)
@@ -87,17 +91,28 @@ func (k *batchLog) take(from string, now time.Time) (out []*batchLogEntry) {
 	defer k.mu.Unlock()
 	k.drop(from, func(b *batchLogEntry) bool {
 		if now.Sub(b.at) <= batchLogTTL {
-			out = append(out, b)
+			out, k.replaying[b] = append(out, b), true
 		}
 		return true
 	})
 	return out
 }
 
+func (k *batchLog) replayed(b *batchLogEntry) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.replaying, b)
+}
+
 // hasSlot reports whether an entry that may yet be replayed changes a slot.
 func (k *batchLog) hasSlot(slot object.Slot, now time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	for b := range k.replaying {
+		if slices.Contains(b.slotList(), slot) {
+			return true
+		}
+	}
 	for _, kept := range k.of {
 		for _, b := range kept {
 			if now.Sub(b.at) <= batchLogTTL && slices.Contains(b.slotList(), slot) {
@@ -146,9 +161,12 @@ func (rep *replica) serveBatchLog(request *transport.Request) {
 // replayAll replays the entries of a lost node.
 func (rep *replica) replayAll(from string) {
 	for _, b := range rep.batchLog.take(from, time.Now()) {
-		if !mutant.ForgetsBatchLog {
-			rep.running.start(func() { rep.replay(from, b) })
-		}
+		rep.running.start(func() {
+			defer rep.batchLog.replayed(b)
+			if !mutant.ForgetsBatchLog {
+				rep.replay(from, b)
+			}
+		})
 	}
 }
 
@@ -161,8 +179,8 @@ type replayItem struct {
 
 // replay sends each change to all its reachable replicas, retrying until at least one has it. Replay is idempotent.
 //
-// No tombstone is reaped while a node is down or a batch log has the slot, so even an old change cannot resurrect a
-// key. Once the sender is back, that is guaranteed only for recent changes.
+// It goes on when the sender returns, which may have lost its store. No tombstone is reaped while a batch log has the
+// slot, so even an old change cannot resurrect a key.
 func (rep *replica) replay(from string, b *batchLogEntry) {
 	all, err := decodeBatchLogEntry(b.items)
 	if err != nil {
@@ -172,13 +190,11 @@ func (rep *replica) replay(from string, b *batchLogEntry) {
 	rep.Logger.Info("a node was lost while it ran a transaction: its changes are brought to their replicas",
 		"peer", from, "keys", len(all))
 	begun := time.Now()
-	for ; time.Since(begun) < batchLogTTL && !rep.running.closed(); time.Sleep(rep.Settings().HedgeDelay) {
-		if up, _ := rep.Peers.Reach(from); up && !rep.mayRepeat(b.at) {
-			return
-		}
+	for time.Since(begun) < batchLogTTL && !rep.running.closed() {
 		if over := rep.replayOnce(all); over {
 			return
 		}
+		time.Sleep(min(rep.Settings().HedgeDelay+time.Since(begun)/4, maxReplayPause))
 	}
 }
 
@@ -205,8 +221,7 @@ func (rep *replica) replayOnce(all []replayItem) (over bool) {
 			mu.Lock()
 			defer mu.Unlock()
 			for i, item := range items {
-				// anti-entropy fills a gap
-				if i < len(statuses) && (statuses[i] == replicaHas || statuses[i] == replicaGap) {
+				if i < len(statuses) && statuses[i] == replicaHas { // another entry or anti-entropy fills a gap
 					item.has = append(item.has, id)
 				}
 			}
