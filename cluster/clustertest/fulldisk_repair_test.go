@@ -67,3 +67,38 @@ func TestRefusedKeyCanBeReadAfterItsDeletion(t *testing.T) {
 		})
 	}
 }
+
+// Disks fill at about the same time, so the last one with space takes writes that no other node can keep.
+func TestKeyThatOthersRefusedCanBeReadAndDeleted(t *testing.T) {
+	for _, places := range [][2]int{{0, 3}, {1, 0}, {2, 3}, {2, 2}} {
+		last, origin := places[0], places[1]
+		for line, want := range map[string]string{
+			"get k": "longer", "mget k b": "longer (nil)", "del k;get k": "(integer) 1 (nil)", "flushall;get k": "OK (nil)",
+			"del k b;get k": "(integer) 1 (nil)",
+		} {
+			t.Run(itoa(last)+itoa(origin)+" "+line, func(t *testing.T) {
+				withSmallDisks(t, func(c trio) {
+					c.want(0, "quorum w 3 -- set k old", "OK")
+					c.leaveSpaceAt(last)
+					c.want(last, "set k longer", "OK")
+					c.leaveSpaceAt()
+					time.Sleep(3 * time.Second) // fake time
+					c.want(origin, "quorum r 2 w 2;"+line, "OK "+want)
+				})
+			})
+		}
+	}
+}
+
+func TestRefusedWriteThatIsLostIsForgotten(t *testing.T) {
+	withSmallDisks(t, func(c trio) {
+		c.want(0, "quorum w 3 -- set k old", "OK")
+		c.leaveSpaceAt(0)
+		c.want(0, "set k longer", "OK")
+		time.Sleep(time.Second) // fake time
+		c.Crash(c.nodes[0])
+		c.leaveSpaceAt(1, 2)
+		time.Sleep(75 * time.Second) // fake time
+		c.want(3, "quorum r 2 -- get k", "old")
+	})
+}

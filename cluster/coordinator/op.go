@@ -80,7 +80,7 @@ type readProgress struct {
 	rule      readRule
 	consults  bool     // other replicas are asked; a ring change does not alter this
 	degraded  bool     // fewer than R primaries are reachable, so hints must make up for them
-	lagging   bool     // a pull has ended with ErrLagging or a full disk, and another primary can take over
+	lagging   bool     // the store misses changes that it cannot get now, and another primary can take over
 	answered  bool     // the coordinator of a follower read has answered, or was given up on
 	unapplied bool     // the local store has yet to apply a change that it has voted for
 	votes     uint32   // see Votes.Version

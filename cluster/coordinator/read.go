@@ -112,13 +112,16 @@ func (b *batch) requestDigests() {
 func (o *op) consult(requests []*readRequest) []*readRequest {
 	need := int(o.choice.R)
 	o.tally, o.read.next, o.read.asked = ring.NewTally(need, 0), 0, 0
-	if o.counts(o.primaries) && o.b.knows(o) {
+	switch {
+	case !o.counts(o.primaries):
+	case !o.b.knows(o):
+		o.read.lagging = o.FallbackFor == nil && o.b.txn == nil // others may answer only a node that has the writes
+	case o.read.unapplied:
 		need--
-		if o.read.unapplied {
-			requests = o.askSelf(requests)
-		} else {
-			o.tally = ring.NewTally(need, 0)
-		}
+		requests = o.askSelf(requests)
+	default:
+		need--
+		o.tally = ring.NewTally(need, 0)
 	}
 	for range need {
 		requests = o.b.readNext(o, requests)

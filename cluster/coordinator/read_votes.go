@@ -99,7 +99,7 @@ func (w *replicaWork) serveReadDigest(request *transport.Request) error {
 		return err
 	}
 	rep := w.rep
-	unapplied := w.withdrawIf(rep.hasUnapplied)
+	unapplied := w.withdrawIf(func(q *digestQuery) bool { return rep.hasUnapplied(q.key) })
 	if unapplied == nil {
 		w.refuseInDoubt()
 		return nil

@@ -232,7 +232,7 @@ func (w *replicaWork) refuseInDoubt() {
 	if !rep.inDoubt.overdue() && !rep.refusals.some.Load() {
 		return
 	}
-	unfit := func(key object.Key) bool { return rep.inDoubt.blocked(key) || rep.missesRefused(key) }
+	unfit := func(q *digestQuery) bool { return rep.inDoubt.blocked(q.key) || rep.bothMissRefused(q.key, q.theirs) }
 	request := w.requests[len(w.requests)-1].request
 	if keys := w.withdrawIf(unfit); keys != nil {
 		request.Respond(StatusRefused)
@@ -240,12 +240,12 @@ func (w *replicaWork) refuseInDoubt() {
 }
 
 // withdrawIf removes the latest digest request from the work if unfit is true for some of its keys, and returns those.
-func (w *replicaWork) withdrawIf(unfit func(object.Key) bool) (keys []object.Key) {
+func (w *replicaWork) withdrawIf(unfit func(*digestQuery) bool) (keys []object.Key) {
 	last := len(w.requests) - 1
 	r := w.requests[last]
 	for i := r.from; i < r.to; i++ {
-		if key := w.queries[i].key; unfit(key) {
-			keys = append(keys, key)
+		if q := &w.queries[i]; unfit(q) {
+			keys = append(keys, q.key)
 		}
 	}
 	if keys != nil {

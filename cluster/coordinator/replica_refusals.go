@@ -20,7 +20,7 @@ type refusals struct {
 
 	mu      sync.Mutex // guards the fields below
 	keys    map[object.Key]causal.Context
-	latest  time.Time // the time of the latest refusal
+	latest  time.Time // when the disk was last known to be full
 	watched bool      // pollRefusals is running
 }
 
@@ -31,9 +31,9 @@ const maxRefusals = 100_000
 const (
 	// refusalsPoll is how often the node checks whether the refused changes have arrived.
 	refusalsPoll = 10 * time.Second
-	// refusalsTTL is the time after the last refusal by which hints and repair have delivered everything. Without it, a
-	// key whose refused change was lost would count as incomplete forever.
-	refusalsTTL = 10 * time.Minute
+	// refusalsTTL is how long hints and repair get once the disk has space. Without it, a key whose refused change was
+	// lost would count as incomplete forever.
+	refusalsTTL = time.Minute
 )
 
 // note records a refused version of a key. It reports whether the caller must start polling.
@@ -76,10 +76,12 @@ func (r *refusals) of(key object.Key) (refused causal.Context, known bool) {
 }
 
 // all returns the keys to poll. It clears the set after refusalsTTL; an empty result ends the polling.
-func (r *refusals) all() []object.Key {
+func (r *refusals) all(full bool) []object.Key {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.latest) > refusalsTTL {
+	if full {
+		r.latest = time.Now()
+	} else if time.Since(r.latest) > refusalsTTL {
 		clear(r.keys)
 		r.some.Store(false)
 	}
@@ -101,7 +103,7 @@ func (rep *replica) refused(err error, key object.Key, version causal.Context) {
 func (rep *replica) pollRefusals() {
 	time.AfterFunc(refusalsPoll, func() {
 		rep.running.do(func() {
-			keys := rep.refusals.all()
+			keys := rep.refusals.all(rep.Store.DiskNearlyFull())
 			for _, key := range keys {
 				rep.missesRefused(key)
 			}
@@ -127,4 +129,17 @@ func (rep *replica) missesRefused(key object.Key) bool {
 	}
 	rep.refusals.forget(key, refused)
 	return false
+}
+
+// bothMissRefused is missesRefused, unless the digest of a coordinator's copy shows that it has the refused changes.
+func (rep *replica) bothMissRefused(key object.Key, theirs causal.Digest) bool {
+	if !rep.missesRefused(key) {
+		return false
+	}
+	known, _ := rep.refusals.of(key)
+	own, err := rep.Store.Peek(key)
+	if own != nil {
+		known = own.Context.Merge(known)
+	}
+	return err != nil || known.Digest() != theirs
 }
