@@ -73,8 +73,8 @@ func TestKeyThatOthersRefusedCanBeReadAndDeleted(t *testing.T) {
 	for _, places := range [][2]int{{0, 3}, {1, 0}, {2, 3}, {2, 2}} {
 		last, origin := places[0], places[1]
 		for line, want := range map[string]string{
-			"get k": "longer", "mget k b": "longer (nil)", "del k;get k": "(integer) 1 (nil)", "flushall;get k": "OK (nil)",
-			"del k b;get k": "(integer) 1 (nil)",
+			"get k": "longer", "mget k b": "longer (nil)", "del k;get k": "(integer) 1 (nil)",
+			"flushall;get k": "OK (nil)", "del k b;get k": "(integer) 1 (nil)",
 		} {
 			t.Run(itoa(last)+itoa(origin)+" "+line, func(t *testing.T) {
 				withSmallDisks(t, func(c trio) {
