@@ -263,7 +263,15 @@ func (p *envelope) answered(reply transport.Reply) {
 		})
 		return
 	}
+	if reply.Err != nil && p.peerHasLeft() {
+		reply.Err = errOtherRing // which it would have answered, had it stayed connected
+	}
 	p.dispatch(reply)
+}
+
+func (p *envelope) peerHasLeft() bool {
+	_, known := p.box.c.Ring().Index(p.peer)
+	return !known
 }
 
 // dispatch gives each receiver its part of the reply, under one Hold, so that their follow-up work is batched.
