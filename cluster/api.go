@@ -43,7 +43,12 @@ func (n *Node) executeHere(batch []*Command, done func()) bool {
 }
 
 func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
-	if table := n.coordinator.StandaloneRing(); table != nil {
+	table := n.coordinator.StandaloneRing()
+	if n.draining() {
+		n.afterDrain(func() bool { return n.executeOrdinary(batch, done) }, done)
+		return false
+	}
+	if table != nil {
 		return n.coordinator.ExecuteStandalone(table, batch, nil, done)
 	}
 	if slices.ContainsFunc(batch, needsOrder) {
@@ -55,7 +60,7 @@ func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 // StandaloneStore returns the store if commands that are not serial need no peer or region, and otherwise nil.
 // The store itself stops running them in place before it serves a new peer or starts a journal.
 func (n *Node) StandaloneStore() *engine.Store {
-	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() {
+	if n.coordinator.StandaloneRing() == nil || n.regions.Routes() || n.draining() {
 		return nil
 	}
 	return n.store
@@ -70,7 +75,7 @@ func (n *Node) ReportUses(keys []object.Key) { n.sweeper.ReportUses(keys, n.writ
 // ViewLocal runs read-only functions on keys of any slots, directly on the local store. It returns false if the node is
 // not standalone, a write intervened, or the store failed.
 func (n *Node) ViewLocal(funcs iter.Seq[engine.Func]) bool {
-	return n.store.Standalone() && n.store.ViewAtOnce(funcs)
+	return n.store.Standalone() && !n.draining() && n.store.ViewAtOnce(funcs)
 }
 
 // Standalone reports whether the store has no peers, which ViewLocal requires.

@@ -17,8 +17,12 @@ import (
 
 // ordersWrites reports whether writes with a quorum are ordered.
 func (n *Node) ordersWrites(choice ring.Quorum) bool {
-	settings := n.peers.Settings()
-	return !settings.Unordered && choice.Or(settings.Quorum).Within(len(n.peers.Ring().Primaries(0))).W > 1 &&
+	settings, table := n.peers.Settings(), n.peers.Ring()
+	replicas := len(table.Primaries(0))
+	if table.Settling() { // other nodes may still use the old placement
+		replicas = max(replicas, len(table.Next(0)))
+	}
+	return !settings.Unordered && choice.Or(settings.Quorum).Within(replicas).W > 1 &&
 		n.peers.AllSpeak(transport.VersionOrdered)
 }
 

@@ -119,15 +119,12 @@ func inTurns(
 
 func (n *Node) executeSerial(batch []*Command, done func()) {
 	run := func(ran func()) bool { return n.executeOrdinary(batch, ran) }
-	standalone := n.consensus.Serial.Standalone(run, func(err error) {
+	n.consensus.Serial.Standalone(run, func(err error) {
 		for i := 0; err != nil && i < len(batch); i++ {
 			batch[i].Err = err
 		}
 		done()
-	})
-	if !standalone {
-		n.consensus.Serial.Execute(batch, done)
-	}
+	}, func() { n.consensus.Serial.Execute(batch, done) })
 }
 
 // HasSerialKey reports whether a transaction on some keys is serial.
@@ -138,15 +135,12 @@ func (n *Node) HasSerialKey(choice ring.Quorum, keys []object.Key) bool {
 
 func (n *Node) runSerialTxn(ctx context.Context, s *Txn, done func()) {
 	run := func(ran func()) bool { return n.txns.Start(ctx, s, ran) }
-	standalone := n.consensus.Serial.Standalone(run, func(err error) {
+	n.consensus.Serial.Standalone(run, func(err error) {
 		if err != nil {
 			s.Err = err
 		}
 		done()
-	})
-	if !standalone {
-		n.consensus.Serial.RunTxn(s, done)
-	}
+	}, func() { n.consensus.Serial.RunTxn(s, done) })
 }
 
 // CatchUp waits until the local store has the serial writes that this node has voted for. It reports false if that

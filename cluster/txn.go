@@ -78,6 +78,10 @@ func (n *Node) runLockedTxn(ctx context.Context, s *Txn, done func()) bool {
 		n.runOrderedTxn(ctx, s, done)
 		return false
 	}
+	if n.draining() {
+		n.afterDrain(func() bool { return n.runLockedTxn(ctx, s, done) }, done)
+		return false
+	}
 	return n.txns.Start(ctx, s, done)
 }
 

@@ -78,18 +78,24 @@ type load struct {
 }
 
 func (l load) test(t *testing.T, layout string, fault suddenFault, seed uint64) {
-	t.Run(fmt.Sprint(layout, "/", fault.name, "/", seed), func(t *testing.T) {
+	name := fmt.Sprint(layout, "/", fault.name, "/", seed)
+	withLayout(t, name, tolerantLayouts[layout], func(c *comparison) { l.interrupt(c, fault) })
+}
+
+// withLayout runs a subtest, whose name is the seed.
+func withLayout(t *testing.T, name string, layout func(*Config), test func(*comparison)) {
+	t.Run(name, func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
 			config := DefaultConfig()
-			tolerantLayouts[layout](&config)
+			layout(&config)
 			hash := uint64(crc32.ChecksumIEEE([]byte(t.Name())))
 			if hash%3 == 0 { // small values take the paths of large ones
 				config.InlineBytes, config.LongBytes, config.AssumeDevice = -1, 64, hash%2 == 0
 			}
 			c := newComparison(t, config, hash)
 			defer c.close()
-			l.interrupt(c, fault)
+			test(c)
 		})
 	})
 }
@@ -112,7 +118,14 @@ func (l load) interrupt(c *comparison, fault suddenFault) {
 		time.Sleep(40 * roundTrip) // fake time
 	})
 	c.Await("the end of the pause", func() bool { return !c.Stalled(node) })
+	c.wantOrdered()
+}
+
+func (c *comparison) wantOrdered() {
 	for i, n := range c.Nodes {
+		if !n.Running() {
+			continue
+		}
 		if count := n.Status().Stats.Ordered.Unordered; count > 0 {
 			c.t.Errorf("%d writes of node %d were not ordered", count, i)
 		}
@@ -187,6 +200,7 @@ func (w *worker) send(choices string) string {
 	began := time.Now()
 	reply := flat(w.conn.serve(w.t, batchOf(commandsOf(line))))
 	w.last = exchange{line, reply, began, time.Since(began)}
+	time.Sleep(roundTrip - w.last.took) // fake time, of which a single node takes none
 	if strings.Contains(reply, "NOQUORUM") || strings.Contains(reply, "CLUSTERDOWN") {
 		w.fail("it has failed")
 	} else if w.last.took > 700*time.Millisecond {

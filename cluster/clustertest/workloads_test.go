@@ -31,6 +31,7 @@ var workloads = map[string]workload{
 	"stream": jobQueue("xadd $x * f job@",
 		"xreadgroup group g c count 1 streams $x >|xreadgroup group g d block 20 streams $x >"),
 
+	"plain":  ownKeys,
 	"lock":   lockedCounter,
 	"watch":  watchedTransfer,
 	"mset":   equalKeys("multi;mset $a @ $b @ $c @;exec|del $a $b $c"),
@@ -106,6 +107,18 @@ func jobQueue(push, pop string) workload {
 			}
 		}
 	}
+}
+
+// ownKeys checks that each worker reads its latest leaderless write.
+func ownKeys(*worker) (step, check func(*worker)) {
+	var count atomic.Int64
+	return func(w *worker) {
+		key, n := "$"+itoa(int(count.Add(1))), itoa(w.random.IntN(1e9))
+		w.send("set " + key + " " + n + "|setex " + key + " 9999 " + n)
+		if !strings.HasSuffix(w.send("get "+key+"|mget $x "+key), n) {
+			w.fail("want %s", n)
+		}
+	}, func(*worker) {}
 }
 
 // lockedCounter increments a key by GET and SET, under a lock.

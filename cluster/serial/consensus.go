@@ -20,6 +20,7 @@ type Consensus struct {
 	Serial, Ordered *Service
 
 	direct    atomic.Int64 // see Standalone
+	drain     atomic.Pointer[drain]
 	watchdog  watchdog
 	suspected sync.Map // ring.NodeID to the time.Time of the latest call of Peers.Suspect
 	pingers   sync.Map // ring.NodeID to *pinger

@@ -80,6 +80,7 @@ func (s *Service) submit(p *pending, deadline time.Time) {
 		return
 	}
 	p.alone = p.op == opRun && (p.size() > largeEntry || p.commands[0].Mode&coordinator.Replay != 0)
+	p.quorum.W = min(p.quorum.W, uint8(len(g.Primaries))) // the ring may have shrunk since the first attempt
 	p.to, p.arrived = g.leader, time.Now()
 	p.deadline = deadline.Add(-s.timeout() / 4) // so that its origin still listens to a refusal
 	g.leader.post(func() { g.leader.arrive(p) })
