@@ -47,6 +47,9 @@ func (p *peer) run(before <-chan struct{}) {
 		next = direct
 		if err == nil {
 			begun := time.Now()
+			if begun.Sub(downSince) >= stableAfter {
+				p.dialOthers()
+			}
 			next = p.use(conn)
 			downSince = time.Now()
 			if downSince.Sub(begun) >= stableAfter {
@@ -64,6 +67,15 @@ func (p *peer) run(before <-chan struct{}) {
 			continue
 		}
 		pause = min(2*pause, options.RetryMax)
+	}
+}
+
+// dialOthers ends the backoff for all other peers. The outage that has ended may have been this node's own.
+func (p *peer) dialOthers() {
+	for id := range *p.transport.peers.Load() {
+		if id != p.id {
+			p.transport.Kick(id)
+		}
 	}
 }
 
