@@ -15,7 +15,8 @@ import (
 // while a slot could have two coordinators, and two clients could both win SET NX. To prevent that:
 //
 //  1. A node that connects to a peer queries whether the peer is active, and routes around it until it responds.
-//  2. A node that has just started responds to all peers at once, when all have queried. It is active from then on.
+//  2. A node that has just started, or had lost all peers, responds to all at once, when all have queried. It is active
+//     from then on. With only some connections, it would write to fallbacks while others read from the primaries.
 //  3. A node that receives the response, loses a peer, or learns that one is slow or has recovered, notifies the others
 //     once its earlier writes have drained.
 //  4. Until all have drained, the new coordinator runs no read-modify-write command. See Coordinator.TakeOver.
@@ -66,7 +67,7 @@ type Handover struct {
 
 	mu      sync.Mutex // guards the fields below
 	active  bool
-	waits   bool                  // the maxQueryWait timer has started
+	waiting *time.Timer           // for maxQueryWait; nil before the first contact
 	ready   bool                  // may become active without further queries
 	up      map[ring.NodeID]*peer // reachable peers
 	queried map[ring.NodeID]bool  // peers whose queries await a response
@@ -149,6 +150,10 @@ func (s *Handover) sendDrained(peer, of ring.NodeID) {
 func (s *Handover) Down(id ring.NodeID) {
 	s.mu.Lock()
 	delete(s.up, id)
+	if len(s.up) == 0 && s.ready && s.waiting != nil {
+		s.waiting.Stop()
+		s.waiting = nil
+	}
 	drained := s.beginMove(id)
 	s.options.SetActive(id, false)
 	s.markDrained(anyNode, id) // a lost node sends no notification
@@ -258,13 +263,16 @@ func (s *Handover) onQuery(from ring.NodeID) {
 	s.activate()
 }
 
-// beginWaiting starts the maxQueryWait timer on first contact with a peer. mu must be held.
+// beginWaiting makes this node wait for all peers, on its first contact with one. mu must be held.
 func (s *Handover) beginWaiting() {
-	if s.waits {
+	if s.waiting != nil {
 		return
 	}
-	s.waits = true
-	time.AfterFunc(maxQueryWait, func() {
+	if s.active {
+		s.options.SetActive(s.options.Self, false)
+	}
+	s.active, s.ready = false, false
+	s.waiting = time.AfterFunc(maxQueryWait, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.ready = true

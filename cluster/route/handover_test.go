@@ -287,3 +287,35 @@ func TestAnActiveNodeWaitsOnlyForThePeerThatReconnects(t *testing.T) {
 		}
 	})
 }
+
+// A node that has lost all its peers returns like one that starts.
+func TestANodeThatWasCutOffLeadsForAllAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := nodes("a", "b", "c")
+		connect := func(x, y ring.NodeID) {
+			all[x].Up(y)
+			all[y].Up(x)
+			synctest.Wait()
+		}
+		connect("a", "b")
+		connect("a", "c")
+		connect("b", "c")
+		for _, id := range []ring.NodeID{"a", "b"} {
+			all[id].Down("c")
+			all["c"].Down(id)
+		}
+		if got := all["c"].leaders(); got != "[c]" {
+			t.Fatalf("alone, c has %s lead", got)
+		}
+		connect("a", "c")
+		if a, c := all["a"].leaders(), all["c"].leaders(); a != "[a b]" || c != "[a]" {
+			t.Fatalf("without b, a has %s lead, c %s", a, c)
+		}
+		connect("b", "c")
+		for id, n := range all {
+			if got := n.leaders(); got != "[a b c]" {
+				t.Errorf("%s has %s lead", id, got)
+			}
+		}
+	})
+}
