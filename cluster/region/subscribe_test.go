@@ -69,7 +69,7 @@ func TestChannelsWithAHome(t *testing.T) {
 		far.expect("SPUBLISH h:c sharded; PUBLISH h:c 2", "4")
 		far.expect("MULTI; PUBLISH h:c 3; EXEC; EVAL redis.call('publish','h:c',4) 1 h:k", "nil")
 		far.expect("EVAL redis.call('publish','h:c',5) 1 shared", "-ERR the channel has its home*")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		far.expect("PUBLISH h:here far", "2")
 		for l, messages := range want {
 			l.expect(messages)
@@ -82,7 +82,7 @@ func TestSubscriberMissesNothingAfterItsReply(t *testing.T) {
 		home, far := w.homeAndFar(3)
 		var all sync.WaitGroup
 		for i := range 30 {
-			time.Sleep(7 * time.Millisecond)
+			time.Sleep(7 * time.Millisecond) // fake time
 			all.Go(func() {
 				channel := fmt.Sprint("h:", i)
 				l := far.subscribe(0, pubsub.Channel, channel)
@@ -105,7 +105,7 @@ func TestSubscriptionsOutlastFaults(t *testing.T) {
 		w.net.HealAll()
 		for node := range 3 {
 			home.kill(100, node)
-			time.Sleep(15 * time.Second)
+			time.Sleep(15 * time.Second) // fake time
 			home.expect("PUBLISH h:before 1; PUBLISH h:during 2", "1")
 			before.expect("1")
 			during.expect("2")
@@ -122,7 +122,7 @@ func TestSubscriptionsFollowThePlacement(t *testing.T) {
 		for _, step := range []struct{ placement, inB string }{{"HOME a", "m"}, {"HOME b", "m"}, {"LOCAL", ""}} {
 			a.expect("REGION PLACE c "+step.placement, "OK")
 			w.settle()
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // fake time
 			a.do("PUBLISH c m")
 			inA.expect("m")
 			inB.expect(step.inB)
@@ -138,7 +138,7 @@ func TestHomeDropsASubscriberThatFallsBehind(t *testing.T) {
 		w.net.Partition(memnet.Silent, home.hosts(), far.hosts())
 		publish := "PUBLISH h:c " + strings.Repeat("x", 4<<20)
 		for sent := 0; home.do(publish) == "1"; sent++ {
-			if time.Sleep(time.Millisecond); sent > 25 {
+			if time.Sleep(time.Millisecond); sent > 25 { // fake time
 				w.t.Fatal("the home keeps more than 100 MB")
 			}
 		}
