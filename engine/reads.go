@@ -37,6 +37,15 @@ func (s *Store) peek(space storage.Space, key object.Key) (_ *object.Object, err
 	return stored.Object, err
 }
 
+// Covers reports whether the store has seen all writes of a context of a key. A key that cannot be read covers nothing.
+func (s *Store) Covers(key object.Key, context causal.Context) bool {
+	if len(context) == 0 {
+		return true
+	}
+	own, err := s.Peek(key)
+	return err == nil && own != nil && own.Context.CoversAll(context)
+}
+
 // Digest returns the digest of a key's context, or 0 if the store has no object for it.
 func (s *Store) Digest(key object.Key) (causal.Digest, error) {
 	o, err := s.Peek(key)

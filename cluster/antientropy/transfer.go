@@ -154,8 +154,8 @@ func (c *Transfers) fetch(
 		return err
 	}
 	defer c.Peers.Call(string(peer), c.Kind, dropRequest(id), pageTimeout, func(transport.Reply) {})
-	if covers, err := c.covers(key, theirs); covers || err != nil {
-		return err
+	if c.Store.Covers(key, theirs) {
+		return nil
 	}
 	into, err := c.Store.Copy(key, theirs)
 	if err != nil {
@@ -192,12 +192,6 @@ func (c *Transfers) fetch(
 	return nil
 }
 
-// covers reports whether this store has seen all of a context.
-func (c *Transfers) covers(key object.Key, context causal.Context) (bool, error) {
-	own, err := c.Store.Peek(key)
-	return own != nil && own.Context.CoversAll(context), err
-}
-
 // Push makes a peer cover this store's current version of a key. sent is false if it already did.
 func (c *Transfers) Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent bool, err error) {
 	own, err := c.Store.Peek(key)
@@ -217,8 +211,8 @@ func (c *Transfers) serveTake(from ring.NodeID, key object.Key, context causal.C
 	if !c.Owns(key.Slot()) {
 		return nil, fmt.Errorf("slot %d: %w", key.Slot(), errNotHeld)
 	}
-	if covers, err := c.covers(key, context); covers || err != nil {
-		return []byte{taken}, err
+	if c.Store.Covers(key, context) {
+		return []byte{taken}, nil
 	}
 	f := c.startFetch(from, key)
 	timer := time.NewTimer(takeWait)

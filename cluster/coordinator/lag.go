@@ -108,7 +108,7 @@ type fetch struct {
 
 func (f *fetch) checkLate() {
 	c := f.c
-	if up, silence := c.Peers.Reach(string(f.From)); !up || silence > 0 || c.replica.covers(f.Key, f.Needed) {
+	if up, silence := c.Peers.Reach(string(f.From)); !up || silence > 0 || c.Store.Covers(f.Key, f.Needed) {
 		return // not this store's fault
 	}
 	own, _ := c.Store.Peek(f.Key)
@@ -153,7 +153,7 @@ func (f *fetch) awaitCopy(copied chan struct{}) {
 		case <-copied:
 		case <-time.After(f.c.Settings().Timeout / 2):
 		}
-		if f.c.replica.covers(f.Key, f.Needed) {
+		if f.c.Store.Covers(f.Key, f.Needed) {
 			f.done(nil)
 		} else {
 			f.done(ErrLagging)

@@ -198,7 +198,7 @@ func (q *readRequest) pull() {
 // after an ordered write, which replicas apply just before its leader.
 func (c *Coordinator) pullUnseen(f Fetch, done func(error)) {
 	c.Store.After(f.Key.Slot(), func(error) {
-		if c.replica.covers(f.Key, f.Needed) {
+		if c.Store.Covers(f.Key, f.Needed) {
 			done(nil)
 		} else {
 			c.Fetch(f, done)

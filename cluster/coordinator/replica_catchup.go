@@ -188,7 +188,7 @@ func (rep *replica) pull(at peerKey, done func(error)) { rep.pullUpTo(at, nil, d
 // already in flight may be answered with an older version, and is then followed by another.
 func (rep *replica) pullUpTo(at peerKey, needed causal.Context, done func(error)) {
 	rep.sharePull(at, done, func(err error) {
-		if err != nil || (len(needed) > 0 && rep.covers(at.key, needed)) {
+		if err != nil || (len(needed) > 0 && rep.Store.Covers(at.key, needed)) {
 			done(err)
 		} else {
 			rep.sharePull(at, done, done)
@@ -207,11 +207,6 @@ func (rep *replica) sharePull(at peerKey, own, joined func(error)) {
 	rep.pulls[at] = []func(error){own}
 	rep.pullsMu.Unlock()
 	rep.pullFrom(at, false)
-}
-
-func (rep *replica) covers(key object.Key, context causal.Context) bool {
-	own, _ := rep.Store.Peek(key)
-	return len(context) == 0 || (own != nil && own.Context.CoversAll(context))
 }
 
 func (rep *replica) pulled(at peerKey, err error) {

@@ -65,7 +65,7 @@ func TestPullThatJoinsAnotherGetsItsVersion(t *testing.T) {
 				pulls.Add(1)
 				c.replica.pullUpTo(at, needed, func(err error) {
 					defer pulls.Done()
-					if err != nil || !c.replica.covers(at.key, want) {
+					if err != nil || !c.Store.Covers(at.key, want) {
 						t.Errorf("%s is missing: %v", name, err)
 					}
 				})

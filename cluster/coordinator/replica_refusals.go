@@ -123,8 +123,7 @@ func (rep *replica) missesRefused(key object.Key) bool {
 	if !known {
 		return false
 	}
-	own, err := rep.Store.Peek(key)
-	if err != nil || own == nil || !own.Context.CoversAll(refused) {
+	if !rep.Store.Covers(key, refused) {
 		return true
 	}
 	rep.refusals.forget(key, refused)

@@ -55,7 +55,7 @@ func (t *term) abandonLost() {
 			continue
 		}
 		d := deltaOf(change)
-		if d == nil || d.Dot.Time > upTo || s.age(d.Dot.Time) < s.timeout() || s.covers(change.Key, d.Context()) {
+		if d == nil || d.Dot.Time > upTo || s.age(d.Dot.Time) < s.timeout() || s.Store.Covers(change.Key, d.Context()) {
 			continue
 		}
 		s.Logger.Error("a committed change cannot be applied, and is abandoned", "slot", change.Slot)

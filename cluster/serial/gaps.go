@@ -131,18 +131,10 @@ func deltaOf(change engine.Proposal) *object.Delta {
 	return d
 }
 
-func (s *Service) covers(key object.Key, context causal.Context) bool {
-	if len(context) == 0 {
-		return true
-	}
-	own, _ := s.Store.Peek(key)
-	return own != nil && own.Context.CoversAll(context)
-}
-
 // obtain makes the store cover a context of a key. It fetches from the node that is likely to have it, and then from
 // all acceptors.
 func (s *Service) obtain(f coordinator.Fetch) error {
-	if s.covers(f.Key, f.Needed) {
+	if s.Store.Covers(f.Key, f.Needed) {
 		return nil
 	}
 	g, silent := s.view.Load().groupOf(f.Key.Slot()), []ring.NodeID(nil)
@@ -153,7 +145,7 @@ func (s *Service) obtain(f coordinator.Fetch) error {
 		if fetched := s.fetch(f); !fetched {
 			silent = append(silent, f.From)
 		}
-		if s.covers(f.Key, f.Needed) {
+		if s.Store.Covers(f.Key, f.Needed) {
 			return nil
 		}
 	}

@@ -98,6 +98,7 @@ type Store interface {
 	After(slot object.Slot, done func(error))
 	DiskNearlyFull() bool
 	Peek(object.Key) (*object.Object, error)
+	Covers(object.Key, causal.Context) bool
 	EachContext(keys iter.Seq[object.Key], visit func(causal.Context) bool) bool
 	WholeEncoding(object.Key) ([]byte, error)
 	Export(key object.Key, id engine.PageID, n int, visit func(engine.PageID, []byte)) ([]byte, error)

@@ -181,7 +181,7 @@ func (b *batch) transition(p *pending) status {
 // for the next attempt.
 func (t *term) requireBases(p *pending, held *lock) {
 	for _, change := range p.changes {
-		if base, _, _ := contextsOf(change); !t.s.covers(change.Key, base) {
+		if base, _, _ := contextsOf(change); !t.s.Store.Covers(change.Key, base) {
 			t.revoke(held.txn, held.slots)
 			t.s.Coordinator.Fetch(coordinator.Fetch{From: t.view.nodes[p.txn.store], Key: change.Key}, func(error) {})
 		}
