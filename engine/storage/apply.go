@@ -191,8 +191,7 @@ func (d *dataset) applyEntries(r *wire.Reader, prepared *span) bool {
 	}
 	t := d.changeTree(slot, id)
 	if q := d.db.replay; q != nil {
-		q.redo.selected = t
-		return applyEntries(&q.redo, entries)
+		return q.addRedo(t, entries)
 	}
 	if prepared != nil && prepared.fork != nil && t.IsCurrent(prepared.base) {
 		t.Commit(prepared.fork)
@@ -243,7 +242,7 @@ func (d *dataset) applyLifecycle(op byte, t *tree) {
 		t.stored = d.db.log == nil // during recovery, an unfinished checkpoint may have written it
 	case opDrop:
 		t.Drop()
-		t.dropped = true
+		t.dropped, t.redo = true, nil
 		d.closeTree(t)
 		d.pool.Dirtied.Leaves.Add(treeBytes) // it stays in dirtyTrees
 	}
@@ -266,7 +265,7 @@ func (d *dataset) applyClear() {
 	next.pool.Dirtied.Set(&d.pool.Dirtied)
 	d.cleared = true
 	if q := d.db.replay; q != nil {
-		q.redo.reset()
+		q.trees, q.redoSize = nil, 0
 	}
 	d.db.multiKey.Add(1)
 	if d.db.disk != nil {

@@ -142,7 +142,7 @@ func (c *checkpoint) write() error {
 
 // writeData writes the pages and records.
 func (c *checkpoint) writeData() error {
-	slices.SortFunc(c.trees, func(a, b *tree) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(c.trees, compareTrees)
 	slices.SortFunc(c.groups, func(a, b dirtyGroup) int { return cmp.Compare(a.id, b.id) })
 	if err := c.writeTrees(); err != nil {
 		return err
@@ -244,7 +244,7 @@ func (c *checkpoint) abort() {
 		if i >= c.treesDone {
 			t.dirty = false
 		}
-		if t.dropped || t.Dirty() {
+		if t.dropped || t.Dirty() || t.redo != nil {
 			c.touchTree(t)
 		}
 	}

@@ -18,7 +18,7 @@ func (c *checkpoint) writeTrees() error {
 	}
 	for i, t := range c.trees {
 		if i%rootsTogether == 0 {
-			c.readDroppedRoots(c.trees[i:min(i+rootsTogether, len(c.trees))])
+			c.prepareTrees(c.trees[i:min(i+rootsTogether, len(c.trees))])
 		}
 		c.writeTree(t)
 		c.treesDone++
@@ -77,10 +77,19 @@ func (c *checkpoint) deleteTree(t *tree) {
 
 const rootsTogether = 256
 
-// readDroppedRoots lets the reads of deleteTree overlap.
-func (c *checkpoint) readDroppedRoots(trees []*tree) {
+// prepareTrees applies the redo of some trees, unless this is a spill, and reads the roots that deleteTree needs. Those
+// reads overlap.
+func (c *checkpoint) prepareTrees(trees []*tree) {
+	var dropped, behind []*tree
 	c.lock(c.db.allLatches())
-	trees = slices.DeleteFunc(slices.Clone(trees), func(t *tree) bool { return !t.dropped || !t.stored })
+	for _, t := range trees {
+		if t.dropped && t.stored {
+			dropped = append(dropped, t)
+		} else if t.redo != nil && c.db.replay == nil {
+			behind = append(behind, t)
+		}
+	}
 	c.unlock(c.db.allLatches())
-	c.db.disk.Overlap(len(trees), func(i int) { trees[i].LastStored() })
+	c.db.disk.Overlap(len(dropped), func(i int) { dropped[i].LastStored() })
+	c.db.disk.Overlap(len(behind), func(i int) { c.redo(behind[i]) })
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"container/list"
 	"errors"
 	"fmt"
@@ -60,12 +61,16 @@ type tree struct {
 	btree.File
 	id       TreeID
 	position *list.Element // in partition.clock
-	queued   int           // its changes in treeRedo
 	home     atomic.Uint32 // its slot; changes under the latches of both
 	dirty    bool          // it is in dirtyTrees
 	stored   bool          // it may have rows
 	dropped  bool
+
+	redo        []byte // opSet and opDelete that it has yet to get: see redo.go
+	redoChanges entryCount
 }
+
+func compareTrees(a, b *tree) int { return cmp.Compare(a.id, b.id) }
 
 func (t *tree) slot() object.Slot { return object.Slot(t.home.Load()) }
 
@@ -161,8 +166,8 @@ func (db *DB) paceLatch() *throttle.Worker {
 
 // The methods below need the latch of their slot.
 
-// tree returns a tree, opening it if necessary.
-func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
+// openTree returns a tree, which may have a redo.
+func (d *dataset) openTree(slot object.Slot, id TreeID) *tree {
 	t := d.partition(slot).trees[id]
 	if t == nil {
 		t = &tree{id: id, stored: true}

@@ -36,6 +36,6 @@ func (d *dataset) mayMissPages(slot object.Slot, value []byte) bool {
 	if TreeOf(value) == 0 {
 		return false
 	}
-	t := d.tree(slot, TreeOf(value))
-	return !t.Cached() && stillCold(&t.UsesSinceRead)
+	t := d.openTree(slot, TreeOf(value))
+	return t.redo != nil || (!t.Cached() && stillCold(&t.UsesSinceRead))
 }

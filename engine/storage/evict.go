@@ -124,7 +124,7 @@ func (d *dataset) evictPages() {
 	}
 	t := p.clock.Front().Value.(*tree)
 	switch end := t.Evict(evictNodes); {
-	case t.Idle() && !t.dirty && t.queued == 0:
+	case t.Idle() && !t.dirty:
 		d.closeTree(t)
 	case end:
 		p.clock.MoveToBack(t.position)

@@ -45,7 +45,11 @@ func (l *Latched) Get(key *Key, r *Record) (ok bool) {
 		return false
 	}
 	if id := TreeOf(r.Value); id != 0 {
-		r.Tree = l.d.tree(slot, id).Current()
+		t := l.d.openTree(slot, id)
+		if t.redo != nil {
+			return false
+		}
+		r.Tree = t.Current()
 	}
 	return true
 }

@@ -25,7 +25,13 @@ func (db *DB) GetAhead(key *Key, arena *mem.Arena[byte], ahead *ReadAhead) (Reco
 		value, err := d.get(p, key, ahead)
 		r, cleared := Record{Value: detach(value, arena)}, d.cleared
 		if id := TreeOf(value); id != 0 && !cleared {
-			r.Tree = d.tree(slot, id).Pin()
+			t := d.openTree(slot, id)
+			if t.redo != nil {
+				p.Unlock()
+				d.redo(t)
+				continue
+			}
+			r.Tree = t.Pin()
 		}
 		p.Unlock()
 		if !cleared {
@@ -122,14 +128,17 @@ func detach(value []byte, arena *mem.Arena[byte]) []byte {
 	return out
 }
 
-// GetIfTree is Get for a record that has a tree, and is in memory. Otherwise it returns nothing.
+// GetIfTree is Get for a record in memory whose tree has no redo. Otherwise it returns nothing.
 func (db *DB) GetIfTree(key *Key, arena *mem.Arena[byte]) (r Record) {
 	slot := SlotOf(key.Group)
 	d := db.lock(db.latchOf(slot))
 	defer d.unlock(db.latchOf(slot))
 	value := d.partition(slot).table.Get(key)
-	if TreeOf(value) != 0 && !db.applying.Covers(key) {
-		r = Record{Value: detach(value, arena), Tree: d.tree(slot, TreeOf(value)).Pin()}
+	if TreeOf(value) == 0 || db.applying.Covers(key) {
+		return r
+	}
+	if t := d.openTree(slot, TreeOf(value)); t.redo == nil {
+		r = Record{Value: detach(value, arena), Tree: t.Pin()}
 	}
 	return r
 }

@@ -70,8 +70,12 @@ func (db *DB) recover() error {
 	if err != nil {
 		return err
 	}
-	if err := db.replay.flushChanges(); err != nil {
+	deferred, err := db.replay.redoLong()
+	if err != nil {
 		return err
+	}
+	if deferred {
+		signal(db.checkpoints.due)
 	}
 	db.log, db.replay = log, nil
 	if err := db.identify(); err != nil {

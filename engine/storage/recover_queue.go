@@ -14,7 +14,8 @@ type replayQueue struct {
 	puts []queuedPut
 	last []byte // the result of a patch
 
-	redo treeRedo
+	trees    []*tree // those with a redo, or dropped since
+	redoSize int
 
 	spilled    bool
 	afterSpill int64 // the memory that the latest spill has left in use
@@ -34,8 +35,8 @@ func (q *replayQueue) apply(ops []byte) error {
 		return err
 	}
 	q.db.data.Load().mergeIndex(int64(q.redoLimit()))
-	if q.redo.size() >= q.redoLimit() {
-		return q.flushChanges()
+	if q.redoSize >= q.redoLimit() {
+		return q.redoAll()
 	}
 	return q.spillIfFull()
 }

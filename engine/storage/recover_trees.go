@@ -3,114 +3,133 @@ package storage
 import (
 	"cmp"
 	"slices"
-	"unsafe"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// treeRedo collects the logged changes of trees, and applies them sorted. In the order of the log nearly every change
-// needs another leaf. Sorted, those of a leaf follow each other, and different trees can use different processors.
-// Only the changes of one entry depend on their order.
-type treeRedo struct {
-	selected *tree // for Set and Delete
-	changes  []redoChange
-	ops      []byte // opSet and opDelete
-}
-
-type redoChange struct {
-	tree   *tree
-	id     TreeID
-	prefix uint64 // of the key
-	at     int    // in ops
-}
-
 const (
-	// Collected changes take up to a share of the cache, within these limits.
-	redoShare, minRedo, maxRedo = 16, 64 << 10, 64 << 20
+	// The redo of all trees takes up to a share of the cache, or minRedo.
+	redoShare, minRedo = 16, 64 << 10
+	// A longer redo is applied before the store opens, because a command would wait for it too long.
+	maxDeferredChanges, maxDeferredBytes = 512, 1 << 20
 	// redoBytes is about the most memory that applying a change takes: that of a leaf.
 	redoBytes = 8 << 10
 	// The pages of redoTogether changes of one tree are read together.
 	redoTogether = 4096
 )
 
-func (r *treeRedo) Set(key string, value []byte) { r.ops = appendSet(r.add(key), key, value) }
-func (r *treeRedo) Delete(key string)            { r.ops = appendDelete(r.add(key), key) }
+func (q *replayQueue) redoLimit() int { return int(max(q.db.cacheBytes.Load()/redoShare, minRedo)) }
 
-// add lists a change, and returns the buffer for its encoding.
-func (r *treeRedo) add(key string) []byte {
-	r.selected.queued++
-	r.changes = mem.Push(r.changes, redoChange{r.selected, r.selected.id, mem.PrefixOf(key), len(r.ops)})
-	if cap(r.ops)-len(r.ops) < len(r.ops)/16 {
-		return mem.Append(mem.Uninitialized(2*len(r.ops)), r.ops)
+// addRedo appends to the redo of a tree, and reports whether the entries are well formed.
+func (q *replayQueue) addRedo(t *tree, entries []byte) bool {
+	if t.redo == nil && len(entries) > 0 {
+		q.trees, t.redoChanges = append(q.trees, t), 0
 	}
-	return r.ops
+	if before := cap(t.redo); len(t.redo)+len(entries) > before {
+		t.redo = mem.Append(mem.Uninitialized(2*before+len(entries)), t.redo)
+		q.redoSize += cap(t.redo) - before
+	}
+	t.redo = append(t.redo, entries...)
+	return applyEntries(&t.redoChanges, entries)
 }
 
-func (r *treeRedo) size() int { return len(r.ops) + len(r.changes)*int(unsafe.Sizeof(redoChange{})) }
+// entryCount is Entries that only counts the changes.
+type entryCount int
 
-func (q *replayQueue) redoLimit() int {
-	return int(min(max(q.db.cacheBytes.Load()/redoShare, minRedo), maxRedo))
+func (n *entryCount) Set(string, []byte) { *n++ }
+func (n *entryCount) Delete(string)      { *n++ }
+
+// redoLong applies the redo of the trees that cannot defer it, and reports whether others have one.
+func (q *replayQueue) redoLong() (deferred bool, err error) {
+	q.trees = slices.DeleteFunc(q.trees, func(t *tree) bool {
+		short := t.redo != nil && t.redoChanges <= maxDeferredChanges && len(t.redo) <= maxDeferredBytes
+		deferred = deferred || short
+		return short
+	})
+	return deferred, q.redoAll()
 }
 
-// flushChanges applies all collected changes.
-func (q *replayQueue) flushChanges() error {
-	r := &q.redo
-	r.changes = slices.DeleteFunc(r.changes, func(c redoChange) bool { return c.tree.dropped })
-	slices.SortFunc(r.changes, compareChanges)
-	var trees [][]redoChange
-	for round := range slices.Chunk(r.changes, q.redoLimit()/redoBytes) {
-		trees = trees[:0]
-		for start, end := 0, 1; start < len(round); end++ {
-			if end == len(round) || round[end].tree != round[start].tree {
-				trees, start = append(trees, round[start:end]), end
+// redoAll applies the redo of q.trees, in rounds that fit in memory.
+func (q *replayQueue) redoAll() error {
+	slices.SortFunc(q.trees, compareTrees)
+	var round []redoPart
+	limit, taken := q.redoLimit()/redoBytes, 0
+	for _, t := range q.trees {
+		for rest := t.sortedRedo(); len(rest) > 0; {
+			n := min(len(rest), limit-taken)
+			round, rest, taken = append(round, redoPart{t, rest[:n], n == len(rest)}), rest[n:], taken+n
+			if taken < limit {
+				break
 			}
-		}
-		q.db.disk.Overlap(len(trees), func(i int) { r.apply(trees[i]) })
-		for _, changes := range trees {
-			t := changes[0].tree
-			t.queued -= len(changes)
-			q.db.data.Load().touchTree(t) // a spill may have saved it since
-		}
-		if err := q.spillIfFull(); err != nil {
-			return err
+			if err := q.redoRound(round); err != nil {
+				return err
+			}
+			round, taken = round[:0], 0
 		}
 	}
-	r.reset()
-	return nil
+	q.trees, q.redoSize = nil, 0
+	return q.redoRound(round)
 }
 
-func (r *treeRedo) reset() { r.changes, r.ops = r.changes[:0], r.ops[:0] }
+// redoRound changes different trees in parallel.
+func (q *replayQueue) redoRound(round []redoPart) error {
+	q.db.disk.Overlap(len(round), func(i int) { round[i].apply() })
+	return q.spillIfFull()
+}
 
-func compareChanges(a, b redoChange) int {
-	switch {
-	case a.id != b.id:
-		return cmp.Compare(a.id, b.id)
-	case a.prefix != b.prefix:
-		return cmp.Compare(a.prefix, b.prefix)
+// redoChange is a change of a redo. As Entries, it takes the prefix.
+type redoChange struct {
+	prefix uint64 // of the key
+	at     int
+}
+
+func (c *redoChange) Set(key string, _ []byte) { c.Delete(key) }
+func (c *redoChange) Delete(key string)        { c.prefix = mem.PrefixOf(key) }
+
+// sortedRedo lets the changes of a leaf follow each other. Only those of one entry depend on their order.
+func (t *tree) sortedRedo() []redoChange {
+	all := make([]redoChange, 0, t.redoChanges)
+	for in := wire.NewReader(t.redo); in.Len() > 0; {
+		all = append(all, redoChange{at: len(t.redo) - in.Len()})
+		applyEntry(&all[len(all)-1], &in)
 	}
-	return a.at - b.at
+	slices.SortFunc(all, func(a, b redoChange) int {
+		if a.prefix != b.prefix {
+			return cmp.Compare(a.prefix, b.prefix)
+		}
+		return a.at - b.at
+	})
+	return all
 }
 
-// apply applies changes of one tree. It may run concurrently for different ones.
-func (r *treeRedo) apply(changes []redoChange) {
-	t := changes[0].tree
-	keys := lookups{all: make([]btree.Lookup, 0, min(len(changes), redoTogether))}
-	for some := range slices.Chunk(changes, redoTogether) {
-		keys.tree, keys.all = t.Current(), keys.all[:0]
-		r.write(&keys, some)
+// redoPart is the changes of one tree in one round.
+type redoPart struct {
+	*tree
+	changes []redoChange
+	last    bool
+}
+
+func (p redoPart) apply() {
+	keys := lookups{all: make([]btree.Lookup, 0, min(len(p.changes), redoTogether))}
+	for some := range slices.Chunk(p.changes, redoTogether) {
+		keys.tree, keys.all = p.Current(), keys.all[:0]
+		p.writeTo(&keys, some)
 		btree.Prefetch(keys.all)
-		version := t.Writable()
-		r.write(version, some)
-		t.Commit(version)
+		version := p.Writable()
+		p.writeTo(version, some)
+		p.Commit(version)
+	}
+	if p.last {
+		p.redo = nil
 	}
 }
 
-func (r *treeRedo) write(to Entries, changes []redoChange) {
+func (p redoPart) writeTo(to Entries, changes []redoChange) {
 	for i, c := range changes {
-		mem.Prefetch(&r.ops[changes[min(i+8, len(changes)-1)].at])
-		in := wire.NewReader(r.ops[c.at:])
+		mem.Prefetch(&p.redo[changes[min(i+8, len(changes)-1)].at])
+		in := wire.NewReader(p.redo[c.at:])
 		applyEntry(to, &in)
 	}
 }
