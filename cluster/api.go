@@ -21,6 +21,13 @@ import (
 // Execute runs each command at the coordinator of its slot. It returns true when all are done; otherwise done is called
 // once, later, from another goroutine.
 func (n *Node) Execute(batch []*Command, done func()) bool {
+	if wait := n.peers.Resuming(); wait > 0 {
+		return delay(wait, func() bool { return n.execute(batch, done) }, done)
+	}
+	return n.execute(batch, done)
+}
+
+func (n *Node) execute(batch []*Command, done func()) bool {
 	if n.regions.Routes() {
 		return n.executeRouted(batch, done)
 	}
@@ -45,8 +52,7 @@ func (n *Node) executeHere(batch []*Command, done func()) bool {
 func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	table := n.coordinator.StandaloneRing()
 	if n.draining() {
-		n.afterDrain(func() bool { return n.executeOrdinary(batch, done) }, done)
-		return false
+		return delay(drainPoll, func() bool { return n.executeOrdinary(batch, done) }, done)
 	}
 	if table != nil {
 		return n.coordinator.ExecuteStandalone(table, batch, nil, done)
@@ -90,7 +96,7 @@ func (n *Node) Release() { n.coordinator.Release() }
 
 // Scan returns the next page of a key scan.
 func (n *Node) Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanResult, error) {
-	return n.keyspace.Scan(ctx, r)
+	return n.awaitKeyspace().Scan(ctx, r)
 }
 
 // Count counts the keys of a database. slot is used with keyspace.OneSlot. Unset fields of choice default to the node's
@@ -98,7 +104,7 @@ func (n *Node) Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanR
 func (n *Node) Count(
 	ctx context.Context, db uint8, scope keyspace.Scope, slot object.Slot, choice ring.Quorum,
 ) (keyspace.KeyCount, error) {
-	counts, err := n.keyspace.Count(ctx, []uint8{db}, scope, slot, choice)
+	counts, err := n.awaitKeyspace().Count(ctx, []uint8{db}, scope, slot, choice)
 	return counts[0], err
 }
 
@@ -106,16 +112,16 @@ func (n *Node) Count(
 func (n *Node) CountEach(
 	ctx context.Context, dbs []uint8, scope keyspace.Scope, choice ring.Quorum,
 ) ([]keyspace.KeyCount, error) {
-	return n.keyspace.Count(ctx, dbs, scope, 0, choice)
+	return n.awaitKeyspace().Count(ctx, dbs, scope, 0, choice)
 }
 
 // RandomKey returns a random key of a database, or false if it is empty.
 func (n *Node) RandomKey(ctx context.Context, db uint8, choice ring.Quorum) (string, bool, error) {
-	return n.keyspace.RandomKey(ctx, db, choice)
+	return n.awaitKeyspace().RandomKey(ctx, db, choice)
 }
 
 // Flush removes all keys of a database, or of all databases when db is negative.
-func (n *Node) Flush(ctx context.Context, db int) error { return n.keyspace.Flush(ctx, db) }
+func (n *Node) Flush(ctx context.Context, db int) error { return n.awaitKeyspace().Flush(ctx, db) }
 
 // Evicting reports whether eviction is in progress, so that memory will become available.
 func (n *Node) Evicting() bool { return n.sweeper.Evicting() }

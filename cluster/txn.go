@@ -23,6 +23,13 @@ var ErrMissedKeys = transaction.ErrMissedKeys
 // later, from another goroutine.
 func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
 	s.Router = (*txnRouter)(n)
+	if wait := n.peers.Resuming(); wait > 0 {
+		return delay(wait, func() bool { return n.runTxn(ctx, s, done) }, done)
+	}
+	return n.runTxn(ctx, s, done)
+}
+
+func (n *Node) runTxn(ctx context.Context, s *Txn, done func()) bool {
 	if n.regions.Routes() {
 		return n.runRoutedTxn(ctx, s, done)
 	}
@@ -79,8 +86,7 @@ func (n *Node) runLockedTxn(ctx context.Context, s *Txn, done func()) bool {
 		return false
 	}
 	if n.draining() {
-		n.afterDrain(func() bool { return n.runLockedTxn(ctx, s, done) }, done)
-		return false
+		return delay(drainPoll, func() bool { return n.runLockedTxn(ctx, s, done) }, done)
 	}
 	return n.txns.Start(ctx, s, done)
 }

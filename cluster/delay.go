@@ -1,0 +1,31 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/keyspace"
+)
+
+// New commands are delayed while the node reconnects after a pause, and while it drains as the last of a cluster.
+
+// delay calls execute after a while, and then done if it has finished. It returns false, for its caller to return.
+func delay(by time.Duration, execute func() (finished bool), done func()) bool {
+	time.AfterFunc(by, func() {
+		if finished := execute(); finished {
+			done()
+		}
+	})
+	return false
+}
+
+// awaitKeyspace is the delay for the commands on all keys, which may block.
+func (n *Node) awaitKeyspace() *keyspace.Keyspace {
+	time.Sleep(n.peers.Resuming())
+	return n.keyspace
+}
+
+// drainPoll is how often a delayed command checks whether the node has drained.
+const drainPoll = 10 * time.Millisecond
+
+// draining is serial.Consensus.Draining. Ask after finding the store standalone, since it may become so at any time.
+func (n *Node) draining() bool { return n.consensus.Draining(n.peers.Ring()) }
