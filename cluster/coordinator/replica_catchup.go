@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -229,13 +230,27 @@ func (rep *replica) pullFrom(at peerKey, whole bool) {
 	} else if own != nil && !whole {
 		seen = own.Context
 	}
+	rep.requestPull(at, seen, time.Now())
+}
+
+// requestPull repeats its request if the nodes first have to agree on a ring, as the read that waits for it would.
+func (rep *replica) requestPull(at peerKey, seen causal.Context, began time.Time) {
 	fetch := message{b: appendFetchItem(nil, at.key, seen)}
 	rep.call(at, KindFetch, &fetch, wholeTimeouts*rep.Settings().Timeout, func(reply []byte, err error) {
-		if err != nil {
+		switch {
+		case err == nil:
+			rep.mergePulled(at, seen, reply)
+		case errors.Is(err, errOtherRing):
+			rep.Agree(at.peer, func(same bool) {
+				if same && rep.mayRepeat(began) {
+					rep.requestPull(at, seen, began)
+				} else {
+					rep.pulled(at, err)
+				}
+			})
+		default:
 			rep.pulled(at, err)
-			return
 		}
-		rep.mergePulled(at, seen, reply)
 	})
 }
 

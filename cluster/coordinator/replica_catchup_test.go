@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -18,12 +19,13 @@ type distantPeer struct {
 	c       *Coordinator
 	key     object.Key
 	fetches atomic.Int32
+	status  uint8
 }
 
 func (p *distantPeer) CallParts(_ string, _ uint8, _ uint64, _ [][]byte, _ time.Duration, done func(transport.Reply)) {
 	p.fetches.Add(1)
 	payload, err := p.c.replica.appendFetched(nil, peerKey{key: p.key}, nil)
-	time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Payload: payload, Err: err}) })
+	time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Status: p.status, Payload: payload, Err: err}) })
 }
 
 func (p *distantPeer) write(t *testing.T) causal.Context {
@@ -73,6 +75,26 @@ func TestPullThatJoinsAnotherGetsItsVersion(t *testing.T) {
 			pulls.Wait()
 			if got := peer.fetches.Load(); got != row.fetches {
 				t.Errorf("%s took %d requests, want %d", name, got, row.fetches)
+			}
+		})
+	}
+}
+
+func TestPullOutlastsARingChange(t *testing.T) {
+	for _, later := range []uint8{StatusOK, StatusOtherRing} {
+		synctest.Test(t, func(t *testing.T) {
+			c, peer := standalone(t), &distantPeer{c: standalone(t), key: object.Key{Name: "k"}}
+			c.Peers, peer.c.Runner, peer.status = peer, settingAll{}, StatusOtherRing
+			c.Settings = func() Settings { return Settings{Timeout: time.Second} }
+			c.Agree = func(_ ring.NodeID, done func(bool)) {
+				peer.status = later
+				done(true)
+			}
+			version, pulled := peer.write(t), make(chan error)
+			c.replica.pull(peerKey{otherNode, peer.key}, func(err error) { pulled <- err })
+			err, want := <-pulled, later == StatusOK
+			if (err == nil) != want || c.Store.Covers(peer.key, version) != want {
+				t.Errorf("with the later status %d: %v", later, err)
 			}
 		})
 	}
