@@ -15,8 +15,9 @@ import (
 // while a slot could have two coordinators, and two clients could both win SET NX. To prevent that:
 //
 //  1. A node that connects to a peer queries whether the peer is active, and routes around it until it responds.
-//  2. A node that has just started, or had lost all peers, responds to all at once, when all have queried. It is active
-//     from then on. With only some connections, it would write to fallbacks while others read from the primaries.
+//  2. A node that has just started responds to all peers at once, when all have queried. It is active from then on.
+//     One that had lost all peers does the same when it lacks at most one. With fewer connections it would write to
+//     fallbacks, while others read from the primaries.
 //  3. A node that receives the response, loses a peer, or learns that one is slow or has recovered, notifies the others
 //     once its earlier writes have drained.
 //  4. Until all have drained, the new coordinator runs no read-modify-write command. See Coordinator.TakeOver.
@@ -68,6 +69,7 @@ type Handover struct {
 	mu      sync.Mutex // guards the fields below
 	active  bool
 	waiting *time.Timer           // for maxQueryWait; nil before the first contact
+	returns bool                  // it has lost all peers since it started
 	ready   bool                  // may become active without further queries
 	up      map[ring.NodeID]*peer // reachable peers
 	queried map[ring.NodeID]bool  // peers whose queries await a response
@@ -152,7 +154,7 @@ func (s *Handover) Down(id ring.NodeID) {
 	delete(s.up, id)
 	if len(s.up) == 0 && s.ready && s.waiting != nil {
 		s.waiting.Stop()
-		s.waiting = nil
+		s.waiting, s.returns = nil, true
 	}
 	drained := s.beginMove(id)
 	s.options.SetActive(id, false)
@@ -263,15 +265,15 @@ func (s *Handover) onQuery(from ring.NodeID) {
 	s.activate()
 }
 
-// beginWaiting makes this node wait for all peers, on its first contact with one. mu must be held.
+// beginWaiting makes this node wait for its peers, on its first contact with one. mu must be held.
 func (s *Handover) beginWaiting() {
 	if s.waiting != nil {
 		return
 	}
-	if s.active {
+	if s.active && !s.hasPeers() {
+		s.active, s.ready = false, false
 		s.options.SetActive(s.options.Self, false)
 	}
-	s.active, s.ready = false, false
 	s.waiting = time.AfterFunc(maxQueryWait, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -280,20 +282,22 @@ func (s *Handover) beginWaiting() {
 	})
 }
 
-// allQueried reports whether every other node has queried and is reachable. mu must be held.
-func (s *Handover) allQueried() bool {
+// hasPeers reports whether the wait for peers is over. A returning node cannot count on queries, because the peers may
+// have kept their connections to it. mu must be held.
+func (s *Handover) hasPeers() bool {
+	missing := 0
 	for _, id := range s.options.Others() {
-		if !s.queried[id] || s.up[id] == nil {
-			return false
+		if s.up[id] == nil || (!s.returns && !s.queried[id]) {
+			missing++
 		}
 	}
-	return true
+	return missing == 0 || (s.returns && missing == 1)
 }
 
 // activate makes this node active if it is ready, and responds to the pending queries of reachable peers. Nodes of
 // older versions never query, and send it commands regardless. mu must be held.
 func (s *Handover) activate() {
-	s.ready = s.ready || s.allQueried()
+	s.ready = s.ready || s.hasPeers()
 	if !s.ready {
 		return
 	}

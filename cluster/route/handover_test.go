@@ -288,34 +288,31 @@ func TestAnActiveNodeWaitsOnlyForThePeerThatReconnects(t *testing.T) {
 	})
 }
 
-// A node that has lost all its peers returns like one that starts.
-func TestANodeThatWasCutOffLeadsForAllAtOnce(t *testing.T) {
+// A node that has lost all its peers leads again when it lacks at most one, whether or not they query.
+func TestANodeThatWasCutOffWaitsForItsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := nodes("a", "b", "c")
-		connect := func(x, y ring.NodeID) {
-			all[x].Up(y)
-			all[y].Up(x)
-			synctest.Wait()
-		}
-		connect("a", "b")
-		connect("a", "c")
-		connect("b", "c")
-		for _, id := range []ring.NodeID{"a", "b"} {
-			all[id].Down("c")
-			all["c"].Down(id)
-		}
-		if got := all["c"].leaders(); got != "[c]" {
-			t.Fatalf("alone, c has %s lead", got)
-		}
-		connect("a", "c")
-		if a, c := all["a"].leaders(), all["c"].leaders(); a != "[a b]" || c != "[a]" {
-			t.Fatalf("without b, a has %s lead, c %s", a, c)
-		}
-		connect("b", "c")
-		for id, n := range all {
-			if got := n.leaders(); got != "[a b c]" {
-				t.Errorf("%s has %s lead", id, got)
+		all := nodes("a", "b", "c", "d")
+		for _, n := range all {
+			for _, other := range n.options.Others() {
+				n.Up(other)
 			}
 		}
+		want := func(when, ofA, ofD string) {
+			synctest.Wait()
+			if a, d := all["a"].leaders(), all["d"].leaders(); a != ofA || d != ofD {
+				t.Errorf("%s, a has %s lead, d %s", when, a, d)
+			}
+		}
+		want("at first", "[a b c d]", "[a b c d]")
+		all["a"].Down("d")
+		for _, id := range []ring.NodeID{"a", "b", "c"} {
+			all["d"].Down(id)
+		}
+		want("while d is alone", "[a b c]", "[d]")
+		all["a"].Up("d")
+		all["d"].Up("a")
+		want("with one connection", "[a b c]", "[a]")
+		all["d"].Up("b")
+		want("with two", "[a b c d]", "[a b d]")
 	})
 }
