@@ -27,7 +27,7 @@ func TestTransactionsArriveWhole(t *testing.T) {
 		for i := range 4 * len(w.sites) {
 			s, rng := w.sites[i/4], rand.New(rand.NewPCG(uint64(i), 0))
 			clients.Go(func() {
-				for ; time.Now().Before(end); time.Sleep(time.Duration(rng.IntN(60)) * time.Millisecond) {
+				for ; time.Now().Before(end); time.Sleep(time.Duration(rng.IntN(60)) * time.Millisecond) { // fake time
 					node := rng.IntN(len(s.Nodes))
 					if i%4 == 0 {
 						s.at(node, transfer(rng))

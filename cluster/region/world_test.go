@@ -335,7 +335,7 @@ func (s *site) expect(commands, want string) {
 // await repeats commands until their reply is as wanted.
 func (s *site) await(commands, want string) {
 	s.w.t.Helper()
-	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) { // fake time
 		if matches(s.do(commands), want) {
 			return
 		}
@@ -372,7 +372,7 @@ func (w *world) settle(sites ...*site) {
 	for _, to := range sites {
 		for _, from := range sites {
 			for to != from && (to.link(from).Saved.Wall().Before(began) || to.status().State != region.StateLinked) {
-				if time.Sleep(100 * time.Millisecond); time.Since(began) > 2*time.Minute {
+				if time.Sleep(100 * time.Millisecond); time.Since(began) > 2*time.Minute { // fake time
 					w.t.Fatalf("%s from %s does not settle: %+v", to.name, from.name, to.status())
 				}
 			}

@@ -119,12 +119,12 @@ func TestANodeLeadsWithoutThoseThatAreDown(t *testing.T) {
 		all := nodes("a", "b", "c")
 		all["c"].Up("a")
 		all["a"].Up("c")
-		time.Sleep(maxQueryWait - time.Millisecond)
+		time.Sleep(maxQueryWait - time.Millisecond) // fake time
 		synctest.Wait()
 		if got := all["a"].leaders(); got != "[]" {
 			t.Fatalf("b may still come, and a has %s lead", got)
 		}
-		time.Sleep(2 * time.Millisecond)
+		time.Sleep(2 * time.Millisecond) // fake time
 		synctest.Wait()
 		if got := all["a"].leaders(); got != "[a c]" {
 			t.Fatalf("b does not come, and a has %s lead", got)
@@ -251,7 +251,7 @@ func TestTakeoversLastUntilTheirOwnDrain(t *testing.T) {
 			b.Down("c")
 			b.finishOldest()
 			b.Up("c")
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // fake time
 			a.Down("c")
 			b.Down("c")
 		},

@@ -33,10 +33,10 @@ func (t *Transport) watchPauses() {
 // longPause is the shortest pause for which a peer may close a connection: it began just before a heartbeat was due.
 func (t *Transport) longPause() time.Duration { return (missedHeartbeats - 1) * t.options.Heartbeat }
 
-// resumeRetries is for how many times RetryMin new connections may take after a pause.
+// resumeRetries is the time allowed for reconnecting after a pause, in multiples of RetryMin.
 const resumeRetries = 10
 
-// Resuming returns for how long calls had better wait, or 0. After a long pause of this process its connections look
+// Resuming returns how long new calls should wait, or 0. After a long pause of this process its connections look
 // healthy, but the peers have closed them.
 func (t *Transport) Resuming() time.Duration {
 	if len(*t.peers.Load()) == 0 {
