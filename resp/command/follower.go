@@ -34,17 +34,5 @@ func (h *Handler) DrainWrites() {
 	}
 }
 
-// AwaitUnpause blocks until the current CLIENT PAUSE ends, if there is one.
-func (h *Handler) AwaitUnpause(ctx context.Context) error {
-	if over := h.Clients.PauseEnded(); over != nil {
-		select {
-		case <-over:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
 // NoteWrite records a write for Wrote.
 func (h *Handler) NoteWrite() { h.wrote.Store(true) }

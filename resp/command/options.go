@@ -142,8 +142,8 @@ type Clients interface {
 	Unpause()
 	// Paused is called before every command.
 	Paused() frontend.PauseMode
-	// PauseEnded returns a channel that is closed when the current pause ends, or nil if there is no pause.
-	PauseEnded() <-chan struct{}
+	// AwaitUnpause blocks until the current pause ends. After an error, the command must not run.
+	AwaitUnpause(ctx context.Context) error
 	Stats() frontend.Stats
 	ResetStats()
 	Limits() frontend.Limits

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,8 @@ import (
 //	WAIT x       as HOLD, but waits for other clients; ends the connection when the context ends
 //	KILL addr    kills the connections of an address
 type tester struct {
+	drainsOpened atomic.Bool // as a Shutdown does that begins just then
+
 	server  *Server
 	release chan struct{}
 	held    chan struct{} // signaled by every HOLD and HANG
@@ -50,7 +53,11 @@ func newTester() *tester {
 	}
 }
 
-func (h *tester) Opened(*Session) {}
+func (h *tester) Opened(s *Session) {
+	if h.drainsOpened.Load() {
+		s.conn.driver.drain()
+	}
+}
 
 func (h *tester) Closed(s *Session) { h.closed <- s }
 

@@ -63,6 +63,9 @@ func (l *loop) adopt(s *loopConn) {
 	}
 }
 
+// drives reports whether a connection has been adopted, and is not closed.
+func (l *loop) drives(s *loopConn) bool { return s.fd < len(l.conns) && l.conns[s.fd] == s }
+
 // read reads and serves commands until the socket is empty, a batch is suspended, or the connection has used up its
 // reads for the round.
 func (l *loop) read(s *loopConn) {
@@ -223,7 +226,7 @@ func (l *loop) resume(s *loopConn) {
 
 // drain closes a connection as soon as it has no batch or replies pending.
 func (l *loop) drain(s *loopConn) {
-	if s.closed || s.suspended.Load() || l.conns[s.fd] != s {
+	if !l.drives(s) || s.suspended.Load() {
 		return // adopt and afterBatch check stopping
 	}
 	s.stop()
@@ -247,7 +250,7 @@ func (l *loop) releaseInput(s *loopConn) {
 
 // close closes the socket. The connection is unregistered now or, if a batch is suspended, when that finishes.
 func (l *loop) close(s *loopConn) {
-	if s.closed || s.fd >= len(l.conns) || l.conns[s.fd] != s {
+	if !l.drives(s) {
 		return // already closed, or not yet adopted; adopt checks killed
 	}
 	if s.inBackground {

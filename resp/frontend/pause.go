@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"context"
 	"sync"
 	"time"
 )
@@ -57,15 +58,24 @@ func (s *Server) Unpause() {
 // Paused returns the current pause mode. It is cheap enough to call before every command.
 func (s *Server) Paused() PauseMode { return PauseMode(s.paused.Load()) }
 
-// PauseEnded returns a channel that is closed when the current pause ends, or nil if there is no pause.
-func (s *Server) PauseEnded() <-chan struct{} {
+// AwaitUnpause blocks until the current pause ends, if there is one. After an error the caller must drop its command:
+// a write during Shutdown would be acknowledged after the replicas have caught up.
+func (s *Server) AwaitUnpause(ctx context.Context) error {
 	p := &s.pause
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mode == NotPaused {
+	mode, ended := p.mode, p.ended
+	p.mu.Unlock()
+	if mode == NotPaused {
 		return nil
 	}
-	return p.ended
+	select {
+	case <-ended:
+		return nil
+	case <-s.stopping:
+		return ErrServerClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // expirePause ends the pause, unless it was extended after the timer was set.

@@ -22,10 +22,9 @@ func (s *Server) admit(c *conn) (ok, closed bool) {
 	s.received.Add(1)
 	c.ID = s.newID()
 	s.conns[c.ID] = c
-	if s.sweeping == nil {
-		s.sweeping = make(chan struct{})
-		stop := s.sweeping
-		s.work.Go(func() { s.sweep(stop) })
+	if !s.sweeping {
+		s.sweeping = true
+		s.work.Go(s.sweep)
 	}
 	return true, false
 }

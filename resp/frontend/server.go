@@ -64,8 +64,9 @@ type Server struct {
 	lastID    uint64
 	listeners map[io.Closer]struct{} // listeners and handshakes that Shutdown closes
 	loops     *loopSet
-	sweeping  chan struct{} // closed to stop the sweeper; nil before the first connection
+	sweeping  bool          // the first connection has started the sweeper
 	closed    bool          // Shutdown has begun
+	stopping  chan struct{} // closed when closed is set
 	idle      chan struct{} // closed when closed is set and conns is empty
 }
 
@@ -75,6 +76,7 @@ func NewServer(o Options) *Server {
 		handler: o.Handler, logger: o.Logger, numLoops: o.Loops, hold: o.Hold, release: o.Release,
 		nodeNumber: o.NodeNumber,
 		conns:      make(map[uint64]*conn), listeners: make(map[io.Closer]struct{}), idle: make(chan struct{}),
+		stopping: make(chan struct{}),
 	}
 	if s.hold == nil || s.release == nil {
 		s.hold, s.release = func() {}, func() {}
@@ -132,15 +134,12 @@ func (s *Server) close() []*conn {
 		if len(s.conns) == 0 {
 			close(s.idle)
 		}
-		if s.sweeping != nil {
-			close(s.sweeping)
-		}
+		close(s.stopping)
 		for l := range s.listeners {
 			l.Close()
 		}
 	}
 	s.mu.Unlock()
-	s.Unpause()
 	return s.all()
 }
 

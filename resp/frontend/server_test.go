@@ -361,6 +361,13 @@ func TestShutdownWithIdleClient(t *testing.T) {
 	})
 }
 
+func TestShutdownDuringAccept(t *testing.T) {
+	overPlaintext(t, nil, func(t *testing.T, h *tester, dial func() *client) {
+		h.drainsOpened.Store(true)
+		dial().expectEnd("")
+	})
+}
+
 func TestShutdownCutsWhatDoesNotEnd(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -478,23 +485,5 @@ func TestIdleConnections(t *testing.T) {
 	}
 	for range n {
 		await(t, h.closed)
-	}
-}
-
-func TestPause(t *testing.T) {
-	s := NewServer(Options{Handler: newTester(), Limits: DefaultLimits()})
-	if s.Paused() != NotPaused || s.PauseEnded() != nil {
-		t.Fatal("paused at first")
-	}
-	s.Pause(PauseAll, time.Hour)
-	s.Pause(PauseWrites, time.Minute)
-	ended := s.PauseEnded()
-	if s.Paused() != PauseAll {
-		t.Error("made weaker")
-	}
-	s.Unpause()
-	await(t, ended)
-	if s.Paused() != NotPaused {
-		t.Error("still paused")
 	}
 }

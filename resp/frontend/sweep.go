@@ -12,12 +12,12 @@ const (
 
 // sweep enforces timeouts, and samples buffers. One goroutine checks all connections once a second, which is cheaper
 // than a timer for each.
-func (s *Server) sweep(stop chan struct{}) {
+func (s *Server) sweep() {
 	ticker := time.NewTicker(sweepInterval)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-stop:
+		case <-s.stopping:
 			return
 		case now := <-ticker.C:
 			s.sweepOnce(now)

@@ -158,7 +158,9 @@ func TestPauseEndsByItself(t *testing.T) {
 		began := time.Now()
 		s.Pause(PauseWrites, 5*time.Second)
 		s.Pause(PauseWrites, 2*time.Second)
-		<-s.PauseEnded()
+		if err := s.AwaitUnpause(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		if after := time.Since(began); after != 5*time.Second || s.Paused() != NotPaused {
 			t.Errorf("ended after %v", after)
 		}

@@ -152,7 +152,7 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 }
 
 // waitPause resumes when the pause ends. Until then the client counts as blocked, and receives its earlier replies and
-// its messages. If it disconnects meanwhile, its remaining commands are dropped.
+// its messages. If it disconnects or the node stops meanwhile, its remaining commands are dropped.
 func (p *pipeline) waitPause() {
 	transaction.KeepQueued(p.s)
 	p.request.Args = nil
@@ -160,14 +160,14 @@ func (p *pipeline) waitPause() {
 	p.copyBatch()
 	p.next--
 	p.s.BeginWait(p.copied)
-	p.awaitUnpause()
-	p.s.Close = p.s.Context().Err() != nil && p.paused()
+	p.s.Close = p.awaitUnpause() != nil && p.paused()
 	p.s.EndWait()
 	p.resume()
 }
 
-// awaitUnpause blocks until the pause or the connection ends.
-func (p *pipeline) awaitUnpause() {
-	_ = p.h.AwaitUnpause(p.s.Context()) // the callers check the connection
-	p.clock = p.h.Now()                 // the pause is not part of the command's duration
+// awaitUnpause blocks until the pause ends. It fails if the connection or the node ends first.
+func (p *pipeline) awaitUnpause() error {
+	err := p.h.Clients.AwaitUnpause(p.s.Context())
+	p.clock = p.h.Now() // the pause is not part of the command's duration
+	return err
 }

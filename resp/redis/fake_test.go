@@ -427,7 +427,17 @@ func (f *fakeClients) Unpause() {
 
 func (f *fakeClients) Paused() frontend.PauseMode { return frontend.PauseMode(f.mode.Load()) }
 
-func (f *fakeClients) PauseEnded() <-chan struct{} { return f.ended }
+func (f *fakeClients) AwaitUnpause(ctx context.Context) error {
+	if f.Paused() == frontend.NotPaused {
+		return nil
+	}
+	select {
+	case <-f.ended:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
 
 func (f *fakeClients) Stats() frontend.Stats {
 	return frontend.Stats{ConnectedClients: 3, NetInput: f.input, NetOutput: f.output}

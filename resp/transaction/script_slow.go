@@ -232,7 +232,7 @@ func tryOptimistic(
 	})
 	defer func() { held.end(counts && (err == nil || errors.Is(err, cluster.ErrNoQuorum))) }()
 	if err == nil && record.writes {
-		err = r.Handler.AwaitUnpause(r.Ctx) // a pause that has begun meanwhile has not waited for the trial
+		err = r.Handler.Clients.AwaitUnpause(r.Ctx) // a pause that has begun meanwhile has not waited for the trial
 	}
 	switch {
 	case err != nil:

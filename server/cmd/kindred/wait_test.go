@@ -108,6 +108,12 @@ func TestStopWaitsForReplicas(t *testing.T) {
 				t.Errorf("exit code %d", code)
 			}
 			replica.client().want("[v "+acknowledged+"]", "MGET", "k", "late")
+			kept, _ := strconv.Atoi(acknowledged) // 0 without the key
+			for reply, err := late.r.reply(); err == nil; reply, err = late.r.reply() {
+				if number, _ := strconv.Atoi(reply); number > kept {
+					t.Fatalf("INCR has replied %s, but the replica has %s", reply, acknowledged)
+				}
+			}
 		})
 	}
 }
