@@ -3,8 +3,9 @@ package server
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/rebalance"
@@ -39,7 +40,7 @@ func (n *Node) openMember(c *config.Config) (*engine.Store, error) {
 	movedTo := n.seams.FS.PathJoin(c.Dir, removedPrefix+n.seams.Now().UTC().Format("20060102-150405"))
 	n.log.Warn("this node was removed from the cluster: its data is set aside, and it joins as a new node",
 		"was", removed, "aside", movedTo)
-	if err := setAside(n.seams.FS, c.Dir, movedTo); err != nil {
+	if err := setAside(n.seams.FS, c.Dir, movedTo, n.seams.Now()); err != nil {
 		return nil, fmt.Errorf("set the data of a removed node aside: %w", err)
 	}
 	return n.openStore(c)
@@ -112,22 +113,18 @@ func storedRecords(store *engine.Store) ([]membership.Record, error) {
 	return records, nil
 }
 
-// setAside moves the contents of dir into a subdirectory, except the data of earlier removals.
-func setAside(fs disk.FS, dir, movedTo string) error {
-	names, err := fs.List(dir)
+// setAside moves the store into a subdirectory. The operator's files stay. The id goes first: after a crash, the store
+// still tells of the removal.
+func setAside(files disk.FS, dir, movedTo string, now time.Time) error {
+	if err := files.Remove(files.PathJoin(dir, fileNodeID)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := syncDir(files, dir); err != nil {
+		return err
+	}
+	quarantine, err := disk.Quarantine(files, dir, now)
 	if err != nil {
 		return err
 	}
-	if err := fs.MkdirAll(movedTo, 0o755); err != nil {
-		return err
-	}
-	for _, name := range names {
-		if strings.HasPrefix(name, removedPrefix) {
-			continue
-		}
-		if err := fs.Rename(fs.PathJoin(dir, name), fs.PathJoin(movedTo, name)); err != nil {
-			return err
-		}
-	}
-	return errors.Join(syncDir(fs, movedTo), syncDir(fs, dir))
+	return errors.Join(files.Rename(quarantine, movedTo), syncDir(files, dir))
 }

@@ -2,14 +2,17 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -52,6 +55,13 @@ func TestRemovedNodeBeginsAnew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	own, err := disk.Create(fs, "/d/users.acl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(own.Close(), writeNodeID("/d", fs, string(id))); err != nil {
+		t.Fatal(err)
+	}
 	others := n.seeds
 	n.seeds = nil
 	if _, err := n.openMember(c); err == nil || !strings.Contains(err.Error(), "was removed from the cluster") {
@@ -74,6 +84,9 @@ func TestRemovedNodeBeginsAnew(t *testing.T) {
 	names, err := fs.List("/d")
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !slices.Contains(names, "users.acl") || slices.Contains(names, fileNodeID) {
+		t.Errorf("the directory must keep the operator's files, and not the id: %v", names)
 	}
 	movedTo := 0
 	for _, name := range names {
