@@ -8,30 +8,53 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/resp/replication"
+	"github.com/kindredkv/kindred/server/config"
 )
 
 // metaImporting is the store's metadata key for the path of the Redis files being imported. Its value is empty when the
 // import is complete.
 const metaImporting = "taking-in"
 
-// wasImporting reports whether the node stopped during an import.
-func (n *Node) wasImporting() bool {
-	stored, err := n.store.LoadMeta(metaImporting)
-	return err == nil && len(stored) > 0 // importRedis reports the error
+// importState says what a start has to do about Redis files.
+type importState uint8
+
+const (
+	noImport importState = iota
+	importDue
+	importInterrupted // keys may have been written
+)
+
+// planImport decides on an import. It records that before the node gets its id, so that a start that fails or is killed
+// at any point leaves the import to the next.
+func (n *Node) planImport(c *config.Config) (importState, error) {
+	planned, err := n.store.LoadMeta(metaImporting)
+	if err != nil {
+		return noImport, err
+	}
+	if len(planned) > 0 {
+		if records, err := storedRecords(n.store); err != nil || len(records) > 1 || liveKeys(n.store) > 0 {
+			return importInterrupted, err
+		}
+		return importDue, nil
+	}
+	stored, err := n.store.LoadMeta(metaNodeID)
+	if err != nil || stored != nil || len(n.seeds) > 0 || liveKeys(n.store) > 0 {
+		return noImport, err
+	}
+	found := c.RedisData()
+	if filed, err := readNodeID(c.Dir, n.seams.FS); err != nil || filed != "" || found == "" {
+		return noImport, err
+	}
+	return importDue, n.store.SaveMeta(metaImporting, []byte(found))
 }
 
-// importRedis imports the Redis files found in the node's directory, while clients get LOADING. If found is empty, it
-// redoes an interrupted import, if any, from the beginning.
-func (n *Node) importRedis(stop context.Context, found string) error {
-	stored, err := n.store.LoadMeta(metaImporting)
-	if err != nil {
-		return err
+// importRedis imports the Redis files in the node's directory, while clients get LOADING. An interrupted import is
+// redone from the beginning.
+func (n *Node) importRedis(stop context.Context, found string, state importState) error {
+	if state == noImport {
+		return nil
 	}
-	if found == "" {
-		found = string(stored)
-		if found == "" {
-			return nil
-		}
+	if state == importInterrupted {
 		if len(n.cluster.Status().Nodes) > 1 { // their clients may have written
 			n.log.Error("the import of Redis data was interrupted, and other nodes have joined since: load it with "+
 				"kindred import", "file", found)
@@ -41,12 +64,11 @@ func (n *Node) importRedis(stop context.Context, found string) error {
 			return err
 		}
 	}
-	if err := n.store.SaveMeta(metaImporting, []byte(found)); err != nil {
-		return err
-	}
-	if err := n.importFiles(stop, found); err != nil {
+	if found == "" {
+		n.log.Warn("the Redis data of an unfinished import is gone: starting without it")
+	} else if err := n.importFiles(stop, found); err != nil {
 		return fmt.Errorf("import Redis data: %w. The next start retries. To start without it, move %s and the other "+
-			"files out of dir", err, found)
+			"Redis files out of dir", err, found)
 	}
 	if err := n.store.Sync(); err != nil {
 		return err

@@ -117,15 +117,15 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	}
 	n.advertised = advertised(c, n.host)
 	n.seeds, n.founder = seeds(c, n.advertised)
-	foreign := "" // Redis files in dir, if there is no store yet
-	if len(n.seeds) == 0 {
-		foreign = c.Foreign()
-	}
 	if n.store, err = interruptible(stop, func() (*engine.Store, error) { return n.openMember(c) }); err != nil {
 		return fail(err)
 	}
 	n.store.SetMemoryBound(n.bound.Load().bytes)
 	undo = append(undo, func() { _ = n.store.Close() })
+	importing, err := n.planImport(c)
+	if err != nil {
+		return fail(err)
+	}
 	n.snapshots = backup.NewSnapshots(n.store)
 	undo = append(undo, func() { _ = n.snapshots.Close() })
 	n.handler = pipeline.New(command.Options{
@@ -161,9 +161,9 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	n.startReplication(c)
 	n.reconcileShare(c)
 	n.live.Guard(n.check)
-	n.handler.Load(foreign != "" || n.wasImporting())
+	n.handler.Load(importing != noImport)
 	n.serve(listeners)
-	if err := n.importRedis(stop, foreign); err != nil {
+	if err := n.importRedis(stop, c.RedisData(), importing); err != nil {
 		return nil, errors.Join(err, n.stopNow())
 	}
 	n.handler.Load(false)

@@ -12,20 +12,20 @@ import (
 const errReplicaOf valueError = "replication from a Redis cannot be configured here: start without this directive " +
 	"and run kindred follow redis://HOST:PORT. To join other nodes use join"
 
-// Foreign returns the path of a Redis RDB file, AOF file or AOF directory in Dir, if Dir has no store yet, or else "".
-// As in Redis, appendonly decides whether the AOF or the RDB file takes precedence.
+// Foreign returns RedisData if Dir has no store yet, or else "".
 func (c *Config) Foreign() string {
-	if c.Dir == "" {
-		return ""
-	}
-	files, err := os.ReadDir(c.Dir)
-	if err != nil {
-		return "" // opening the store reports the error
-	}
+	files, _ := os.ReadDir(c.Dir) // opening the store reports an error
 	begun := func(f fs.DirEntry) bool { return f.Name() == "node-id" || strings.HasPrefix(f.Name(), "MANIFEST-") }
 	if slices.ContainsFunc(files, begun) {
 		return ""
 	}
+	return c.RedisData()
+}
+
+// RedisData returns the path of a Redis RDB file, AOF file or AOF directory in Dir, or "". As in Redis, appendonly
+// decides whether the AOF or the RDB file takes precedence.
+func (c *Config) RedisData() string {
+	files, _ := os.ReadDir(c.Dir) // none for an in-memory node
 	directives := []string{"dbfilename", "appenddirname", "appendfilename"}
 	if appends, _ := c.Inert("appendonly"); appends == "yes" {
 		directives = []string{"appenddirname", "appendfilename", "dbfilename"}

@@ -84,8 +84,7 @@ func TestImportRefuses(t *testing.T) {
 	}
 }
 
-// A node that starts in a Redis directory imports its data, even if it is killed during the import. No other node ever
-// imports it again.
+// A node that starts in a Redis directory imports its data, even if its first start fails. It never imports it again.
 func TestRedisDataIsImportedAtStartup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -93,6 +92,8 @@ func TestRedisDataIsImportedAtStartup(t *testing.T) {
 	from.client().all(everyType + "SAVE\nINCR number")
 	want := from.dataset()
 	from.stop()
+	wantText(t, refused(t, "--dir", dir, "--port", strconv.Itoa(freePort(t)), "--aclfile", filepath.Join(dir, "none")),
+		"Error loading ACLs")
 	n := serve(t, dir, "--appendonly", "yes")
 	if got := n.dataset(); got != want {
 		t.Errorf("there is\n%s\nand not\n%s", got, want)
@@ -107,4 +108,8 @@ func TestRedisDataIsImportedAtStartup(t *testing.T) {
 	}
 	wantText(t, refused(t, "--dir", broken, "--port", strconv.Itoa(freePort(t))),
 		"dump.rdb", "unexpected EOF", "To start without it")
+	if err := os.Remove(filepath.Join(broken, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	serve(t, broken).client().want("0", "DBSIZE")
 }
