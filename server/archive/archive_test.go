@@ -179,13 +179,15 @@ func TestPruneRemovesWhatNothingNames(t *testing.T) {
 	dir := t.TempDir()
 	a := Archive{Folder(dir)}
 	m := save(t, a, begun, named(map[string]string{"k": "v"}), nil, nil)
-	if err := a.Storage.Put(t.Context(), packs+"left", []byte("x")); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{HashOf(nil).String(), unfinished + "1", "notes.txt"} {
+		if err := a.Storage.Put(t.Context(), packs+name, []byte("x")); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, test := range []struct {
 		after time.Duration
 		left  int
-	}{{time.Hour, 2}, {25 * time.Hour, 1}} {
+	}{{time.Hour, 4}, {25 * time.Hour, 2}} {
 		if _, err := a.Prune(t.Context(), m, 5, time.Now().Add(test.after)); err != nil {
 			t.Fatal(err)
 		}

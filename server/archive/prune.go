@@ -2,6 +2,8 @@ package archive
 
 import (
 	"context"
+	"encoding/hex"
+	"path"
 	"slices"
 	"time"
 )
@@ -91,7 +93,7 @@ func (a Archive) Prune(ctx context.Context, current *Manifest, keep int, now tim
 		}
 		for _, f := range files {
 			old := now.Sub(f.Changed) > abandonedAfter
-			if (folder == manifests && !isUnfinished(f.Name)) || used[f.Name] || (!gone[f.Name] && !old) {
+			if !isCollectable(f.Name) || used[f.Name] || (!gone[f.Name] && !old) {
 				continue
 			}
 			if err := a.Storage.Delete(ctx, f.Name); err != nil {
@@ -101,4 +103,14 @@ func (a Archive) Prune(ctx context.Context, current *Manifest, keep int, now tim
 		}
 	}
 	return out, nil
+}
+
+// isCollectable reports whether a file is a pack, an index, a segment or a temporary file. The folders may also have
+// somebody else's.
+func isCollectable(name string) bool {
+	folder, base := path.Split(name)
+	hash, err := hex.DecodeString(base)
+	_, segment := parseSegment(name)
+	return segment || isUnfinished(name) ||
+		((folder == packs || folder == indexes) && err == nil && len(hash) == len(Hash{}))
 }
