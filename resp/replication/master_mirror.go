@@ -2,6 +2,7 @@ package replication
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 
@@ -27,8 +28,9 @@ type mirror struct {
 
 	// stale are the keys that have to be read. reading are those whose read is in the queue, each with the time of the
 	// newest change that was left out meanwhile.
-	stale   map[object.Key]struct{}
-	reading map[object.Key]causal.Time
+	stale      map[object.Key]struct{}
+	reading    map[object.Key]causal.Time
+	staleBytes int64
 
 	// flushes has the database of each flush in progress, by its ID. unscanned are the databases that the replica has
 	// flushed and whose surviving keys are not known yet.
@@ -97,8 +99,12 @@ func (m *mirror) enqueue(r *queued) {
 
 var errFarBehind = errors.New("the replica is too far behind")
 
-// shed bounds the queue by marking the keys of the oldest records as stale. Messages among them are dropped.
-func (m *mirror) shed() error {
+// shed bounds the queue by marking the keys of the oldest records as stale. Messages among them are dropped. It fails
+// if the stale keys take more than maxQueued and a limit in bytes, unless that is 0.
+func (m *mirror) shed(limit int64) error {
+	if limit > 0 && m.staleBytes > max(limit, maxQueued) {
+		return fmt.Errorf("%w: the names of the keys that it lacks exceed client-output-buffer-limit", errFarBehind)
+	}
 	for m.queue.bytes > maxQueued {
 		r := m.queue.pop()
 		marker, _ := flushMarkerOf(r)
@@ -121,9 +127,19 @@ func (m *mirror) invalidate(key object.Key, at causal.Time) {
 	if missed, ok := m.reading[key]; ok {
 		m.reading[key] = max(missed, at)
 	} else {
-		m.stale[key] = struct{}{}
+		m.markStale(key)
 	}
 }
+
+func (m *mirror) markStale(key object.Key) {
+	if _, stale := m.stale[key]; !stale {
+		m.stale[key] = struct{}{}
+		m.staleBytes += staleSize(key)
+	}
+}
+
+// staleSize estimates the memory of a stale key.
+func staleSize(key object.Key) int64 { return 64 + int64(len(key.Name)) }
 
 func (m *mirror) isStale(key object.Key) bool {
 	_, stale := m.stale[key]
@@ -168,7 +184,7 @@ func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
 	switch {
 	case r.read:
 		if m.reading[c.Key] > c.After.Time {
-			m.stale[c.Key] = struct{}{}
+			m.markStale(c.Key)
 		}
 		delete(m.reading, c.Key)
 		if !same {
@@ -232,6 +248,7 @@ func (m *mirror) toRead(limit int) (keys []object.Key) {
 			break
 		}
 		delete(m.stale, key)
+		m.staleBytes -= staleSize(key)
 		m.reading[key] = 0
 		keys = append(keys, key)
 	}
@@ -245,7 +262,7 @@ func (m *mirror) gotRead(c changelog.Change) {
 
 func (m *mirror) failedRead(key object.Key) {
 	delete(m.reading, key)
-	m.stale[key] = struct{}{}
+	m.markStale(key)
 }
 
 // passed removes and returns the barriers whose earlier records have all reached the sink.

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
@@ -150,10 +151,26 @@ func TestMirrorShedsWhatASlowReplicaHasNotTaken(t *testing.T) {
 	}
 	m.mirror.receive([]feed.LogBatch{{Records: m.logs[0]}}, true)
 	m.logs[0] = nil
-	if err := m.mirror.shed(); err != nil || m.mirror.queue.bytes > maxQueued {
+	if err := m.mirror.shed(1); err != nil || m.mirror.queue.bytes > maxQueued {
 		t.Fatalf("%d bytes are queued, %v", m.mirror.queue.bytes, err)
 	}
 	m.finish(r)
+}
+
+func TestMirrorBoundsItsStaleKeys(t *testing.T) {
+	m, name := newMirror(), strings.Repeat("k", maxQueued/4)
+	for i := range 10 {
+		m.invalidate(object.Key{DB: uint8(i % 5), Name: name}, 1)
+	}
+	for limit, exceeded := range map[int64]bool{0: false, maxQueued: true, 2 * maxQueued: false} {
+		if err := m.shed(limit); errors.Is(err, errFarBehind) != exceeded {
+			t.Errorf("with a limit of %d: %v", limit, err)
+		}
+	}
+	m.toRead(2)
+	if err := m.shed(maxQueued); err != nil {
+		t.Errorf("after two keys were read: %v", err)
+	}
 }
 
 func TestMirrorRereadsAWriteThatWasRolledBack(t *testing.T) {

@@ -93,7 +93,7 @@ func (s *stream) poll(ctx context.Context) error {
 		}
 		s.mirrorMu.Lock()
 		some := s.mirror.receive(updates, err == nil)
-		overflow := s.mirror.shed()
+		overflow := s.mirror.shed(s.h.Clients.Limits().Replicas.Hard)
 		s.mirrorMu.Unlock()
 		s.polled.raise()
 		switch {
