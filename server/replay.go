@@ -15,8 +15,8 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// replayLanes is the number of key partitions that are replayed in parallel.
-const replayLanes = 16
+// replayConns is the number of connections that replay in parallel.
+const replayConns = 16
 
 // Replay replays Redis persistence files in a temporary node and returns the name of an RDB file with the result. The
 // node keeps its store and that file in the empty directory dir, and opens no port.
@@ -56,7 +56,7 @@ func (n *Node) replay(stop context.Context, from *replication.FileReader, events
 		Table: n.handler.Table(), Databases: n.handler.Settings().Databases,
 		Refused: events.Refused, Waits: events.Waits,
 	}
-	for range replayLanes {
+	for range replayConns {
 		options.Conns = append(options.Conns, replication.NewLocalConn(n.handler, "import"))
 	}
 	to := replication.NewApplier(options)

@@ -1,12 +1,11 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -28,7 +27,7 @@ type ApplierOptions struct {
 	Table *command.Table
 	// Databases is how many the node has; commands for others are refused. 0: not checked.
 	Databases int
-	// Conns has one connection per lane.
+	// Conns are used in parallel.
 	Conns []Conn
 	// Refused is called, from any goroutine, for a unit that the node rejects permanently.
 	Refused func(u *Unit, errText string)
@@ -44,156 +43,161 @@ type ApplierOptions struct {
 	Settled func(end int64) error
 }
 
-// Checkpoint identifies a checkpoint, which covers the keys of one slot in one database.
-type Checkpoint struct {
-	Slot     object.Slot
-	Database int
-}
-
-// Applier applies units. Do, Pass, Wait and Close must be called from one goroutine, the other methods from any.
+// Applier applies units. Do, Wait and Close must be called from one goroutine, the other methods from any.
 type Applier struct {
-	o     ApplierOptions
-	lanes []*lane
+	o       ApplierOptions
+	value   *largeValue // whose parts Do is being given
+	working sync.WaitGroup
 
 	mu      sync.Mutex // guards the fields below
 	changed *sync.Cond // signaled on progress or failure
-	pending []*entry   // in arrival order; the first is not done
-	bytes   int        // of the entries that are not done
+	pending []*entry   // in arrival order
+	bytes   int        // of pending
 	applied int64
 	units   int64
 	err     error
-	closed  bool
 }
 
-// entry is a queued unit.
+// entry is a queued unit. It belongs to the goroutine of work.
 type entry struct {
-	unit      *Unit
-	placement placement
-	bytes     int
-	done      bool
-	end       int64 // 0: more of the same unit follows
+	placement
+	unit  *Unit
+	value *largeValue // nil unless the unit is a part of one
+	bytes int
+	done  bool
+	more  bool // more of the same unit follows
 }
 
-const (
-	// maxPendingBytes and maxPendingUnits bound the queues of all lanes together.
-	maxPendingBytes = 128 << 20
-	maxPendingUnits = 1 << 15
-	// batchUnits and applyBatchBytes bound what a lane runs at once.
-	batchUnits      = 256
-	applyBatchBytes = 4 << 20
-)
+// largeValue is the state that the parts of a value share. If the first is refused, the others are skipped.
+type largeValue struct{ refused bool }
 
-// NewApplier returns an Applier whose lanes run until Close.
+// The limits of the queue.
+const maxPendingBytes, maxPendingUnits = 128 << 20, 2 * roundUnits
+
+// NewApplier returns an Applier that runs until Close.
 func NewApplier(o ApplierOptions) *Applier {
 	a := &Applier{o: o}
 	a.changed = sync.NewCond(&a.mu)
-	for _, conn := range o.Conns {
-		l := &lane{a: a, conn: conn}
-		a.lanes = append(a.lanes, l)
-		go l.work()
-	}
+	a.working.Go(a.work)
 	return a
 }
 
-// Do queues a unit, and blocks while the queues are full. It returns the error of the first lane that failed.
+// Do queues a unit, which may be empty, and blocks while the queue is full. It returns the Applier's first error.
 func (a *Applier) Do(u *Unit) error {
 	for i, args := range u.Commands {
 		u.Commands[i] = Rewrite(args)
 	}
-	u = a.supported(u)
-	if len(u.Commands) == 0 {
-		return a.Pass(u)
-	}
-	p := placementOf(a.o.Table, u)
-	if p.exclusive {
-		if parts := split(u); parts != nil {
-			for i, part := range parts {
-				end := int64(0)
-				if i == len(parts)-1 {
-					end = u.End
-				}
-				if err := a.queue(&entry{unit: part, placement: placementOf(a.o.Table, part), end: end}); err != nil {
-					return err
-				}
-			}
-			return nil
+	if u.Part == 0 {
+		if a.value = nil; u.More {
+			a.value = &largeValue{}
 		}
-		return a.exclusive(u)
 	}
-	return a.queue(&entry{unit: u, placement: p, end: u.End})
+	parts := split(a.supported(u))
+	for i, part := range parts {
+		e := &entry{placement: placementOf(a.o.Table, part), unit: part, value: a.value, more: i < len(parts)-1}
+		if e.exclusive {
+			return a.exclusive(e)
+		}
+		if err := a.queue(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// exclusive applies a unit while nothing else runs.
+func (a *Applier) exclusive(e *entry) error {
+	if err := a.Wait(); err != nil {
+		return err
+	}
+	inDoubt := len(e.checkpoints) == 0 && e.unit.End > 0
+	if inDoubt && a.o.InDoubt != nil {
+		if err := a.o.InDoubt(); err != nil {
+			return err
+		}
+	}
+	if err := cmp.Or(a.queue(e), a.Wait()); err != nil || !inDoubt || a.o.Settled == nil {
+		return err
+	}
+	return a.o.Settled(e.unit.End)
 }
 
 func (a *Applier) queue(e *entry) error {
-	for _, args := range e.unit.Commands {
-		for _, arg := range args {
-			e.bytes += len(arg) + 24
-		}
-	}
+	e.bytes = e.unit.size()
+	covers := func(at Checkpoint) bool { return e.unit.End <= a.o.Checkpoints[at] }
+	e.done = len(e.unit.Commands) == 0 || (a.o.Source != "" && slices.ContainsFunc(e.checkpoints, covers))
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for a.err == nil && len(a.pending) > 0 && (a.bytes+e.bytes > maxPendingBytes || len(a.pending) >= maxPendingUnits) {
 		a.changed.Wait()
 	}
-	if a.err != nil {
-		return a.err
-	}
-	a.pending = append(a.pending, e)
-	if a.covered(e) {
-		e.bytes = 0
-		a.finish([]*entry{e})
-		return nil
-	}
-	a.bytes += e.bytes
-	l := a.lanes[int(e.placement.slot)%len(a.lanes)]
-	l.waiting = append(l.waiting, e)
+	a.pending, a.bytes = append(a.pending, e), a.bytes+e.bytes
 	a.changed.Broadcast()
-	return nil
-}
-
-// covered reports whether a checkpoint shows that a unit was already applied.
-func (a *Applier) covered(e *entry) bool {
-	return a.o.Source != "" && e.unit.End <= a.o.Checkpoints[Checkpoint{e.placement.slot, e.unit.Database}]
-}
-
-// finish notes that entries are done. mu is held.
-func (a *Applier) finish(done []*entry) {
-	for _, e := range done {
-		e.done = true
-		a.bytes -= e.bytes
-		e.unit = nil
-	}
-	n := 0
-	for n < len(a.pending) && a.pending[n].done {
-		if end := a.pending[n].end; end > 0 {
-			a.applied = end
-		}
-		a.units++
-		n++
-	}
-	clear(a.pending[:n])
-	a.pending = a.pending[n:]
-	a.changed.Broadcast()
-}
-
-// Pass advances past a unit that changes no keys or was applied by the caller.
-func (a *Applier) Pass(u *Unit) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	e := &entry{unit: u, end: u.End}
-	a.pending = append(a.pending, e)
-	a.finish([]*entry{e})
 	return a.err
 }
 
-// Stop aborts the Applier without waiting. Any goroutine may call it.
-func (a *Applier) Stop() { a.fail(errClosed) }
+// work runs round after round, until the Applier fails or is stopped.
+func (a *Applier) work() {
+	for head := a.awaitUnits(); head != nil; head = a.awaitUnits() {
+		groups := planRound(head)
+		if complete := a.runRound(groups); !complete {
+			return
+		}
+		for _, g := range groups {
+			for _, e := range g.entries {
+				e.done = true
+			}
+		}
+		if n := slices.IndexFunc(head, func(e *entry) bool { return !e.done }); n >= 0 {
+			head = head[:n]
+		}
+		if err := a.publish(head); err != nil {
+			a.fail(err)
+		}
+		a.advance(len(head))
+	}
+}
 
-func (a *Applier) fail(err error) {
+// awaitUnits returns the head of the queue, or nil after an error.
+func (a *Applier) awaitUnits() []*entry {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.err == nil {
-		a.err = err
+	for a.err == nil && len(a.pending) == 0 {
+		a.changed.Wait()
 	}
+	if a.err != nil {
+		return nil
+	}
+	return a.pending[:min(len(a.pending), roundUnits)]
+}
+
+// publish sends the messages of units. A subscriber can then read all that was written before them.
+func (a *Applier) publish(done []*entry) (err error) {
+	var messages []Command
+	for _, e := range done {
+		for i := 0; i < len(e.unit.Messages) && !e.more; i++ {
+			messages = append(messages, Command{Args: e.unit.Messages[i]})
+		}
+	}
+	if len(messages) > 0 {
+		_, err = a.o.Conns[0].Run(messages)
+	}
+	return err
+}
+
+// advance removes so many units from the queue.
+func (a *Applier) advance(n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, e := range a.pending[:n] {
+		if !e.more && e.unit.End > 0 {
+			a.applied = e.unit.End
+		}
+		a.units, a.bytes = a.units+1, a.bytes-e.bytes
+	}
+	clear(a.pending[:n])
+	a.pending = a.pending[n:]
 	a.changed.Broadcast()
 }
 
@@ -207,19 +211,6 @@ func (a *Applier) Wait() error {
 	return a.err
 }
 
-// Close stops the lanes after their current batches. Queued units are dropped.
-func (a *Applier) Close() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.closed = true
-	a.changed.Broadcast()
-	for _, l := range a.lanes {
-		for l.busy {
-			a.changed.Wait()
-		}
-	}
-}
-
 // Applied returns the offset up to which all units are applied (0 before the first), and their number.
 func (a *Applier) Applied() (offset, units int64) {
 	a.mu.Lock()
@@ -227,56 +218,26 @@ func (a *Applier) Applied() (offset, units int64) {
 	return a.applied, a.units
 }
 
-// exclusive applies a unit while nothing else runs.
-func (a *Applier) exclusive(u *Unit) error {
-	if err := a.Wait(); err != nil {
-		return err
-	}
-	checkpoints := checkpointsOf(a.o.Table, u)
-	inDoubt := len(checkpoints) == 0 && u.End > 0
-	if inDoubt && a.o.InDoubt != nil {
-		if err := a.o.InDoubt(); err != nil {
-			return err
-		}
-	}
-	covered := a.o.Source != "" &&
-		slices.ContainsFunc(checkpoints, func(m Checkpoint) bool { return u.End <= a.o.Checkpoints[m] })
-	if !covered {
-		if err := a.lanes[0].runExclusive(u, checkpoints); err != nil {
-			a.fail(err)
-			return err
-		}
-	}
-	a.mu.Lock()
-	a.units++
-	if u.End > 0 {
-		a.applied = u.End
-	}
-	a.mu.Unlock()
-	if inDoubt && a.o.Settled != nil {
-		return a.o.Settled(u.End)
-	}
-	return nil
-}
-
-// applyRetryPause is the delay before a retry after a transient error.
-const applyRetryPause = 200 * time.Millisecond
-
-func (a *Applier) waits(errText string) {
-	if a.o.Waits != nil {
-		a.o.Waits(errText)
-	}
-	time.Sleep(applyRetryPause)
-}
-
-// stopped reports whether the lanes are to end.
-func (a *Applier) stopped() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.closed || a.err != nil
-}
-
 var errClosed = errors.New("the applier is closed")
 
-// ErrInDoubt means that a unit without a checkpoint may or may not have taken effect, so the stream cannot resume.
-var ErrInDoubt = errors.New("it is unknown whether a command on whole databases has taken effect")
+// Stop aborts the Applier without waiting. Queued units are dropped.
+func (a *Applier) Stop() { a.fail(errClosed) }
+
+// Close is Stop, and waits for the commands that are running.
+func (a *Applier) Close() {
+	a.Stop()
+	a.working.Wait()
+}
+
+func (a *Applier) fail(err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.err = cmp.Or(a.err, err)
+	a.changed.Broadcast()
+}
+
+func (a *Applier) failure() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err
+}

@@ -2,6 +2,8 @@ package replication
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 	"strconv"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -22,39 +24,38 @@ func overwrites(name string, args [][]byte) bool {
 	}
 }
 
-// placement says where and how a unit runs.
+// placement says what a unit depends on.
 type placement struct {
-	slot object.Slot
-	// exclusive is set if the keys are in several slots or unknown.
+	// checkpoints are those of all its keys. There are none if one of its commands names no keys.
+	checkpoints []Checkpoint
+	// keys is how many it names, with repetitions.
+	keys int
+	// exclusive is set if it may use other keys too.
 	exclusive bool
-	// repeatable is set if the unit may run twice.
+	// repeatable is set if it may run twice.
 	repeatable bool
 }
 
 func placementOf(t *command.Table, u *Unit) (p placement) {
-	p.repeatable, p.exclusive = len(u.Commands) == 1, true
-	for i, args := range u.Commands {
+	for current, args := range u.each {
 		spec := t.Find(args)
-		if spec == nil || !spec.Keyed() || len(otherDatabases(args)) > 0 {
-			p.exclusive, p.repeatable = true, false
-			return p
-		}
-		p.repeatable = p.repeatable && overwrites(spec.Name, args)
 		positions := spec.KeyPositions(args)
 		if len(positions) == 0 {
-			p.exclusive = true
-			return p
+			return placement{exclusive: true}
 		}
-		for n, at := range positions {
-			slot := object.SlotOf(args[at])
-			if i == 0 && n == 0 {
-				p.slot, p.exclusive = slot, false
-			} else if slot != p.slot {
-				p.exclusive = true
-				return p
+		p.keys += len(positions)
+		p.exclusive = p.exclusive || spec.IsScript || spec.Name == "sort"
+		p.repeatable = u.Sets || u.Part > 0 || (len(u.Commands) == 1 && overwrites(spec.Name, args))
+		for _, db := range append(otherDatabases(args), current) {
+			for _, at := range positions {
+				p.checkpoints = append(p.checkpoints, Checkpoint{object.SlotOf(args[at]), db})
 			}
 		}
 	}
+	slices.SortFunc(p.checkpoints, func(a, b Checkpoint) int {
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), a.Database-b.Database)
+	})
+	p.checkpoints = slices.Compact(p.checkpoints)
 	return p
 }
 
@@ -87,35 +88,11 @@ func otherDatabases(args [][]byte) (list []int) {
 	return list
 }
 
-// checkpointsOf returns the checkpoints of all keys of a unit, or nil if one of its commands names no keys.
-func checkpointsOf(t *command.Table, u *Unit) (list []Checkpoint) {
-	seen, current := map[Checkpoint]bool{}, u.Database
-	for _, args := range u.Commands {
-		if db, ok := selected(args); ok {
-			current = db
-			continue
-		}
-		positions := t.Find(args).KeyPositions(args)
-		if len(positions) == 0 {
-			return nil
-		}
-		for _, db := range append(otherDatabases(args), current) {
-			for _, at := range positions {
-				if m := (Checkpoint{object.SlotOf(args[at]), db}); !seen[m] {
-					seen[m] = true
-					list = append(list, m)
-				}
-			}
-		}
-	}
-	return list
-}
-
-// split splits DEL or MSET into one command per slot, so that no checkpoint covers a part that has yet to run. It
-// returns nil for other commands.
+// split splits DEL or MSET into one command per slot, so that no checkpoint covers a part that has yet to run. Other
+// units stay whole.
 func split(u *Unit) (out []*Unit) {
 	if len(u.Commands) != 1 || len(u.Commands[0]) < 3 {
-		return nil
+		return []*Unit{u}
 	}
 	args, width := u.Commands[0], 0
 	switch {
@@ -124,7 +101,7 @@ func split(u *Unit) (out []*Unit) {
 	case bytes.EqualFold(args[0], []byte("mset")) && len(args) > 3 && len(args)%2 == 1:
 		width = 2
 	default:
-		return nil
+		return []*Unit{u}
 	}
 	parts := map[object.Slot]*Unit{}
 	for i := 1; i < len(args); i += width {

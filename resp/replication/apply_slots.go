@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -25,12 +26,8 @@ func (a *Applier) flushSlots(ctx context.Context, h *pipeline.Handler, own slotR
 	if err := a.Wait(); err != nil {
 		return err
 	}
-	conn, current := a.lanes[0].conn, u.Database // the lanes are idle
-	for _, args := range u.Commands {
-		if db, ok := selected(args); ok {
-			current = db
-			continue
-		}
+	conn := a.o.Conns[0] // it is idle
+	for current, args := range u.each {
 		if slots, ok := flushedSlots(own, args); ok {
 			flush := sweep{h: h, conn: conn, slots: slots}
 			if command.EqualFold(args[0], "flushdb") { // a Valkey cluster may have several databases
@@ -52,5 +49,5 @@ func (a *Applier) flushSlots(ctx context.Context, h *pipeline.Handler, own slotR
 			a.o.Refused(&Unit{Database: current, Commands: [][][]byte{args}}, errs[0])
 		}
 	}
-	return a.Pass(u)
+	return cmp.Or(a.Do(&Unit{Messages: u.Messages, End: u.End}), a.Wait())
 }

@@ -45,7 +45,9 @@ func (s *store) Run(commands []replication.Command) (errs []string, err error) {
 			inside, queue = true, nil
 		case name == "EXEC":
 			inside = false
-			errText = s.together(queue)
+			if errText = s.together(queue); strings.HasPrefix(errText, "ERR") {
+				errs[len(errs)-1], errText = errText, "" // of a queued command
+			}
 		case inside:
 			queue = append(queue, c)
 		default:
@@ -149,6 +151,8 @@ func draw(rng *rand.Rand, n int) (units []*replication.Unit) {
 			line = fmt.Sprintf("APPEND %s %d/;APPEND %s %d|", key(), i, key(), i)
 		case c < 56:
 			line = fmt.Sprintf("MOVE %s %d", key(), 1-db)
+		case c < 60: // fills its group, so that later units overtake each other
+			line = fmt.Sprintf("SET %s %s", key(), strings.Repeat("x", 300<<10))
 		}
 		u := &replication.Unit{Database: db, Begin: int64(i) + 1, End: int64(i) + 2}
 		for part := range strings.SplitSeq(line, ";") {
@@ -213,7 +217,7 @@ func TestOnce(t *testing.T) {
 				}
 			}
 			if got, want := shown(s.values), shown(model.values); !maps.Equal(got, want) {
-				t.Fatalf("seed %d:\n%v, want\n%v", seed, got, want)
+				t.Fatalf("seed %d:\n%.200v, want\n%.200v", seed, got, want)
 			}
 		})
 	}

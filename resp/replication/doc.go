@@ -11,8 +11,10 @@
 //
 // # Applying units
 //
-// The Applier keeps the order of each key and runs different slots in parallel. A unit on one slot goes to that slot's
-// lane. A unit on several slots, or on no key, is exclusive: it waits for all earlier units and blocks all later ones.
+// The Applier works in rounds, and keeps the order of each slot. planRound sorts the head of the queue into groups that
+// share no slot, and runRound runs them in parallel. The units on several slots form one group, because a transaction
+// for each would take several round trips. A unit that does not name all its keys is exclusive: it waits for all
+// earlier units and blocks all later ones.
 //
 // Part of a stream may be read again after a disconnect or on another node. SET and similar commands can safely run
 // again, because everything after them does too. A command that depends on the old value, such as INCR or RPUSH,
@@ -67,5 +69,6 @@
 //
 // Each stream has two goroutines. One polls the logs, also while the snapshot is sent. The other advances the mirror,
 // reads stale keys and writes to the replica. If the replica is slow, the oldest records are dropped and their keys
-// marked stale, so memory grows with the number of changed keys and not with the number of writes.
+// marked stale, so memory grows with the number of changed keys and not with the number of writes. Once their
+// names exceed the replica's output limit, the stream ends.
 package replication

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -15,6 +16,8 @@ type Unit struct {
 	Database int
 	// Commands holds one command, or those of a transaction.
 	Commands [][][]byte
+	// Messages are PUBLISH and SPUBLISH commands. They run after this unit and all earlier ones.
+	Messages [][][]byte
 	// Sets is true if the unit overwrites its key, which is the first argument of the first command.
 	Sets bool
 	// Part counts the units that came before this one for the same large value. More says that others follow.
@@ -24,6 +27,29 @@ type Unit struct {
 	Undo [][]byte
 	// Begin and End are the unit's byte offsets in a stream of commands.
 	Begin, End int64
+}
+
+// each yields the commands other than SELECT, with their databases.
+func (u *Unit) each(yield func(db int, args [][]byte) bool) {
+	current := u.Database
+	for _, args := range u.Commands {
+		if db, ok := selected(args); ok {
+			current = db
+		} else if !yield(current, args) {
+			return
+		}
+	}
+}
+
+// size estimates the unit's memory.
+func (u *Unit) size() (bytes int) {
+	const sliceHeader = 24
+	for _, list := range [...][][][]byte{u.Commands, u.Messages} {
+		for _, args := range list {
+			bytes += command.SizeOf(args) + sliceHeader*len(args)
+		}
+	}
+	return bytes
 }
 
 func words(list ...string) (args [][]byte) {

@@ -146,7 +146,7 @@ func (f *sourceFollower) begin(ctx context.Context, o ApplierOptions) (a *Applie
 	h := f.s.o.Handler
 	o.Table, o.Databases, o.Refused = h.Table(), h.Settings().Databases, f.refused
 	o.Waits = func(errText string) { f.change(func(p *Progress) { p.Error = errText }) }
-	for range lanes {
+	for range applyConns {
 		o.Conns = append(o.Conns, f.s.newConn())
 	}
 	a = NewApplier(o)

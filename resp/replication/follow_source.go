@@ -49,7 +49,7 @@ type sourceFollower struct {
 }
 
 const (
-	lanes        = 16
+	applyConns   = 16
 	maxSeenPeers = 64
 )
 

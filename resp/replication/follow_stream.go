@@ -36,7 +36,7 @@ func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 		return err
 	}
 	f.acknowledge() // after a diskless snapshot the master waits for it
-	to := sourceStream{sourceFollower: f, applier: a, conn: f.s.newConn()}
+	to := sourceStream{sourceFollower: f, applier: a}
 	units := &Units{Commands: NewCommands(in), Database: db}
 	for {
 		u, err := units.Next()
@@ -58,7 +58,6 @@ func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 type sourceStream struct {
 	*sourceFollower
 	applier *Applier
-	conn    *LocalConn // for what does not go through the applier
 }
 
 // end waits for the units that were read before an error. db is the database after the last complete unit.
@@ -79,44 +78,36 @@ func (s sourceStream) apply(ctx context.Context, u *Unit) (err error) {
 	u.canonicalize(s.s.o.Handler.Handler)
 	parts := classify(s.s.o.Handler.Table(), s.slots, u.Commands)
 	u.Commands = parts.data
-	switch {
-	case len(u.Commands) == 0:
-		err = s.applier.Pass(u)
-	case parts.flushes:
-		s.changed, err = u.End, s.flushSlots(ctx, u)
-	default:
-		s.changed, err = u.End, s.applier.Do(u)
+	for _, args := range parts.messages {
+		if len(args) == 3 && string(args[1]) == helloChannel {
+			s.hello(string(args[2]))
+		} else {
+			u.Messages = append(u.Messages, args)
+		}
 	}
-	if err == nil && len(parts.messages) > 0 && len(parts.data) > 0 {
-		err = s.applier.Wait() // a subscriber may look at what the transaction has changed
+	if len(u.Commands) > 0 {
+		s.changed = u.End
 	}
-	if err != nil {
-		return err
+	if parts.flushes {
+		err = s.flushSlots(ctx, u)
+	} else {
+		err = s.applier.Do(u)
 	}
-	if parts.wantsAck {
+	if err == nil && parts.wantsAck {
 		s.refresh()
 		s.acknowledge()
 	}
-	return s.publish(parts.messages)
+	return err
 }
 
-// publish delivers messages to subscribers. Sentinels' hello messages update the master's address instead.
-func (s sourceStream) publish(messages [][][]byte) error {
-	for _, args := range messages {
-		if len(args) != 3 || string(args[1]) != helloChannel {
-			if _, err := s.conn.Run([]Command{{Args: args}}); err != nil {
-				return err
-			}
-			continue
-		}
-		var replicas []string
-		s.change(func(*Progress) { replicas = slices.Concat(s.seenPeers, s.at.Peers) })
-		if to := s.sentinels.hello(string(args[2]), replicas); to != "" && !s.target().Replica {
-			p := s.progress()
-			s.relocate(p.Address, to, append(slices.Clone(p.Peers), p.Address))
-		}
+// hello updates the master's address from a Sentinel's message.
+func (s sourceStream) hello(message string) {
+	var replicas []string
+	s.change(func(*Progress) { replicas = slices.Concat(s.seenPeers, s.at.Peers) })
+	if to := s.sentinels.hello(message, replicas); to != "" && !s.target().Replica {
+		p := s.progress()
+		s.relocate(p.Address, to, append(slices.Clone(p.Peers), p.Address))
 	}
-	return nil
 }
 
 // flushSlots applies a unit in which a Redis Cluster master empties slots. It has no checkpoints.

@@ -39,8 +39,8 @@ type importResult struct {
 	Seconds  float64        `json:"seconds"`
 }
 
-// importLanes is the number of parallel connections, each for a subset of the slots.
-const importLanes = 8
+// importConns is the number of parallel connections, each for a subset of the slots.
+const importConns = 8
 
 // Run verifies all files and replays those with commands, and then imports them in their order.
 func (c *ImportCommand) Run(out io.Writer, replayer Replayer) error {
@@ -93,7 +93,7 @@ func (i *importing) close() {
 // write writes the keys of a prepared set to the cluster.
 func (i *importing) write() error {
 	options := replication.ApplierOptions{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
-	for range importLanes {
+	for range importConns {
 		conn, err := i.connect()
 		if err != nil {
 			return err
@@ -103,7 +103,7 @@ func (i *importing) write() error {
 		if _, err := conn.conn.Do("QUORUM", "STRICT"); err != nil && replyError(err) == "" {
 			return err
 		}
-		options.Conns = append(options.Conns, &lane{client: conn, timeout: max(i.Timeout, slowTimeout)})
+		options.Conns = append(options.Conns, &importConn{client: conn, timeout: max(i.Timeout, slowTimeout)})
 	}
 	i.to = replication.NewApplier(options)
 	defer i.to.Close()
@@ -254,15 +254,15 @@ func (a *importResult) write(out io.Writer) error {
 	return err
 }
 
-// lane is a replication.Conn to a node.
-type lane struct {
+// importConn is a replication.Conn to a node.
+type importConn struct {
 	*client
 	db      int
 	timeout time.Duration // for each reply; a stream or a string is written whole, whatever its size
 }
 
 // Run implements replication.Conn. Under --keep, a large value replaces the parts that an earlier attempt has left.
-func (l *lane) Run(commands []replication.Command) (failures []string, err error) {
+func (l *importConn) Run(commands []replication.Command) (failures []string, err error) {
 	failures, err = l.run(commands)
 	for i := 0; i < len(failures) && err == nil; i++ {
 		if strings.HasPrefix(failures[i], busyKey) && string(commands[i].Args[2]) == unfinished {
@@ -274,8 +274,14 @@ func (l *lane) Run(commands []replication.Command) (failures []string, err error
 
 var unfinished = strconv.FormatInt(replication.Unfinished, 10)
 
-// replaceUnfinished repeats the RESTORE of a first part, which has run alone, unless the existing key is complete.
-func (l *lane) replaceUnfinished(restore replication.Command) (failure string, err error) {
+// replaceUnfinished repeats the RESTORE of a first part, unless the existing key is complete.
+func (l *importConn) replaceUnfinished(restore replication.Command) (failure string, err error) {
+	if l.db != restore.Database {
+		l.db = restore.Database
+		if _, err := l.do("SELECT", l.db); err != nil {
+			return "", err
+		}
+	}
 	deadline, err := redis.Int64(l.do("PEXPIRETIME", restore.Args[1]))
 	switch {
 	case replyError(err) != "":
@@ -288,7 +294,7 @@ func (l *lane) replaceUnfinished(restore replication.Command) (failure string, e
 	return strings.Join(failures, ""), err
 }
 
-func (l *lane) run(commands []replication.Command) (failures []string, err error) {
+func (l *importConn) run(commands []replication.Command) (failures []string, err error) {
 	batch, selects := replication.Selecting(&l.db, commands)
 	for _, args := range batch {
 		rest := make([]any, len(args)-1)
