@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -173,19 +174,11 @@ func (w *Writer) Finish(m *Manifest) error {
 		return err
 	}
 	slices.SortFunc(w.x.Buckets, func(a, b Entry) int { return int(a.Bucket) - int(b.Bucket) })
-	files, err := w.archive.Storage.List(w.ctx, packs)
-	if err != nil {
-		return err
-	}
-	existing := map[string]bool{}
-	for _, f := range files {
-		existing[f.Name] = true
+	if lost, err := w.archive.lostPacks(w.ctx, &w.x); err != nil || len(lost) > 0 {
+		return cmp.Or(err, errPruned)
 	}
 	m.Keys, m.Bytes, m.TotalBytes = w.keys, w.bytes, 0
 	for _, p := range w.x.Packs {
-		if !existing[packs+p.Hash.String()] {
-			return errPruned
-		}
 		m.TotalBytes += int64(p.Size)
 	}
 	return w.archive.finish(w.ctx, m, &w.x)

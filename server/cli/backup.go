@@ -173,7 +173,10 @@ func baseIndex(ctx context.Context, to archive.Archive, last *archive.Manifest) 
 	if last == nil {
 		return nil, nil
 	}
-	index, err := to.Index(ctx, last)
+	index, lost, err := to.Reusable(ctx, last)
+	if lost > 0 {
+		fmt.Fprintf(os.Stderr, "the latest backup has lost %s, whose keys are copied again\n", plural(lost, "pack"))
+	}
 	if archive.IsDamage(err) {
 		fmt.Fprintf(os.Stderr, "the latest backup is damaged, so everything is copied: %v\n", err)
 		return nil, nil

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -53,5 +54,21 @@ func TestLogicalBackup(t *testing.T) {
 		wantText(t, to.cli(0, "restore", dir, "--keep", "--match", "k?").out, "0 keys written, 10 kept")
 		wantText(t, to.cli(0, "restore", dir, "--replace", "--match", "k1").out, "1 key written")
 		to.client().want("1", "GET", "k1")
+	}
+}
+
+func TestBackupDoesNotBuildOnALostPack(t *testing.T) {
+	t.Parallel()
+	n := serve(t, t.TempDir())
+	n.client().want("OK", "SET", "k", "v")
+	for _, harm := range []func(string) error{os.Remove, func(name string) error { return os.Truncate(name, 3) }} {
+		dir := t.TempDir()
+		n.cli(0, "backup", dir)
+		packs, _ := filepath.Glob(filepath.Join(dir, "packs", "*"))
+		if len(packs) != 1 || harm(packs[0]) != nil {
+			t.Fatalf("cannot damage %v", packs)
+		}
+		wantText(t, n.cli(0, "backup", dir).out, "copied 1 key")
+		restored(t, dir).want("v", "GET", "k")
 	}
 }
