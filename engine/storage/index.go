@@ -45,7 +45,7 @@ func (db *DB) Index() *btree.Tree {
 
 // bufferIndex adds changes to the buffer, and reports whether they are well formed.
 func (d *dataset) bufferIndex(entries []byte) bool {
-	if d.db.replay != nil && !applyEntries(noEntries{}, entries) {
+	if d.db.replay != nil && !applyEntries(new(entryCount), entries) {
 		return false
 	}
 	c := &d.index
@@ -61,11 +61,6 @@ func (d *dataset) bufferIndex(entries []byte) bool {
 	c.added.Add(int64(len(entries)))
 	return true
 }
-
-type noEntries struct{}
-
-func (noEntries) Set(string, []byte) {}
-func (noEntries) Delete(string)      {}
 
 func (db *DB) mergeLoop() {
 	for await(db, db.buffered) {

@@ -95,12 +95,8 @@ func (t *tree) sortedRedo() []redoChange {
 		all = append(all, redoChange{at: len(t.redo) - in.Len()})
 		applyEntry(&all[len(all)-1], &in)
 	}
-	slices.SortFunc(all, func(a, b redoChange) int {
-		if a.prefix != b.prefix {
-			return cmp.Compare(a.prefix, b.prefix)
-		}
-		return a.at - b.at
-	})
+	mem.SortByPrefix(all, func(c redoChange) uint64 { return c.prefix },
+		func(a, b redoChange) int { return cmp.Compare(a.prefix, b.prefix) })
 	return all
 }
 
