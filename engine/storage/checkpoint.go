@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
@@ -89,10 +90,16 @@ func (db *DB) Checkpoint() error {
 	return nil
 }
 
+// beginCheckpoint stops all commands, so it gets its memory beforehand: new pages take longer than the copying.
 func (db *DB) beginCheckpoint() *checkpoint {
+	groups, trees := db.countDirty()
+	c := &checkpoint{ingest: db.disk.NewIngest(), groups: resident[dirtyGroup](groups), trees: resident[*tree](trees)}
+	summaries := resident[byte](groups * usualSummary)
+
 	d := db.lockBetweenCommits(db.allLatches())
+	defer runtime.Gosched() // see latch.handOver
 	defer d.unlock(db.allLatches())
-	c := &checkpoint{dataset: d, snapshots: slices.Clone(d.snapshots), ingest: db.disk.NewIngest()}
+	c.dataset, c.snapshots = d, slices.Clone(d.snapshots)
 	c.dirtied.Set(&d.pool.Dirtied)
 	c.manifest.generation = d.generation
 	if db.replay == nil {
@@ -102,8 +109,6 @@ func (db *DB) beginCheckpoint() *checkpoint {
 		d.touchTree(d.tree(indexSlot, IndexTree))
 	}
 	for _, p := range d.partitions {
-		c.groups = slices.Grow(c.groups, len(p.dirtyGroups))
-		summaries := mem.Uninitialized(len(p.dirtyGroups) * usualSummary)
 		for _, id := range p.dirtyGroups {
 			g, start := d.group(id), len(summaries)
 			summaries = g.append(summaries)
@@ -117,6 +122,22 @@ func (db *DB) beginCheckpoint() *checkpoint {
 		p.dirtyGroups, p.dirtyTrees = p.dirtyGroups[:0], nil
 	}
 	return c
+}
+
+func (db *DB) countDirty() (groups, trees int) {
+	for _, p := range db.data.Load().partitions {
+		p.Lock()
+		groups, trees = groups+len(p.dirtyGroups), trees+len(p.dirtyTrees)
+		p.handOver()
+	}
+	return groups, trees
+}
+
+// resident returns an empty slice to which a little over n elements can be appended without a page fault.
+func resident[T any](n int) []T {
+	s := make([]T, n+n/16)
+	clear(s)
+	return s[:0]
 }
 
 // usualSummary is the encoded size of a summary with one database.
@@ -166,7 +187,7 @@ func (c *checkpoint) writeGroup(g *dirtyGroup) {
 			buf.rows = append(buf.rows, row{key, detach(value, &buf.values)})
 		})
 		c.group(g.id).saving = at != tableEnd // see patch.go
-		p.Unlock()
+		p.handOver()
 		for i := range buf.rows {
 			r := &buf.rows[i]
 			g.deleted = g.deleted || len(r.value) == 0
@@ -214,7 +235,7 @@ func (c *checkpoint) commit() error {
 			before := p.table.Bytes()
 			at = p.table.Saved(g.id, at, g.deleted)
 			c.accountTable(p, before)
-			p.Unlock()
+			p.handOver()
 		}
 	}
 	c.takenGroups = nil
@@ -226,7 +247,7 @@ func (c *checkpoint) releaseTrees(saved bool) {
 	for _, t := range c.takenTrees {
 		p := c.lockTree(t.tree)
 		t.EndCheckpoint(t.version, saved)
-		p.Unlock()
+		p.handOver()
 	}
 	c.takenTrees = nil
 }

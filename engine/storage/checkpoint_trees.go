@@ -46,7 +46,7 @@ func (c *checkpoint) writeTree(t *tree) {
 	case !t.dropped && t.Dirty():
 		version, t.stored = t.Checkpoint(), true
 	}
-	p.Unlock()
+	p.handOver()
 
 	if deletes {
 		c.deleteTree(t)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -42,7 +41,7 @@ type dataset struct {
 // partition is the records and trees of a range of slots.
 type partition struct {
 	// The latch guards all fields. It is held for single lookups and commits, or by a Latched.
-	sync.Mutex
+	latch
 	table  *hashTable
 	used   [2]object.SlotSet // the slots that have a group, by space
 	totals [2]Summary        // their counts
