@@ -21,6 +21,9 @@ func delay(by time.Duration, execute func() (finished bool), done func()) bool {
 // awaitKeyspace is the delay for the commands on all keys, which may block.
 func (n *Node) awaitKeyspace() *keyspace.Keyspace {
 	time.Sleep(n.peers.Resuming())
+	for n.draining() {
+		time.Sleep(drainPoll)
+	}
 	return n.keyspace
 }
 
