@@ -157,6 +157,7 @@ func infoClients(w *infoWriter) {
 	w.field("total_watched_keys", s.WatchedKeys)
 	w.field("total_blocking_keys", w.h.Cluster.WaitedKeys())
 	w.zeros("total_blocking_keys_on_nokey")
+	w.field("paused_actions", w.h.Clients.Paused().String())
 }
 
 func infoMemory(w *infoWriter) {

@@ -18,6 +18,11 @@ const (
 	PauseAll
 )
 
+// String returns the name of the mode in Valkey's INFO.
+func (m PauseMode) String() string {
+	return [...]string{NotPaused: "none", PauseWrites: "write", PauseAll: "all"}[m]
+}
+
 // pause is the state of CLIENT PAUSE.
 type pause struct {
 	mu    sync.Mutex // guards the fields below

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -68,10 +69,16 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 			}
 		}
 	}()
+	wasPaused := make([]bool, len(members))
 	errs := s.eachMember(members, func(i int) (err error) {
-		conns[i], err = s.connectIfAnswering(s.addressOf(&members[i]))
+		conns[i], wasPaused[i], err = s.connectIfAnswering(s.addressOf(&members[i]))
 		return err
 	})
+	// Pauses merge, so somebody else's must be neither widened nor ended. This one is then left to expire.
+	mode, ownsPause := "ALL", pause > 0
+	if slices.Contains(wasPaused, true) {
+		mode, ownsPause = "WRITE", false
+	}
 	// onEach runs do on all nodes that have not failed. An error reply aborts the backup.
 	onEach := func(do func(i int) error) (refused error) {
 		for i, err := range s.eachMember(members, func(i int) error {
@@ -92,7 +99,7 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 	err, busy := error(nil), make([]bool, len(members))
 	if pause > 0 {
 		err = onEach(func(i int) (err error) {
-			busy[i], err = conns[i].pauseAndDrain(pause)
+			busy[i], err = conns[i].pauseAndDrain(pause, mode)
 			return err
 		})
 	}
@@ -102,7 +109,7 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		})
 	}
 	notDrained := pause > 0 && time.Since(begun) > pause
-	if pause > 0 {
+	if ownsPause {
 		err = errors.Join(err, onEach(func(i int) error {
 			_, err := conns[i].do("CLIENT", "UNPAUSE") // if this is lost, the pause expires
 			return err
@@ -137,22 +144,22 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 }
 
 // connectIfAnswering finds a hung node before any client is paused. Its kernel still accepts connections.
-func (s *Server) connectIfAnswering(address string) (*client, error) {
-	c, err := s.connectTo(address)
-	if err != nil {
-		return nil, err
+func (s *Server) connectIfAnswering(address string) (c *client, paused bool, err error) {
+	if c, err = s.connectTo(address); err != nil {
+		return nil, false, err
 	}
-	if _, err := c.do("PING"); err != nil && isNoConnection(err) { // a refusal is an answer
+	info, err := c.info("clients")
+	if err != nil && isNoConnection(err) { // a refusal is an answer
 		c.close()
-		return nil, err
+		return nil, false, err
 	}
-	return c, nil
+	return c, info["paused_actions"] == "write", nil
 }
 
 // pauseAndDrain pauses a node's clients, and reports whether it still has writes in flight after half of the pause. No
 // node may take its snapshot earlier, because a transaction also changes the stores of others.
-func (c *client) pauseAndDrain(pause time.Duration) (busy bool, err error) {
-	if _, err := c.do("CLIENT", "PAUSE", pause.Milliseconds(), "ALL"); err != nil {
+func (c *client) pauseAndDrain(pause time.Duration, mode string) (busy bool, err error) {
+	if _, err := c.do("CLIENT", "PAUSE", pause.Milliseconds(), mode); err != nil {
 		return false, err
 	}
 	quiet, err := redis.Bool(c.do("BACKUP", "DRAIN", (pause / 2).Milliseconds()))

@@ -113,3 +113,17 @@ func TestBackupWithoutAHungNode(t *testing.T) {
 	wantText(t, kindred(t, "backup", dir, "-s", from[0].address(0)), "Not read")
 	restored(t, dir).want("60", "DBSIZE")
 }
+
+// An operator stops the writes, and takes a last backup.
+func TestBackupKeepsAPause(t *testing.T) {
+	t.Parallel()
+	nodes, dir := moveCluster(t), t.TempDir()
+	c, writer := nodes[1].client(), nodes[1].client()
+	c.all("SET k before\nCLIENT PAUSE 600000 WRITE")
+	writer.send(encode("SET", "k", "after"))
+	nodes[0].cli(0, "backup", dir)
+	restored(t, dir).want("before", "GET", "k")
+	c.want("before", "GET", "k")
+	c.want("OK", "CLIENT", "UNPAUSE")
+	await(t, "the write runs", func() bool { return c.do("GET", "k") == "after" })
+}
