@@ -100,7 +100,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	for _, c := range s.close() {
 		c.driver.drain()
 		if c.blocked.Load() {
-			c.hangUp() // otherwise BeginWait checks stopping
+			c.interrupt(ErrServerClosed) // otherwise BeginWait checks stopping
 		}
 	}
 	err := s.awaitIdle(ctx)

@@ -101,8 +101,8 @@ type Session struct {
 
 	mu     sync.Mutex // guards ctx, cancel, gone and the fields written inside Update
 	ctx    context.Context
-	cancel context.CancelFunc
-	gone   bool // the connection is closed
+	cancel context.CancelCauseFunc
+	gone   error // why ctx is done
 }
 
 // Tracking is the client-side caching state that CLIENT LIST shows.
@@ -193,9 +193,9 @@ func (s *Session) Context() context.Context {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx == nil {
-		s.ctx, s.cancel = context.WithCancel(context.Background())
-		if s.gone {
-			s.cancel()
+		s.ctx, s.cancel = context.WithCancelCause(context.Background())
+		if s.gone != nil {
+			s.cancel(s.gone)
 		}
 	}
 	return s.ctx
@@ -211,7 +211,8 @@ func (s *Session) QueryBytes() int64 {
 
 // BeginWait marks the batch as blocked on other clients, possibly forever, as in BLPOP. The handler must have copied
 // what it needs from the batch; copied is the size of that copy. The replies so far are sent, and Context is done as
-// soon as the client hangs up or Shutdown begins.
+// soon as the client hangs up or Shutdown begins. In that case its cause is ErrServerClosed, and the client still gets
+// its replies.
 func (s *Session) BeginWait(copied int) {
 	c := s.conn
 	if c == nil {
@@ -222,8 +223,10 @@ func (s *Session) BeginWait(copied int) {
 	c.blocked.Store(true)
 	c.server.blocked.Add(1)
 	c.driver.releaseInput()
-	if c.hungUp.Load() != 0 || c.stopping.Load() || c.killed.Load() {
+	if c.hungUp.Load() != 0 || c.killed.Load() {
 		c.hangUp()
+	} else if c.stopping.Load() {
+		c.interrupt(ErrServerClosed)
 	}
 }
 
@@ -238,11 +241,13 @@ func (s *Session) EndWait() {
 }
 
 // hangUp cancels Context.
-func (s *Session) hangUp() {
+func (s *Session) hangUp() { s.interrupt(context.Canceled) }
+
+func (s *Session) interrupt(cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.gone = true
+	s.gone = cause
 	if s.cancel != nil {
-		s.cancel()
+		s.cancel(cause)
 	}
 }

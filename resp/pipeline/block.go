@@ -16,6 +16,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
@@ -121,7 +122,9 @@ func (b *blocked) Done(left bool) {
 	switch {
 	case b.waits && b.ctx.Err() != nil:
 		p.s.Close = true
-		if !left {
+		if !left && errors.Is(context.Cause(b.ctx), frontend.ErrServerClosed) {
+			p.s.Out.Raw(b.reply)
+		} else if !left {
 			b.undo()
 		}
 	case !left:

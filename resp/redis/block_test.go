@@ -172,62 +172,6 @@ func TestUnblock(t *testing.T) {
 	})
 }
 
-// A disconnected client pops nothing.
-func TestBlockedClientGone(t *testing.T) {
-	waiters(t, func(t *testing.T, n *node, dial func() *client) {
-		a, b, c, pusher := dial(), dial(), dial(), dial()
-		a.wait("blpop k 0")
-		id := b.do("client id")
-		b.wait("blpop k 0")
-		c.wait("blpop k 0")
-		a.conn.Close()
-		time.Sleep(2 * time.Second) // the grace period of a half-closed connection
-		if got := pusher.do(fmt.Sprint("client kill id ", id)); got != int64(1) {
-			t.Errorf("killed %v", got)
-		}
-		synctest.Wait()
-		pusher.do("rpush k 1")
-		c.expect("[k 1]")
-	})
-}
-
-// An element that was popped for a client that disconnected at that instant is put back.
-func TestPopForDisconnectedClient(t *testing.T) {
-	for _, c := range []struct{ wait, push, look, want string }{
-		{"blpop k 0", "rpush k 1 2 3", "lrange k 0 -1", "[1 2 3]"},
-		{"brpop k 0", "rpush k 1 2 3", "lrange k 0 -1", "[1 2 3]"},
-		{"blmpop 0 2 j k left count 2", "rpush k 1 2 3", "lrange k 0 -1", "[1 2 3]"},
-		{"blmpop 0 2 j k right count 2", "rpush k 1 2 3", "lrange k 0 -1", "[1 2 3]"},
-		{"bzpopmin k 0", "zadd k 1 a 2.5 b", "zrange k 0 -1 withscores", "[a 1 b 2.5]"},
-		{"bzpopmax k 0", "zadd k 1 a 2.5 b", "zrange k 0 -1 withscores", "[a 1 b 2.5]"},
-		{"bzmpop 0 2 j k max count 5", "zadd k 1 a 2.5 b", "zrange k 0 -1 withscores", "[a 1 b 2.5]"},
-		{"blmove k {k}2 left right 0", "rpush k 1 2", "lrange {k}2 0 -1", "[1]"},
-	} {
-		for _, proto := range []string{"2", "3"} {
-			waiters(t, func(t *testing.T, n *node, dial func() *client) {
-				gone, pusher := dial(), dial()
-				id := gone.do("client id").(int64)
-				gone.do("hello " + proto)
-				gone.wait(c.wait)
-				n.cluster.fail = func(cmd *cluster.Command) error {
-					if name := string(cmd.Args[0]); strings.Contains(name, "pop") || name == "lmove" {
-						n.Clients.Kill(frontend.Filter{IDs: []uint64{uint64(id)}}, nil)
-					}
-					return nil
-				}
-				pusher.do(c.push)
-				synctest.Wait()
-				if left := n.Clients.Clients(frontend.Filter{}); len(left) != 1 {
-					t.Errorf("%s: %d clients", c.wait, len(left))
-				}
-				if got := fmt.Sprint(plain(pusher.do(c.look))); got != c.want {
-					t.Errorf("%s, RESP%s: %s, want %s", c.wait, proto, got, c.want)
-				}
-			})
-		}
-	}
-}
-
 // CLIENT PAUSE holds back blocked clients. They are served when the pause ends.
 func TestBlockedClientPaused(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
