@@ -61,7 +61,7 @@ func (s *Server) hold(members []member, pause time.Duration) (*clusterSnapshot, 
 
 func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapshot, error) {
 	out := &clusterSnapshot{}
-	conns := make([]*client, len(members))
+	conns, errs, wasPaused := s.connectAll(members)
 	defer func() {
 		for _, c := range conns {
 			if c != nil {
@@ -69,14 +69,9 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 			}
 		}
 	}()
-	wasPaused := make([]bool, len(members))
-	errs := s.eachMember(members, func(i int) (err error) {
-		conns[i], wasPaused[i], err = s.connectIfAnswering(s.addressOf(&members[i]))
-		return err
-	})
 	// Pauses merge, so somebody else's must be neither widened nor ended. This one is then left to expire.
 	mode, ownsPause := "ALL", pause > 0
-	if slices.Contains(wasPaused, true) {
+	if wasPaused {
 		mode, ownsPause = "WRITE", false
 	}
 	// onEach runs do on all nodes that have not failed. An error reply aborts the backup.
@@ -143,17 +138,24 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 	return out, nil
 }
 
-// connectIfAnswering finds a hung node before any client is paused. Its kernel still accepts connections.
-func (s *Server) connectIfAnswering(address string) (c *client, paused bool, err error) {
-	if c, err = s.connectTo(address); err != nil {
-		return nil, false, err
-	}
-	info, err := c.info("clients")
-	if err != nil && isNoConnection(err) { // a refusal is an answer
-		c.close()
-		return nil, false, err
-	}
-	return c, info["paused_actions"] == "write", nil
+// connectAll also reports whether writes are paused on any node. That finds a hung node before any client is paused:
+// its kernel still accepts connections.
+func (s *Server) connectAll(members []member) (conns []*client, errs []error, anyPaused bool) {
+	conns, paused := make([]*client, len(members)), make([]bool, len(members))
+	errs = s.eachMember(members, func(i int) error {
+		c, err := s.connectTo(s.addressOf(&members[i]))
+		if err != nil {
+			return err
+		}
+		info, err := c.info("clients")
+		if err != nil && isNoConnection(err) { // a refusal is an answer
+			c.close()
+			return err
+		}
+		conns[i], paused[i] = c, info["paused_actions"] == "write"
+		return nil
+	})
+	return conns, errs, slices.Contains(paused, true)
 }
 
 // pauseAndDrain pauses a node's clients, and reports whether it still has writes in flight after half of the pause. No
