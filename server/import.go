@@ -32,8 +32,14 @@ func (n *Node) planImport(c *config.Config) (importState, error) {
 		return noImport, err
 	}
 	if len(planned) > 0 {
-		if records, err := storedRecords(n.store); err != nil || len(records) > 1 || liveKeys(n.store) > 0 {
+		switch records, err := storedRecords(n.store); {
+		case err != nil || len(records) > 1:
 			return importInterrupted, err
+		case len(n.seeds) > 0 && c.RedisData() != "":
+			return noImport, fmt.Errorf("the import of %s is unfinished, and a node that joins a cluster does not "+
+				"import: start without join, or move the Redis files out of dir", c.RedisData())
+		case liveKeys(n.store) > 0:
+			return importInterrupted, nil
 		}
 		return importDue, nil
 	}

@@ -39,7 +39,7 @@ type importResult struct {
 	Seconds  float64        `json:"seconds"`
 }
 
-// importConns is the number of parallel connections, each for a subset of the slots.
+// importConns is the number of parallel connections.
 const importConns = 8
 
 // Run verifies all files and replays those with commands, and then imports them in their order.

@@ -113,3 +113,16 @@ func TestRedisDataIsImportedAtStartup(t *testing.T) {
 	}
 	serve(t, broken).client().want("0", "DBSIZE")
 }
+
+// A failed start must not let the files into another cluster, whose keys they would replace.
+func TestAnUnfinishedImportJoinsNoCluster(t *testing.T) {
+	t.Parallel()
+	dir, port := t.TempDir(), strconv.Itoa(freePort(t))
+	if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), []byte(encode("SET", "k", "v")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	other := serve(t, t.TempDir())
+	wantText(t, refused(t, "--dir", dir, "--port", port, "--gossip-port", strconv.Itoa(other.port)), "in use")
+	wantText(t, refused(t, "--dir", dir, "--port", port, "--join", other.address(0)), "start without join")
+	serve(t, dir).client().want("v", "GET", "k")
+}
