@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/redis"
 	"github.com/kindredkv/kindred/resp/replication"
 )
@@ -32,8 +33,8 @@ func (r *recorder) Run(commands []replication.Command) (errs []string, err error
 		case line == "MULTI":
 			begin, abort = len(r.log), ""
 			r.transactions++
-		case line == "EXEC" && abort != "":
-			r.log, errText = r.log[:begin], abort
+		case line == "EXEC" && abort+errText != "":
+			r.log, errText = r.log[:begin], abort+errText
 		case errText != "":
 			abort = "EXECABORT"
 		case line != "EXEC":
@@ -107,13 +108,24 @@ func TestARefusedUnitTakesNoOtherAlong(t *testing.T) {
 
 // An append-only file is replayed without checkpoints.
 func TestAFullDiskRepeatsNoCommandOfAFile(t *testing.T) {
-	failures := map[string]string{"RPUSH l c": "MISCONF the disk is full"}
-	r := recorder{refuse: func(line string) string {
-		defer delete(failures, line)
-		return failures[line]
-	}}
+	r := recorder{refuse: refuseOnce("RPUSH l c", command.ErrDiskFull)}
 	units := []string{"RPUSH l a", "RPUSH l b", "RPUSH l c", "LPOP l"}
 	if r.apply(t, units); !slices.Equal(r.log, units) {
 		t.Errorf("%q ran", r.log)
+	}
+}
+
+func TestMemoryThatFillsBeforeExecOnlyDelaysAUnit(t *testing.T) {
+	r := recorder{refuse: refuseOnce("EXEC", command.ErrExecOOM.Error())}
+	if r.apply(t, []string{"INCR a;INCR b"}); len(r.log) != 2 || len(r.refused) > 0 {
+		t.Errorf("%q ran, and %q were refused", r.log, r.refused)
+	}
+}
+
+func refuseOnce(line, errText string) func(string) string {
+	left := map[string]string{line: errText}
+	return func(line string) string {
+		defer delete(left, line)
+		return left[line]
 	}
 }

@@ -180,8 +180,9 @@ func firstTransient(errs []string) string {
 		if strings.Contains(errText, olderNode) {
 			return errText
 		}
+		cause := strings.TrimPrefix(errText, "EXECABORT Transaction discarded because of: ")
 		for _, beginning := range transientPrefixes {
-			if strings.HasPrefix(errText, beginning) {
+			if strings.HasPrefix(cause, beginning) {
 				return errText
 			}
 		}
