@@ -164,7 +164,8 @@ func (w *restoreWriter) record(r backup.Record) error {
 		return w.begin(r)
 	}
 	w.batch = r.Append(w.batch)
-	if len(w.batch) >= restoredBytes || r.Form == backup.Range { // Last must not run after a range has failed
+	// Last must not run after an earlier part has failed: a retry would keep the key as if it were complete.
+	if len(w.batch) >= restoredBytes || (r.Form != backup.Whole && r.Form != backup.Last) {
 		return w.flush()
 	}
 	return nil
