@@ -44,13 +44,11 @@ func (c *LocalConn) Run(commands []Command) (errs []string, err error) {
 		}
 	}
 	for i, errText := range all {
-		if errText != "" {
-			c.db = -1 // a SELECT in a failed transaction has not run
-		}
 		switch {
 		case !selects[i]:
 			errs = append(errs, errText)
 		case errText != "":
+			c.db = -1
 			return nil, errors.New("SELECT: " + errText)
 		}
 	}
@@ -83,6 +81,7 @@ func (c *LocalConn) ReadMark(name string) ([]byte, error) {
 // Selecting inserts a SELECT wherever the database changes. db is the connection's current database, and is updated.
 // selects marks the inserted commands.
 func Selecting(db *int, commands []Command) (batch [][][]byte, selects []bool) {
+	beforeMulti := *db
 	for _, c := range commands {
 		if c.Database != *db {
 			*db = c.Database
@@ -90,6 +89,11 @@ func Selecting(db *int, commands []Command) (batch [][][]byte, selects []bool) {
 				append(selects, true)
 		}
 		batch, selects = append(batch, c.Args), append(selects, false)
+		if command.EqualFold(c.Args[0], "multi") {
+			beforeMulti = *db
+		} else if command.EqualFold(c.Args[0], "exec") && *db != beforeMulti {
+			*db = -1 // an aborted transaction has not run its SELECT
+		}
 	}
 	return batch, selects
 }

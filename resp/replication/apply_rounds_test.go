@@ -129,3 +129,16 @@ func refuseOnce(line, errText string) func(string) string {
 		return left[line]
 	}
 }
+
+// A transaction that is aborted has not run its SELECT, and other groups follow it on the connection.
+func TestDatabaseIsSelectedAgainAfterATransactionThatChangesIt(t *testing.T) {
+	var commands []replication.Command
+	for i, name := range strings.Fields("MULTI A B EXEC MULTI C EXEC D") {
+		commands = append(commands, replication.Command{Database: min(i/2, 1), Args: [][]byte{[]byte(name)}})
+	}
+	batch, _ := replication.Selecting(new(int), commands)
+	const want = "[[MULTI] [A] [SELECT 1] [B] [EXEC] [SELECT 1] [MULTI] [C] [EXEC] [D]]"
+	if got := fmt.Sprintf("%s", batch); got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
