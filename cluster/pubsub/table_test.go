@@ -55,7 +55,7 @@ func TestTableIsAListOfSubscriptions(t *testing.T) {
 			},
 			"unsubscribe": func(t *rapid.T) {
 				if len(model) == 0 {
-					t.Skip("nobody is subscribed")
+					t.Skip("nobody is subscribed") // skips only this step: rapid draws another
 				}
 				all := slices.SortedFunc(maps.Keys(model), func(a, b want) int { return compareWants(a, b) })
 				w := rapid.SampledFrom(all).Draw(t, "subscription")

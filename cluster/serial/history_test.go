@@ -250,7 +250,7 @@ func (h *history) finish(name string) {
 		}
 	}
 	isBusy := func(n *node) bool { return w.processOf(n.index).busy() }
-	for began := time.Now(); slices.ContainsFunc(w.nodes[:], isBusy); time.Sleep(leaderDelay) {
+	for began := time.Now(); slices.ContainsFunc(w.nodes[:], isBusy); time.Sleep(leaderDelay) { // fake time
 		if time.Since(began) > 5*time.Second {
 			w.t.Errorf("%s: the nodes do not become idle", name)
 			break

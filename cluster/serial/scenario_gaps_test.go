@@ -25,7 +25,7 @@ func (s script) writeLeaderless(value string, nodes ...int) {
 // wantValues checks the siblings of the padded key in the primaries' stores.
 func (s script) wantValues(want ...string) {
 	s.t.Helper()
-	time.Sleep(settings.Timeout / 4)
+	time.Sleep(settings.Timeout / 4) // fake time
 	for _, n := range s.nodes[:3] {
 		o, _ := n.store.Whole(padded)
 		var got []string

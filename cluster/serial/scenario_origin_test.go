@@ -76,7 +76,7 @@ func originReads(s script) {
 	wantReads(origin, step{swap, keyA, "y"}, "x", 0)
 	wantReads(3, step{swap, keyA, "z"}, "y", 1)
 
-	time.Sleep(settings.HedgeDelay)
+	time.Sleep(settings.HedgeDelay) // fake time
 	s.nodes[origin].do(keyA, func(access *engine.Access) { step{swap, keyA, "leaderless"}.run(access) })
 	s.nodes[third].mergeFrom(s.nodes[origin].machine, keyA)
 	wantReads(origin, setA, "leaderless", 1)
@@ -109,7 +109,7 @@ func failingChallenger(s script) {
 			challenger.registers.vote(challenger.view.Load().groupOf(keyA.Slot()).Slots, &q, time.Now())
 		})
 	}
-	time.Sleep(settings.HedgeDelay)
+	time.Sleep(settings.HedgeDelay) // fake time
 	for step := 0; step == 0 || challenger.registers.promised(keyA.Slot()).store != leader; step++ {
 		if step == 200 {
 			s.t.Fatalf("the leader is still outbid after %d takeovers", s.service(0).Counters().Takeovers)
@@ -117,6 +117,6 @@ func failingChallenger(s script) {
 		raise()
 		q := s.command(0, getA)
 		s.service(0).attempt(idOf(0), &q, func(response) {})
-		time.Sleep(200 * time.Microsecond)
+		time.Sleep(200 * time.Microsecond) // fake time
 	}
 }

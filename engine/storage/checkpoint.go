@@ -90,11 +90,12 @@ func (db *DB) Checkpoint() error {
 	return nil
 }
 
-// beginCheckpoint stops all commands, so it gets its memory beforehand: new pages take longer than the copying.
+// beginCheckpoint stops all commands, so it allocates first, to keep page faults outside the latches.
 func (db *DB) beginCheckpoint() *checkpoint {
 	groups, trees := db.countDirty()
-	c := &checkpoint{ingest: db.disk.NewIngest(), groups: resident[dirtyGroup](groups), trees: resident[*tree](trees)}
-	summaries := resident[byte](groups * usualSummary)
+	c := &checkpoint{ingest: db.disk.NewIngest()}
+	c.groups, c.trees = prefaulted[dirtyGroup](groups), prefaulted[*tree](trees)
+	summaries := prefaulted[byte](groups * usualSummary)
 
 	d := db.lockBetweenCommits(db.allLatches())
 	defer runtime.Gosched() // see latch.handOver
@@ -133,8 +134,8 @@ func (db *DB) countDirty() (groups, trees int) {
 	return groups, trees
 }
 
-// resident returns an empty slice to which a little over n elements can be appended without a page fault.
-func resident[T any](n int) []T {
+// prefaulted returns an empty slice to which a little over n elements can be appended without a page fault.
+func prefaulted[T any](n int) []T {
 	s := make([]T, n+n/16)
 	clear(s)
 	return s[:0]

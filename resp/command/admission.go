@@ -17,7 +17,10 @@ import (
 // check the disk in advance.
 
 // ErrExecOOM aborts a transaction at EXEC.
-var ErrExecOOM = ReplyError("EXECABORT Transaction discarded because of: " + ErrOutOfMemory)
+var ErrExecOOM = ReplyError(ExecAbortPrefix + ErrOutOfMemory)
+
+// ExecAbortPrefix precedes the error for which EXEC itself is refused.
+const ExecAbortPrefix = "EXECABORT Transaction discarded because of: "
 
 // Admission records what was decided about memory for a command, script or transaction.
 type Admission struct {

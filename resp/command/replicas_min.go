@@ -13,7 +13,7 @@ import (
 // The replies to a write, and to EXEC, while min-replicas-to-write is not met.
 const (
 	ErrNoReplicas     = "NOREPLICAS Not enough good replicas to write."
-	ErrExecNoReplicas = "EXECABORT Transaction discarded because of: " + ErrNoReplicas
+	ErrExecNoReplicas = ExecAbortPrefix + ErrNoReplicas
 )
 
 // MinReplicas holds min-replicas-to-write and min-replicas-max-lag.

@@ -211,7 +211,7 @@ func (s *Session) QueryBytes() int64 {
 
 // BeginWait marks the batch as blocked on other clients, possibly forever, as in BLPOP. The handler must have copied
 // what it needs from the batch; copied is the size of that copy. The replies so far are sent, and Context is done as
-// soon as the client hangs up or Shutdown begins. In that case its cause is ErrServerClosed, and the client still gets
+// soon as the client hangs up or Shutdown begins. For Shutdown its cause is ErrServerClosed, and the client still gets
 // its replies.
 func (s *Session) BeginWait(copied int) {
 	c := s.conn

@@ -15,7 +15,7 @@ type group struct {
 	keys, bytes int
 }
 
-// round is a plan in the making.
+// round is the state of planRound.
 type round struct {
 	groups []*group
 	// wide has the units on several slots, and all others on those slots, so that they share one transaction.

@@ -124,7 +124,7 @@ func (a *Applier) try(conn Conn, all []*submission) (left []*submission, err err
 	return left, err
 }
 
-// toRetry prepares failed submissions for another attempt, but for those whose checkpoints show that they took effect.
+// toRetry prepares failed submissions for another attempt, except those whose checkpoints show that they committed.
 func (a *Applier) toRetry(conn Conn, failed []*submission) (left []*submission, err error) {
 	for _, s := range failed {
 		e := s.entries[len(s.entries)-1]
@@ -180,7 +180,7 @@ func firstTransient(errs []string) string {
 		if strings.Contains(errText, olderNode) {
 			return errText
 		}
-		cause := strings.TrimPrefix(errText, "EXECABORT Transaction discarded because of: ")
+		cause := strings.TrimPrefix(errText, command.ExecAbortPrefix)
 		for _, beginning := range transientPrefixes {
 			if strings.HasPrefix(cause, beginning) {
 				return errText
