@@ -30,7 +30,7 @@ func TestMutants(t *testing.T) {
 			"intent-without-lock", "reads-not-validated", "outcome-keeps-lock", "outcome-not-confirmed",
 			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
 			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",
-			"abandons-within-epoch", "acknowledges-abandoned", "gate-times-out",
+			"abandons-within-epoch", "acknowledges-abandoned", "gate-times-out", "intent-blocks-after-vote",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

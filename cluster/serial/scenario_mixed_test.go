@@ -1,7 +1,9 @@
 package serial
 
 import (
+	"strconv"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -15,6 +17,8 @@ func TestMixedScenarios(t *testing.T) {
 		"a takeover for ordered writes ends serial ones": takeoverOfBoth,
 		"a closed slot keeps its ordered writes":         closedToSerialOnly,
 		"an ordered intent blocks a key that is serial":  intentOutlastsPattern,
+		"a serial intent blocks during its vote":         func(s script) { revokedDuringVote(s, 0) },
+		"an ordered intent blocks during its vote":       func(s script) { revokedDuringVote(s, 1) },
 	} {
 		runScenario(t, name, three, mixed, run)
 	}
@@ -115,4 +119,35 @@ func intentOutlastsPattern(s script) {
 	s.want(0, s.command(0, getB), statusNotDone)
 	want(request{op: opApply, slots: q.slots, txn: q.txn})
 	s.wantReply(0, getB, "x")
+}
+
+// revokedDuringVote revokes the lock of one Service's transaction while its intent is being voted on, as a wrong
+// suspicion of its origin does. That opens the gate to a waiting write of the other Service. Which of the two is faster
+// depends on random delays, so it is repeated.
+func revokedDuringVote(s script, service int) {
+	both := s.service(0).both()
+	own, other := both[service], both[1-service]
+	s.wantReply(0, getB, "") // which begins both terms
+	for i := range 20 {
+		q := request{op: opLock, slots: []object.Slot{keyB.Slot()}, txn: s.id(0), keys: []object.Key{keyB}}
+		own.running.Store(q.txn, true)
+		g, _ := decode(tryAt(own, q).payload, readGrant)
+		write := step{swap, keyB, strconv.Itoa(i)}
+		proposed, _ := s.nodes[0].store.Propose(funcOf(func(access *engine.Access) { write.run(access) }))
+		q.op, q.keys, q.changes, q.token, q.home = opPrepare, nil, proposed.Changes, g.token, keyA.Slot()
+
+		rival, ran, prepared := s.command(0, setB), make(chan response, 1), make(chan response, 1)
+		other.attempt(other.Self, &rival, func(r response) { ran <- r })
+		own.attempt(own.Self, &q, func(r response) { prepared <- r })
+		synctest.Wait()
+		l := own.view.Load().groupOf(keyB.Slot()).leader
+		l.post(func() { l.term.revoke(q.txn, q.slots) })
+
+		got := [...]status{
+			(<-prepared).status, tryAt(own, request{op: opApply, slots: q.slots, txn: q.txn}).status, (<-ran).status,
+		}
+		if old := string(rival.commands[0].Reply); got != [3]status{} || old != write.value {
+			s.t.Fatalf("the write has replaced %q, want %q; statuses %v", old, write.value, got)
+		}
+	}
 }

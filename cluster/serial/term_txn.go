@@ -202,6 +202,9 @@ func (b *batch) addIntent(p *pending) status {
 	if len(p.changes) > 0 {
 		b.state.intents, b.needsEntry = append(b.state.intents, intent{p.txn, p.home, p.changes}), true
 	}
+	if held.entered && !mutant.Breaks("intent-blocks-after-vote") {
+		addAll(&b.unresolved, slotsOf(p.changes)) // the lock may be revoked during the vote, and then leaves the gate
+	}
 	if !slices.Contains(held.slots, p.home) && (!held.entered || len(p.changes) == 0) {
 		b.handOver(held)
 	}
