@@ -111,6 +111,7 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 		repeat(pick[time.Duration](w, 5, 30), func() { h.doRandom(used, longest) })
 	}
 	repeat(pick[time.Duration](w, 0, 5, 30), func() { w.processOf(w.intN(machines)).holdGate(pick(w, used...)) })
+	repeat(pick[time.Duration](w, 0, 0, 5), func() { w.revokeLocks(pick(w, used...).Slot()) })
 	repeat(pick[time.Duration](w, 0, 40, 150), w.partition)
 	repeat(pick[time.Duration](w, 0, 0, 20, 100), func() { w.restart(pick(w, w.nodes[:]...), func() {}) })
 	repeat(pick[time.Duration](w, 0, 20), func() { pick(w, all[:]...).skew.Store(int64(w.upTo(4 * leaseTime))) })
@@ -156,6 +157,22 @@ func (h *history) doRandom(used []object.Key, longest int) {
 		clients.Wait()
 	default:
 		_ = h.do(node, steps...)
+	}
+}
+
+// revokeLocks revokes the locks of transactions on a slot. A leader may do that at any time, but a wrong suspicion
+// seldom falls into a vote.
+func (w *world) revokeLocks(slot object.Slot) {
+	for node := range machines {
+		for _, s := range w.processOf(node).service.both() {
+			l := s.view.Load().groupOf(slot).leader
+			l.post(func() {
+				if t := l.term; t != nil && t.locks[slot] != nil && t.locks[slot].txn != (requestID{}) {
+					t.release(t.locks[slot])
+					t.step()
+				}
+			})
+		}
 	}
 }
 
