@@ -105,6 +105,11 @@ func (t *Table) secrets(args [][]byte) func(i int) bool {
 		return func(i int) bool {
 			return i > 2 && (EqualFold(args[i-1], "auth") || (i > 3 && EqualFold(args[i-2], "auth")))
 		}
+	case "migrate":
+		return func(i int) bool {
+			return i > 6 &&
+				(EqualFold(args[i-1], "auth") || EqualFold(args[i-1], "auth2") || EqualFold(args[i-2], "auth2"))
+		}
 	case "config|set":
 		return func(i int) bool {
 			name := bytes.ToLower(args[i-min(i, 1)])

@@ -49,6 +49,16 @@ func TestAuthentication(t *testing.T) {
 	}
 }
 
+func TestMonitorHidesThePasswordOfMigrate(t *testing.T) {
+	n := newKeyspace(t)
+	for _, options := range []string{"auth hidden", "COPY AUTH2 user hidden", "auth2 keys hidden replace"} {
+		line := string(n.MonitorLine(0, "", batchOf("migrate host 1 k 0 1 " + options + " keys shown")[0]))
+		if strings.Contains(line, "hidden") || !strings.Contains(line, "shown") {
+			t.Error(line)
+		}
+	}
+}
+
 func TestSlowlogKeepsBoundedEntriesWithoutSecrets(t *testing.T) {
 	n := newNode(t)
 	n.settings.SlowlogSlowerThan, n.settings.SlowlogMaxLen = 0, 8
