@@ -143,6 +143,8 @@ func TestDestroyedRegion(t *testing.T) {
 		w.cut(a, c)
 		a.expect("QUORUM REGIONS 2; MSET x 1 y 1; SADD set 1 2 3", "3")
 		a.expect("QUORUM REGIONS 3 -- SET z 1", "-NOQUORUM*")
+		a.expect("MULTI; QUORUM REGIONS 3 -- SET z 1; EXEC", "-NOQUORUM*")
+		a.expect("QUORUM REGIONS 3; MULTI; QUORUM STRICT -- SET z 1; EXEC", "-NOQUORUM*")
 		time.Sleep(20 * time.Second) // fake time
 		b.expect("SADD set 4", "1")  // builds on a write that c lacks
 		c.receive(b)

@@ -44,6 +44,11 @@ func (c Quorum) Or(fallback Quorum) Quorum {
 	return c
 }
 
+// Max returns the higher value of each field. An unset one is the lowest.
+func (c Quorum) Max(o Quorum) Quorum {
+	return Quorum{max(c.R, o.R), max(c.W, o.W), max(c.Strict, o.Strict), max(c.Regions, o.Regions)}
+}
+
 // Validate returns ErrImpossibleQuorum if R or W exceeds the replication factor n.
 func (c Quorum) Validate(n int) error {
 	if int(c.R) > n {

@@ -124,11 +124,12 @@ func errSubscribed(spec *Spec) string {
 // PeerAddress is the RemoteAddr of a session that runs a request forwarded by another node.
 const PeerAddress = "peer"
 
-// ForwardsTransactions reports whether a session's transactions should run on another node, because the disk is nearly
-// full or they would wait for this one to catch up.
-func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
+// ForwardsTransaction reports whether the request's transaction should run on another node, because the disk is nearly
+// full or it would wait for this one to catch up. Only the client's node waits for other regions.
+func (r *Request) ForwardsTransaction() bool {
+	h, s := r.Handler, r.Session
 	unfit := h.DiskFull() || h.Cluster.LagsForTxns(s.Quorum)
-	return unfit && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
+	return unfit && r.Quorum.Regions <= 1 && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
 }
 
 // EndMulti clears the session's MULTI and WATCH state.

@@ -205,6 +205,11 @@ type Settings struct {
 	EnableDebugCommand string
 }
 
+// Quorum returns the configured R and W.
+func (s *Settings) Quorum() ring.Quorum {
+	return ring.Quorum{R: uint8(s.ReadQuorum), W: uint8(s.WriteQuorum)}
+}
+
 // ShutdownMode holds the options of SHUTDOWN.
 type ShutdownMode struct {
 	// Now skips waiting for commands and clients; Force stops even when the store cannot be flushed.

@@ -103,9 +103,7 @@ func quorumOption(r *command.Request, choice *ring.Quorum, i int) (next int, ok 
 
 func showQuorum(r *command.Request) {
 	settings := r.Settings()
-	choice := r.Quorum.Or(ring.Quorum{
-		R: uint8(settings.ReadQuorum), W: uint8(settings.WriteQuorum), Strict: ring.Sloppy,
-	})
+	choice := r.Quorum.Or(settings.Quorum())
 	mode, source := "sloppy", "configuration"
 	switch choice.Strict {
 	case ring.Strict:

@@ -171,7 +171,7 @@ func (p *pipeline) dispatch() flow {
 			return suspended
 		}
 	}
-	if p.h.ForwardsTransactions(p.s) && !p.request.Spec().ReadsEachKey() && p.request.Quorum.Regions <= 1 {
+	if p.request.ForwardsTransaction() && !p.request.Spec().ReadsEachKey() {
 		if commands := transaction.Forwardable(&p.request); commands != nil {
 			go p.forward(commands)
 			return suspended

@@ -72,12 +72,13 @@ type fakeCluster struct {
 	running   sync.WaitGroup
 	stopped   atomic.Bool // the store has found a transaction expensive
 
-	mu      sync.Mutex // guards the fields below
-	told    []pubsub.Event
-	batches [][]string // the commands of each Execute
-	quorums []string
-	txns    int // how many have run
-	downAt  int // the transaction that finds no quorum
+	mu        sync.Mutex // guards the fields below
+	told      []pubsub.Event
+	batches   [][]string // the commands of each Execute
+	quorums   []string
+	txnQuorum atomic.Value // the ring.Quorum of the latest transaction
+	txns      int          // how many have run
+	downAt    int          // the transaction that finds no quorum
 }
 
 func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {

@@ -13,6 +13,7 @@ import (
 // RunTxn runs a transaction in the store, with one part per key. If the store is standalone, runs of three such
 // transactions alternate with dynamic ones.
 func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) bool {
+	c.txnQuorum.Store(s.Quorum)
 	s.AtFirstPrimary, s.Err = true, nil
 	c.mu.Lock()
 	c.txns++

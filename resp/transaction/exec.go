@@ -42,12 +42,16 @@ func execMulti(r *command.Request) {
 	last := -1 // index of the last keyed command
 	for i, args := range t.Commands {
 		if spec := r.Handler.Table().Find(args); spec.OnKeys() || spec.Inner != nil {
-			last = i
+			last, e.mixesQuorums = i, e.mixesQuorums || spec.Inner != nil
 		}
 	}
 	e.keyed = last >= 0 || len(watched) > 0
+	quorum := r.Quorum // the connection's
+	if len(watched) > 0 {
+		e.require(quorum)
+	}
 	for i, args := range t.Commands {
-		e.add(args, i < last)
+		e.add(args, quorum, i < last)
 	}
 	e.commitPending()
 	e.reply()
@@ -65,7 +69,8 @@ type execution struct {
 	failed  bool // no further command runs
 	keyed   bool // at least one command has keys, or keys are watched
 
-	admission command.Admission // for the next transaction
+	admission    command.Admission // for the next transaction
+	mixesQuorums bool              // a command may have its own
 }
 
 // queued is a queued command with its Spec.
@@ -77,7 +82,7 @@ type queued struct {
 
 // add processes the next command. If it cannot join the pending commands, they are committed first. keysFollow says
 // that a keyed command comes later.
-func (e *execution) add(args [][]byte, keysFollow bool) {
+func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 	h := e.r.Handler
 	spec := h.Table().Find(args)
 	own := &resp.Writer{Proto: e.r.Session.Out.Proto}
@@ -90,17 +95,19 @@ func (e *execution) add(args [][]byte, keysFollow bool) {
 	h.Stats.AddCalls(command.CallCount{Spec: spec, Calls: 1})
 	if joinsTxn(spec) || (keysFollow && spec.Publishes()) ||
 		(e.keyed && (readsKeyspace(spec) || looksUpScripts(spec))) || e.includes(spec) {
+		if !harmless(spec) {
+			e.require(quorum)
+		}
 		e.pending = append(e.pending, queued{spec: spec, args: args})
 		return
 	}
-	r := e.request(spec, args, own)
+	r := e.request(spec, args, quorum, own)
 	switch {
 	case spec.Inner != nil:
 		if inner := spec.Inner(r); inner != nil {
 			errText := admitInner(h, inner)
 			if errText == "" {
-				e.r.Quorum = strongest(e.r.Quorum, r.Quorum)
-				e.add(inner, keysFollow)
+				e.add(inner, r.Quorum, keysFollow)
 				return
 			}
 			own.Error(errText)
@@ -120,10 +127,10 @@ func (e *execution) includes(spec *command.Spec) bool {
 }
 
 // request returns the request for a queued command that runs outside a transaction.
-func (e *execution) request(spec *command.Spec, args [][]byte, reply *resp.Writer) *command.Request {
+func (e *execution) request(spec *command.Spec, args [][]byte, quorum ring.Quorum, w *resp.Writer) *command.Request {
 	h := e.r.Handler
-	one := h.NewRequest(e.r.Session, spec, args, e.r.Quorum)
-	one.Ctx, one.Reply, one.Queued = e.r.Ctx, reply, true
+	one := h.NewRequest(e.r.Session, spec, args, quorum)
+	one.Ctx, one.Reply, one.Queued = e.r.Ctx, w, true
 	return &one
 }
 
@@ -187,9 +194,11 @@ func harmless(s *command.Spec) bool {
 	}
 }
 
-// strongest returns the quorum that satisfies both a and b.
-func strongest(a, b ring.Quorum) ring.Quorum {
-	return ring.Quorum{R: max(a.R, b.R), W: max(a.W, b.W), Strict: max(a.Strict, b.Strict)}
+// require raises the transaction's quorum to that of a command. Unset values count as the configured ones.
+func (e *execution) require(quorum ring.Quorum) {
+	if e.mixesQuorums {
+		e.r.Quorum = e.r.Quorum.Max(quorum.Or(e.r.Settings().Quorum()))
+	}
 }
 
 // doQueued runs a queued command. It reports false if the run will be discarded.

@@ -306,7 +306,7 @@ func beginSingle(r *command.Request, out *resp.Writer, done func(error)) (comple
 
 // Start is RunAsTransaction for a caller that must not block. It may call done before it returns.
 func Start(r *command.Request, out *resp.Writer, done func(error)) {
-	if r.Handler.ForwardsTransactions(r.Session) {
+	if r.ForwardsTransaction() {
 		go func() { done(RunAsTransaction(r, out)) }()
 	} else if completed, err := beginSingle(r, out, done); completed {
 		done(err)
@@ -315,7 +315,7 @@ func Start(r *command.Request, out *resp.Writer, done func(error)) {
 
 // RunAsTransaction is the blocking form of beginSingle. It forwards the command if the disk is nearly full.
 func RunAsTransaction(r *command.Request, out *resp.Writer) error {
-	if r.Handler.ForwardsTransactions(r.Session) {
+	if r.ForwardsTransaction() {
 		if reply, ran, err := runRemote(r, [][][]byte{r.Args}, r.Spec().ChangesNothing()); ran {
 			out.Raw(reply)
 			return err
