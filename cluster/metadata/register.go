@@ -3,6 +3,7 @@ package metadata
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"slices"
 	"strings"
@@ -99,16 +100,17 @@ func (r *Register) Get(name string) (value []byte, ok bool) {
 	return i.value, ok && i.set
 }
 
-// List returns the settings whose names have a prefix, sorted by name.
-func (r *Register) List(prefix string) (out []Setting) {
-	r.known.Load().ascend(string(nameTag)+prefix, func(k keyed) bool {
-		if k.set {
-			out = append(out, Setting{k.key[1:], k.value})
-		}
-		return true
-	})
-	return out
+// All yields the settings whose names have a prefix, sorted by name.
+func (r *Register) All(prefix string) iter.Seq[Setting] {
+	return func(yield func(Setting) bool) {
+		r.known.Load().ascend(string(nameTag)+prefix, func(k keyed) bool {
+			return !k.set || yield(Setting{k.key[1:], k.value})
+		})
+	}
 }
+
+// List returns what All yields.
+func (r *Register) List(prefix string) []Setting { return slices.Collect(r.All(prefix)) }
 
 // Set changes a setting. On success it is on disk on this node and on all connected nodes that responded in time. The
 // others receive it by a later comparison. The value must not be modified afterwards.

@@ -31,6 +31,13 @@ const (
 	maxScriptBytes = 64 << 20
 )
 
+// EVAL shares no script while the register has this many scripts or bytes. Entries stay until SCRIPT FLUSH, and some
+// applications keep generating new scripts.
+const (
+	maxSharedScripts     = 1000
+	maxSharedScriptBytes = 4 << 20
+)
+
 // scripts holds a node's cached scripts, its function libraries and the running scripts.
 type scripts struct {
 	engine *script.Engine
@@ -162,13 +169,24 @@ func (s *scripts) publish(known *evalScript) {
 		defer s.publishing.Store(false)
 		s.publishMu.Lock()
 		defer s.publishMu.Unlock()
-		if _, ok := s.shared.Get(scriptPrefix + known.SHA); ok || s.flushes.Load() != flushes {
+		if _, ok := s.shared.Get(scriptPrefix + known.SHA); ok || s.flushes.Load() != flushes || s.sharingFull() {
 			return
 		}
 		if err := s.shared.Set(scriptPrefix+known.SHA, []byte(known.Text)); err != nil {
 			s.logger.Warn("failed to share a script with other nodes", "sha", known.SHA, "error", err)
 		}
 	}()
+}
+
+func (s *scripts) sharingFull() bool {
+	count, size := 0, 0
+	for setting := range s.shared.All(scriptPrefix) {
+		count, size = count+1, size+len(setting.Value)
+		if count >= maxSharedScripts || size >= maxSharedScriptBytes {
+			return true
+		}
+	}
+	return false
 }
 
 // find returns the script with the given SHA1, or nil if it is neither cached nor shared.
