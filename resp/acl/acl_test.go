@@ -161,7 +161,8 @@ func TestPasswords(t *testing.T) {
 
 func TestParseFile(t *testing.T) {
 	c := few()
-	users, err := c.ParseFile("f", "user alice on >pw +get ~a\n\n  user default on nopass +@all ~* &*\r\n", false)
+	users, err := c.ParseFile("f",
+		"# users\nuser alice on >pw +get ~a\n\n #user bob on\n  user default on nopass +@all ~* &*\r\n", false)
 	if err != nil || len(users) != 2 || users[0].Name != "alice" || !users[1].Unlimited() {
 		t.Fatalf("%v %v", users, err)
 	}

@@ -14,15 +14,15 @@ func (e *FileError) Error() string {
 		" WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
 }
 
-// ParseFile parses an ACL file as ACL LOAD does. Each line is empty or has the form "user name rule …". name is the
-// file's name, for error messages. The error, if any, is a *FileError.
+// ParseFile parses an ACL file as ACL LOAD does. Each line is empty, a comment that begins with #, or has the form
+// "user name rule …". name is the file's name, for error messages. The error, if any, is a *FileError.
 func (c *Commands) ParseFile(name, text string, allChannels bool) ([]*User, error) {
 	var users []*User
 	var all FileError
 	seen := map[string]bool{}
 	for i, line := range strings.Split(text, "\n") {
 		words := fields(line)
-		if len(words) == 0 {
+		if len(words) == 0 || words[0][0] == '#' {
 			continue
 		}
 		at := fmt.Sprintf("%s:%d", name, i+1)

@@ -89,7 +89,11 @@ func (d *Directive) defaultWords() []string { return d.words(d.Default) }
 
 // line formats the directive and its value in c as a line of a file.
 func (d *Directive) line(c *Config) string {
-	return joinWords(append([]string{d.Name}, d.words(d.short(c))...))
+	words := d.words(d.short(c))
+	if d.multi && len(words) == 1 && strings.ContainsAny(words[0], `"'`) {
+		words[0] = quoteWord(words[0]) // assign splits a single word once more
+	}
+	return joinWords(append([]string{d.Name}, words...))
 }
 
 // table holds every directive, sorted by name. It is never written to.

@@ -118,9 +118,10 @@ func checkScores(words []string) error {
 }
 
 func checkOnSignal(words []string) error {
+	flags := []string{"default", "save", "nosave", "now", "force", "safe", "failover"}
 	for _, w := range words {
-		if !slices.Contains([]string{"default", "save", "nosave", "now", "force"}, strings.ToLower(w)) {
-			return errors.New("argument(s) must be one of the following: default, save, nosave, now, force")
+		if !slices.Contains(flags, strings.ToLower(w)) {
+			return errors.New("argument(s) must be one of the following: " + strings.Join(flags, ", "))
 		}
 	}
 	return nil

@@ -68,7 +68,7 @@ func splitDirective(line string) ([]string, error) {
 	}
 	for _, word := range words {
 		for _, quote := range []string{"“", "”", "„", "‘", "’", "«"} {
-			if strings.HasPrefix(word, quote) {
+			if strings.HasPrefix(word, quote) && !strings.Contains(line, `"`+quote) {
 				return nil, errQuotes
 			}
 		}

@@ -90,13 +90,17 @@ func (e *userFileError) Error() string {
 
 func (e *userFileError) Unwrap() error { return e.err }
 
-// Read returns the file's contents.
+// Read returns the file's text, which may have any encoding that a configuration file may.
 func (f UserFile) Read() (string, error) {
-	text, err := os.ReadFile(string(f))
+	content, err := os.ReadFile(string(f))
 	if err != nil {
 		return "", &userFileError{f, unwrapPath(err)}
 	}
-	return string(text), nil
+	text, err := decode(content)
+	if err != nil {
+		return "", &userFileError{f, err}
+	}
+	return text, nil
 }
 
 // Write replaces the file atomically.
@@ -119,7 +123,6 @@ func withUsers(text, dir string, users []*acl.User) string {
 	for _, u := range users {
 		want[u.Name] = u
 	}
-	line := func(u *acl.User) string { return "user " + u.Name + " " + u.Text() + "\n" }
 	var b strings.Builder
 	for old := range strings.Lines(text) {
 		words, err := splitDirective(old)
@@ -131,7 +134,7 @@ func withUsers(text, dir string, users []*acl.User) string {
 		case u != nil && given[u.Name] == u.Text():
 			b.WriteString(old)
 		case u != nil:
-			b.WriteString(line(u))
+			b.WriteString(formatUser(u))
 			given[u.Name] = u.Text()
 		case words[1] == acl.Default:
 			b.WriteString(old) // the line is implicit, or applies again
@@ -142,10 +145,22 @@ func withUsers(text, dir string, users []*acl.User) string {
 			if text := b.String(); text != "" && !strings.HasSuffix(text, "\n") {
 				b.WriteByte('\n')
 			}
-			b.WriteString(line(u))
+			b.WriteString(formatUser(u))
 		}
 	}
 	return b.String()
+}
+
+// formatUser returns the line of a configuration file that defines a user.
+func formatUser(u *acl.User) string {
+	words := []string{"user", quoteWord(u.Name)}
+	for rule := range strings.SplitSeq(u.Text(), " ") {
+		if !strings.HasPrefix(rule, "#") { // a hash stays as Redis writes it
+			rule = quoteWord(rule)
+		}
+		words = append(words, rule)
+	}
+	return strings.Join(words, " ") + "\n"
 }
 
 // usersOf returns the rules of each user that the text of a file defines.

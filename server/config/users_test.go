@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,5 +92,35 @@ func TestUserFile(t *testing.T) {
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("a new file with passwords has the mode %v, %v", info.Mode(), err)
+	}
+}
+
+func TestUserFileEncodings(t *testing.T) {
+	for _, content := range []string{"\ufeffu\n", "u\r", "\xff\xfeu\x00\n\x00", "\xfe\xff\x00u\x00\n"} {
+		file := UserFile(filepath.Join(t.TempDir(), "users.acl"))
+		if err := file.Write(content); err != nil {
+			t.Fatal(err)
+		}
+		if text, err := file.Read(); err != nil || text != "u\n" {
+			t.Errorf("%q is read as %q, %v", content, text, err)
+		}
+	}
+}
+
+// A node must be able to start from whatever CONFIG REWRITE has written.
+func TestRewriteKeepsQuotes(t *testing.T) {
+	users := load(t, `user "o'brien" on >x "~o'brien:*" "&\"a\"" ~a\* "(+get ~it's)"`).Users
+	live := NewLive(Default(), filepath.Join(t.TempDir(), "kindred.conf"))
+	live.Users = func() []*acl.User { return users }
+	if err := errors.Join(live.Set("requirepass", "«secret»", "serial-keys", "it's:*"), live.Rewrite()); err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := Load([]string{live.File()}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := loaded.Config; !slices.Equal(lines(c.Users), lines(users)) || c.RequirePass != "«secret»" ||
+		!slices.Equal(c.SerialKeys, []string{"it's:*"}) {
+		t.Errorf("%v, users %q", c, lines(c.Users))
 	}
 }
