@@ -98,7 +98,7 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	var running sync.WaitGroup
 	repeat := func(pause time.Duration, f func()) {
 		running.Go(func() {
-			for ; pause > 0 && time.Now().Before(end); time.Sleep(w.upTo(pause * time.Millisecond)) {
+			for ; pause > 0 && time.Now().Before(end); time.Sleep(w.upTo(pause * time.Millisecond)) { // fake time
 				f()
 			}
 		})
@@ -118,7 +118,7 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	repeat(pick[time.Duration](w, 0, 3), func() { pick(w, all[:]...).mergeFrom(pick(w, all[:]...), pick(w, used...)) })
 	running.Go(func() {
 		for range w.intN(3) {
-			time.Sleep(w.upTo(faultyFor / 2))
+			time.Sleep(w.upTo(faultyFor / 2)) // fake time
 			if table == three && w.intN(2) == 0 {
 				w.changeRing()
 				table = changed
@@ -127,7 +127,7 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 			}
 		}
 	})
-	time.Sleep(faultyFor)
+	time.Sleep(faultyFor) // fake time
 	w.isolate()
 	running.Wait()
 	h.finish(fmt.Sprint("seed ", seed))
@@ -228,7 +228,7 @@ func (w *world) loseStore(n *node, table *ring.Table) {
 			n.view = len(w.views) - 1
 		})
 	})
-	time.Sleep(pick[time.Duration](w, 0, 50) * time.Millisecond)
+	time.Sleep(pick[time.Duration](w, 0, 50) * time.Millisecond) // fake time
 	w.bootstrap(n, table)
 }
 
@@ -246,6 +246,6 @@ func (w *world) changeRing() {
 			w.bootstrap(w.nodes[3], table)
 			w.bootstrap(w.nodes[4], table)
 		}
-		time.Sleep(w.upTo(30 * time.Millisecond))
+		time.Sleep(w.upTo(30 * time.Millisecond)) // fake time
 	}
 }

@@ -57,7 +57,7 @@ func (p *process) holdGate(key object.Key) {
 	await(func(entered func(bool)) {
 		p.gate.Enter(coordinator.Leaderless, slots, false, settings.Timeout/2, entered)
 	})
-	time.Sleep(p.w.upTo(10 * time.Millisecond))
+	time.Sleep(p.w.upTo(10 * time.Millisecond)) // fake time
 	p.gate.Leave(coordinator.Leaderless, slots)
 }
 
