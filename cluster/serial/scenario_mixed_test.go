@@ -110,7 +110,7 @@ func intentOutlastsPattern(s script) {
 	want(q.as(opPrepare))
 
 	s.locked(func() {
-		s.level = onlySerial // whose pattern matches keyB
+		s.patterns = []string{keyB.Name}
 		s.addView(three)
 		for _, n := range s.nodes {
 			s.learn(n, len(s.views)-1)

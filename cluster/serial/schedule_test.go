@@ -91,7 +91,7 @@ func pick[T any](w *world, from ...T) T { return from[w.intN(len(from))] }
 
 func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	table := []*ring.Table{three, three, three, threeOfFive, five}[seed%5]
-	w := newWorld(t, all, seed, table, []level{onlyOrdered, onlySerial, onlySerial, mixed}[seed%4])
+	w := newWorld(t, all, seed, table, []level{onlyOrdered, onlySerial, mixed, mixed}[seed%4])
 	chosen := odds{pick(w, 0, 3, 10, 25), pick(w, 0, 0, 5, 20), pick(w, 0, 5, 20), pick(w, 0, 10, 60)}
 	w.locked(func() { w.odds = chosen })
 	h, end := &history{w: w}, time.Now().Add(faultyFor)
@@ -103,15 +103,16 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 			}
 		})
 	}
-	used, longest := pick(w, keys[:1], keys[:2], keys[1:3], keys[:3], keys[4:], keys[:]), pick(w, 1, 2, 3)
-	if w.level == onlyOrdered { // a slower clock may revive an expired key
-		used = slices.DeleteFunc(slices.Clone(used), func(key object.Key) bool { return key == lease })
-	}
+	used, longest := w.pickKeys(), pick(w, 1, 2, 3)
 	for range 4 {
 		repeat(pick[time.Duration](w, 5, 30), func() { h.doRandom(used, longest) })
 	}
 	repeat(pick[time.Duration](w, 0, 5, 30), func() { w.processOf(w.intN(machines)).holdGate(pick(w, used...)) })
 	repeat(pick[time.Duration](w, 0, 0, 5), func() { w.revokeLocks(pick(w, used...).Slot()) })
+	repeat(pick[time.Duration](w, 0, 0, 0, 10), func() { w.depose(pick(w, used...).Slot()) })
+	if w.level == mixed {
+		repeat(pick[time.Duration](w, 0, 15, 60), func() { w.togglePattern(pick(w, used...)) })
+	}
 	repeat(pick[time.Duration](w, 0, 40, 150), w.partition)
 	repeat(pick[time.Duration](w, 0, 0, 20, 100), func() { w.restart(pick(w, w.nodes[:]...), func() {}) })
 	repeat(pick[time.Duration](w, 0, 20), func() { pick(w, all[:]...).skew.Store(int64(w.upTo(4 * leaseTime))) })
@@ -132,6 +133,15 @@ func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	running.Wait()
 	h.finish(fmt.Sprint("seed ", seed))
 	return h
+}
+
+// pickKeys chooses the keys of a schedule. They are mostly few, so that clients contend for them.
+func (w *world) pickKeys() []object.Key {
+	all := slices.DeleteFunc(slices.Clone(keys[:]), func(key object.Key) bool {
+		return key == lease && w.level == onlyOrdered // a slower clock may revive an expired key
+	})
+	w.locked(func() { w.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] }) })
+	return all[:pick(w, 1, 2, 2, 2, 3, len(all))]
 }
 
 func (h *history) doRandom(used []object.Key, longest int) {
@@ -174,6 +184,31 @@ func (w *world) revokeLocks(slot object.Slot) {
 			})
 		}
 	}
+}
+
+// depose ends the term that a random node and Service may have for a slot.
+func (w *world) depose(slot object.Slot) {
+	c := w.processOf(w.intN(machines)).service
+	l := pick(w, c.Serial, c.Ordered).view.Load().groupOf(slot).leader
+	l.post(func() {
+		if l.term != nil {
+			l.term.depose()
+		}
+	})
+}
+
+// togglePattern adds or removes the pattern of a key, and tells one node.
+func (w *world) togglePattern(key object.Key) {
+	n := pick(w, w.nodes[:]...)
+	w.locked(func() {
+		if i := slices.Index(w.patterns, key.Name); i < 0 {
+			w.patterns = append(w.patterns, key.Name)
+		} else if key != lease {
+			w.patterns = slices.Delete(w.patterns, i, i+1)
+		}
+		w.addView(w.views[len(w.views)-1].table)
+		w.learn(n, len(w.views)-1)
+	})
 }
 
 // isolate separates some nodes from the others, and heals all other links.

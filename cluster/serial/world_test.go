@@ -97,11 +97,12 @@ type world struct {
 	keepsExpired atomic.Bool
 	noFetches    atomic.Bool
 
-	mu    sync.Mutex // guards the fields below, and those of nodes and processes
-	rng   *rand.Rand
-	odds  odds
-	cut   [machines][machines]bool
-	views []viewOf
+	mu       sync.Mutex // guards the fields below, and those of nodes and processes
+	rng      *rand.Rand
+	odds     odds
+	cut      [machines][machines]bool
+	views    []viewOf
+	patterns []string // of the next view
 }
 
 // viewOf is the arguments of Service.Update.
@@ -137,6 +138,7 @@ func newWorld(t *testing.T, all [machines]*machine, seed uint64, table *ring.Tab
 			restarting: make(chan struct{}, 1),
 		}
 	}
+	w.patterns = [][]string{onlySerial: {"p*"}, onlyOrdered: nil, mixed: {keyA.Name, lease.Name}}[to]
 	w.addView(table)
 	for _, n := range w.nodes {
 		w.start(n)
@@ -175,13 +177,7 @@ func (w *world) processOf(index int) (p *process) {
 
 // addView adds a view with the current stores, which no node knows yet. mu must be held, if there are goroutines.
 func (w *world) addView(table *ring.Table) {
-	v, patterns := viewOf{table: table}, membership.PatternsOf([]string{"p*"})
-	switch w.level {
-	case onlyOrdered:
-		patterns = membership.PatternsOf(nil)
-	case mixed:
-		patterns = membership.PatternsOf([]string{keyA.Name, lease.Name})
-	}
+	v, patterns := viewOf{table: table}, membership.PatternsOf(w.patterns)
 	for _, n := range w.nodes {
 		v.records = append(v.records, membership.Record{ID: idOf(n.index), Store: n.storeID, SerialKeys: patterns})
 	}
