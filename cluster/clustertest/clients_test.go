@@ -37,19 +37,20 @@ func (r hookedRunner) Run(access *engine.Access, command *cluster.Command) {
 	}
 }
 
-func newClients(t testing.TB, config Config) *clients {
+func newClients(t testing.TB, config Config, renames ...command.Rename) *clients {
 	t.Helper()
 	c := &clients{}
 	config.Runner = func(n *Node) cluster.Runner {
 		h := pipeline.New(command.Options{
 			Table:   redis.Table(),
 			Cluster: n,
+			Renames: renames,
 			Usage:   &n.Usage,
 			Settings: func() *command.Settings {
 				return &command.Settings{
 					Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: config.Replicas,
 					ReadQuorum: int(config.Settings.Quorum.R), WriteQuorum: int(config.Settings.Quorum.W),
-					SlowlogSlowerThan: -1, MaxInFlight: int(c.maxInFlight.Load()),
+					SlowlogSlowerThan: -1, MaxInFlight: int(c.maxInFlight.Load()), ACLLogMaxLen: 8,
 				}
 			},
 			Clients:  frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
@@ -78,6 +79,14 @@ func (c *clients) shareScripts() {
 	for _, n := range c.Nodes {
 		handler, _ := c.handlers.Load(n)
 		handler.(*pipeline.Handler).ShareScripts(n.Register())
+	}
+}
+
+// wantAtEach runs a command on every node.
+func (c *clients) wantAtEach(t *testing.T, want string, args ...string) {
+	t.Helper()
+	for node := range c.Nodes {
+		c.wantReply(t, node, want, args...)
 	}
 }
 

@@ -22,6 +22,7 @@ type User struct {
 
 	unlimited bool // may do everything
 	text      string
+	digest    [sha256.Size]byte // of text
 }
 
 // NewUser returns a disabled user that may run no command. allChannels is acl-pubsub-default.
@@ -44,6 +45,7 @@ func finished(u *User) *User {
 	s := u.selectors[0]
 	u.unlimited = s.allCommands && s.allKeys && s.allChannels
 	u.text = u.describe()
+	u.digest = sha256.Sum256([]byte(u.text))
 	return u
 }
 
@@ -231,6 +233,9 @@ func (u *User) Rules() []Rules {
 // Text returns the user's rules as ACL LIST shows them after the name. Applying them recreates the same permissions and
 // passwords.
 func (u *User) Text() string { return u.text }
+
+// Digest returns a hash of Text. The caller must not modify it.
+func (u *User) Digest() []byte { return u.digest[:] }
 
 func (u *User) describe() string {
 	words := u.Flags()

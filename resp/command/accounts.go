@@ -288,12 +288,6 @@ func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from
 	return refusalText(why, u.Name, object, false)
 }
 
-// Unlimited reports whether the session's user has all permissions.
-func (h *Handler) Unlimited(s *frontend.Session) bool {
-	u := h.userOf(s)
-	return u != nil && u.Unlimited()
-}
-
 // InnerAccount returns the node's own account, which has all permissions.
 func (h *Handler) InnerAccount() *acl.Account { return h.Accounts.inner }
 
@@ -312,8 +306,8 @@ func (h *Handler) AllowsAll(s *frontend.Session, commands [][][]byte) bool {
 // Allows reports whether the session's user may run a command. It does not write to ACL LOG.
 func (h *Handler) Allows(s *frontend.Session, spec *Spec, args [][]byte) bool {
 	u := h.userOf(s)
-	if u == nil {
-		return false
+	if u == nil || u.Unlimited() {
+		return u != nil
 	}
 	why, _ := u.Check(h.Accounts.Commands.Command(spec.ID), args)
 	return why == acl.Allowed

@@ -20,6 +20,7 @@ type Handler struct {
 	Options
 	table    *Table // commands by canonical name, as nodes use them
 	public   *Table // commands after renames, as clients see them
+	renames  []byte // a hash of Renames, or nil if there are none
 	Stats    stats
 	slowlog  slowlog
 	Waiting  waiting
@@ -47,7 +48,7 @@ var _ cluster.Runner = (*Handler)(nil)
 // before the first command.
 func New(o Options) *Handler {
 	h := &Handler{Options: o, table: o.Table, dry: newDryHandler(o.Table)}
-	h.public = h.table.public(o.Renames)
+	h.public, h.renames = h.table.public(o.Renames), digestOf(o.Renames)
 	h.Accounts.init(h.table)
 	h.Share(metadata.Standalone())
 	h.Accounts.known.Store(true)

@@ -42,17 +42,16 @@ func (t *Table) Renamed(r Rename) (*Table, error) {
 	default:
 		names[to] = spec
 	}
-	if to != "" {
-		return &Table{Specs: t.Specs, ByName: names, All: t.All}, nil
+	next := &Table{Specs: t.Specs, ByName: names, All: t.All, short: newShortNames(names)}
+	if to == "" {
+		next.Specs = slices.DeleteFunc(slices.Clone(t.Specs), func(s Spec) bool { return s.Name == spec.Name })
+		next.All = slices.DeleteFunc(slices.Clone(t.All), func(s *Spec) bool { return s == spec || s.Parent == spec })
 	}
-	return &Table{
-		Specs:  slices.DeleteFunc(slices.Clone(t.Specs), func(s Spec) bool { return s.Name == spec.Name }),
-		ByName: names,
-		All:    slices.DeleteFunc(slices.Clone(t.All), func(s *Spec) bool { return s == spec || s.Parent == spec }),
-	}, nil
+	return next, nil
 }
 
-// public returns the table after all renames, which must be valid.
+// public returns the table after all renames, which must be valid. If there are any, it lacks the internal commands
+// that run others by their canonical names.
 func (t *Table) public(renames []Rename) *Table {
 	for _, r := range renames {
 		next, err := t.Renamed(r)
@@ -60,6 +59,11 @@ func (t *Table) public(renames []Rename) *Table {
 			panic("command: renames are to be checked by Table.Renamed: " + r.From + ": " + err.Error())
 		}
 		t = next
+	}
+	for name, spec := range t.ByName {
+		if spec.RunsOthers && len(renames) > 0 {
+			t, _ = t.Renamed(Rename{From: name}) // the name exists
+		}
 	}
 	return t
 }

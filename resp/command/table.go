@@ -14,14 +14,14 @@ type Table struct {
 	ByName map[string]*Spec
 	All    []*Spec // including subcommands, by ID
 
-	short *shortNames // a cache of ByName; nil if commands are renamed
+	short *shortNames // a cache of ByName
 }
 
 func NewTable(specs []Spec) *Table {
 	t := &Table{Specs: specs}
 	slices.SortFunc(t.Specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	t.ByName = t.index(t.Specs, nil)
-	t.short = newShortNames(t.Specs)
+	t.short = newShortNames(t.ByName)
 	return t
 }
 

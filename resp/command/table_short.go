@@ -1,6 +1,10 @@
 package command
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+)
 
 // shortNames is a hash table, with linear probing, of the commands whose names fit a packedName.
 type shortNames [1 << shortBits]struct {
@@ -17,22 +21,19 @@ type packedName struct {
 	length     int
 }
 
-func newShortNames(specs []Spec) *shortNames {
+func newShortNames(byName map[string]*Spec) *shortNames {
 	s := &shortNames{}
-	for i := range specs {
-		if name := packName([]byte(specs[i].Name)); name.length > 0 {
+	for _, text := range slices.Sorted(maps.Keys(byName)) {
+		if name := packName([]byte(text)); name.length > 0 {
 			at := s.position(name)
-			s[at].name, s[at].spec = name, &specs[i]
+			s[at].name, s[at].spec = name, byName[text]
 		}
 	}
 	return s
 }
 
-// find returns the command with a name in any case, or nil. s may be nil.
+// find returns the command with a name in any case, or nil.
 func (s *shortNames) find(name []byte) *Spec {
-	if s == nil {
-		return nil
-	}
 	return s[s.position(packName(name))].spec
 }
 

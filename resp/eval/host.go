@@ -45,6 +45,10 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 		runtime.Gosched()
 	}
 	spec := h.r.Handler.PublicTable().Find(args)
+	if s.RefusesInSlot(spec, args) {
+		h.dropped = true
+		return nil
+	}
 	if refusal := h.checkCall(spec, args); refusal != "" {
 		if spec != nil {
 			s.RejectInScript(spec)

@@ -173,14 +173,16 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 func (p *pipeline) mayJoin() bool {
 	return p.next < len(p.batch) && p.h.Clients.Paused() == frontend.NotPaused && p.request.Quorum == p.s.Quorum &&
 		p.large == 0 && p.owner.Untracked(p.s) && p.s.Replies() == frontend.ReplyOn &&
-		!p.muted && p.s.Debugger == nil && p.h.PublicTable() == p.h.Table()
+		!p.muted && p.s.Debugger == nil
 }
 
-// accepts reports whether known commands that lie ahead would all be accepted. It leaves no trace in the ACL log.
+// accepts reports whether known commands that lie ahead would all be accepted, and none is renamed. It leaves no trace
+// in the ACL log.
 func (p *pipeline) accepts(commands [][][]byte) bool {
 	for i, args := range commands {
 		spec := p.h.Table().Find(args)
-		if !spec.ArityOK(len(args)) || !p.h.AllowsAll(p.s, commands[i:i+1]) || p.h.Refusal(p.s, spec, args) != "" {
+		if spec != p.h.TableFor(p.s).Find(args) || !spec.ArityOK(len(args)) || !p.h.AllowsAll(p.s, commands[i:i+1]) ||
+			p.h.Refusal(p.s, spec, args) != "" {
 			return false
 		}
 	}

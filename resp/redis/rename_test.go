@@ -71,11 +71,30 @@ func TestRenamedAfterQuorumInTransaction(t *testing.T) {
 	}
 }
 
+func TestInternalExecRunsNoDisabledCommand(t *testing.T) {
+	const incr = "kindred.exec 1 k \x01\x02 incr k"
+	n := newRenamed(t, command.Rename{From: "INCR", To: ""})
+	s := n.session()
+	n.run(s, incr, "quorum w 1 -- "+incr, "multi", incr, "exec", "multi", "quorum w 1 -- "+incr, "exec")
+	n.expect(t, s, "exists k", "0", "multi", "OK", "incrby k 2", "QUEUED", "exec", "[2]")
+}
+
+// A transaction or read that takes along the following requests leaves out those that are renamed.
+func TestRenamedBehindABatch(t *testing.T) {
+	n := newRenamed(t, command.Rename{From: "DEL", To: ""}, command.Rename{From: "EXISTS", To: "del"})
+	got := fmt.Sprint(n.replies(t, n.session(), batchOf(
+		"mset a 1 b 2", "del a b", "mget a b", "exists a b", "mset a 3 b 4", "multi", "del a b", "exec", "mget a b")))
+	want := "[OK 2 [1 2] ERR unknown command 'exists', with args beginning with: 'a' 'b'  OK OK QUEUED [2] [3 4]]"
+	if got != want {
+		t.Errorf("the replies are %s, want %s", got, want)
+	}
+}
+
 // Listings show the remaining commands under their original names.
 func TestListingsOfRenamedCommands(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "flushall", To: ""})
 	s := n.session()
-	all := len(n.Table().Specs)
+	all := len(n.Table().Specs) - 1 // without kindred.exec
 	if got := n.reply(t, s, batchOf("command count")); got != int64(all-1) {
 		t.Errorf("COMMAND COUNT is %v, of %d commands", got, all)
 	}

@@ -138,12 +138,12 @@ func ExecInSlot(c *command.Call) {
 	start := len(c.Reply.Buf)
 	c.Reply.Array(len(commands))
 	for _, args := range commands {
-		switch spec := c.Handler.Table().Find(args); {
-		case spec != nil && runsInSlot(spec, args):
+		if spec := c.Handler.Table().Find(args); spec != nil && runsInSlot(spec, args) {
 			s.Do(&c.Reply, spec, args)
-		case spec != nil && (spec.Name == "eval" || spec.Name == "eval_ro"):
-			s.evalInSlot(c, spec, args)
-		default:
+		} else if spec, eval, account := unpackScript(c.Handler, args); account != nil {
+			s.session.Account = account
+			s.evalInSlot(c, spec, eval)
+		} else {
 			c.Access.Refuse(errNotInSlot)
 			return
 		}

@@ -92,10 +92,6 @@ func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec).Re
 // script must end.
 func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	s.h.Canonicalize(spec, args)
-	if s.inSlot && !runsInSlot(spec, args) && spec.Name != "time" {
-		s.Abort(errNotInSlot)
-		return false
-	}
 	ran := s.call(w, spec, args)
 	if !ran {
 		return false

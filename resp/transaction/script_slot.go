@@ -11,6 +11,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -19,7 +20,16 @@ import (
 // coordinator as an EXEC of one EVAL (exec_slot.go), which takes one round trip and no locks. The coordinator refuses
 // it, without effect, if it does anything else or takes long. It then runs as a transaction at the client's node.
 
-// Limits of such a script, which runs on the coordinator's event loop.
+// If ACL rules or renames apply to the script, the EVAL has a prefix with its command.Restrictions:
+//
+//	kindred.restricted user rules renames EVAL …
+//
+// A coordinator refuses that if its own differ, or if it is too old to know the prefix.
+var restricted = []byte("kindred.restricted")
+
+const restrictedArgs = 4
+
+// Limits of a script that runs on the coordinator's event loop.
 const (
 	maxSlotKeys        = 2 // with more, hot keys are faster as transactions that share their locks and reads
 	maxSlotScriptBytes = 4 << 10
@@ -67,8 +77,8 @@ type slotScript struct {
 // command carries.
 func mayLeaveNode(r *command.Request) bool {
 	h, s := r.Handler, r.Session
-	return r.Spec().IsScript && !h.Cluster.Standalone() && s.Tracker == nil && !s.Replay && h.Unlimited(s) &&
-		h.PublicTable() == h.Table() && !h.Cluster.Monitor().Wanted() && !h.MemoryFull() && !h.LacksReplicas(s)
+	return r.Spec().IsScript && !h.Cluster.Standalone() && s.Tracker == nil && !s.Replay &&
+		!h.Cluster.Monitor().Wanted() && !h.MemoryFull() && !h.LacksReplicas(s)
 }
 
 // packScript returns a request with its declared keys as kindred.exec, or nil if it is to run here.
@@ -81,7 +91,8 @@ func packScript(r *command.Request, keys []object.Key) *slotScript {
 		return nil
 	}
 	s := r.Handler.ScriptCache.Cached(r.Spec(), r.Args[1])
-	if s == nil || len(s.Text) > maxSlotScriptBytes || permitted(r, s.Flags) != "" ||
+	limits, known := r.Handler.RestrictionsOf(r.Session)
+	if s == nil || !known || len(s.Text) > maxSlotScriptBytes || permitted(r, s.Flags) != "" ||
 		!r.Handler.Cluster.SupportsTxns(slot) || !historyOf(s).sends() {
 		return nil
 	}
@@ -90,9 +101,13 @@ func packScript(r *command.Request, keys []object.Key) *slotScript {
 	if r.Spec().ChangesNothing() {
 		name, mode = "eval_ro", mode&^cluster.Write
 	}
-	plan := binary.AppendUvarint([]byte{1}, uint64(len(r.Args)))
+	var prefix [][]byte
+	if !limits.None() {
+		prefix = [][]byte{restricted, limits.User, limits.Rules, limits.Renames}
+	}
+	plan := binary.AppendUvarint([]byte{1}, uint64(len(prefix)+len(r.Args)))
 	args := slices.Concat([][]byte{execInSlot, strconv.AppendInt(nil, int64(len(keys)), 10)}, r.Args[3:3+len(keys)],
-		[][]byte{plan, []byte(name), []byte(s.Text)}, r.Args[2:])
+		[][]byte{plan}, prefix, [][]byte{[]byte(name), []byte(s.Text)}, r.Args[2:])
 	c := &slotScript{history: historyOf(s)}
 	command.Prepare(&c.Command, r.Handler.Table().Find(args), args, slot)
 	c.Mode, c.DB, c.Proto, c.Quorum, c.Known = mode, keys[0].DB, r.Reply.Proto, r.Quorum, keys
@@ -113,6 +128,30 @@ func (c *slotScript) outcome() (reply []byte, ran bool) {
 // runsInSlot reports whether kindred.exec can run a command.
 func runsInSlot(spec *command.Spec, args [][]byte) bool {
 	return spec.Run != nil && spec.ArityOK(len(args)) && (spec.NeedsMayWait == nil || !spec.NeedsMayWait(args))
+}
+
+// unpackScript returns the EVAL in a command of kindred.exec and the account to run it with. That is nil if the command
+// is something else, or cannot run here.
+func unpackScript(h *command.Handler, args [][]byte) (*command.Spec, [][]byte, *acl.Account) {
+	var limits command.Restrictions
+	if len(args) > restrictedArgs && bytes.Equal(args[0], restricted) {
+		limits, args = command.Restrictions{User: args[1], Rules: args[2], Renames: args[3]}, args[restrictedArgs:]
+	}
+	spec := h.Table().Find(args)
+	if spec == nil || (spec.Name != "eval" && spec.Name != "eval_ro") {
+		return nil, nil, nil
+	}
+	return spec, args, h.AccountWith(limits)
+}
+
+// RefusesInSlot ends a script at its coordinator, and reports true, if only the client's node can run one of its
+// commands or log its denial.
+func (s *Txn) RefusesInSlot(spec *command.Spec, args [][]byte) bool {
+	if !s.inSlot || (spec != nil && (runsInSlot(spec, args) || spec.Name == "time") && s.h.Allows(s.session, spec, args)) {
+		return false
+	}
+	s.Abort(errNotInSlot)
+	return true
 }
 
 // evalInSlot runs an EVAL of kindred.exec, or refuses.
