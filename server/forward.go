@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 	"github.com/kindredkv/kindred/server/console"
 )
 
@@ -50,6 +51,7 @@ func (n *Node) runAs(ctx context.Context, user string, from net.Addr, commands [
 		if !known {
 			s.Close = true
 		}
+		s.Forwarded = transaction.IsForwarded(commands)
 		s.Update(func() { s.Name = "console" })
 	})
 	if err == nil && !known && len(replies) == 0 {
@@ -114,6 +116,9 @@ func (b consoleBackend) Valid(u console.User) bool {
 func (b consoleBackend) Run(
 	u console.User, from net.Addr, node string, commands []byte, timeout time.Duration,
 ) ([]byte, error) {
+	if transaction.IsForwarded(commands) {
+		return nil, errors.New("only nodes may send this command")
+	}
 	if node == "" || node == string(b.cluster.ID()) {
 		return b.runAs(context.Background(), u.Name, from, commands, within(timeout))
 	}

@@ -36,7 +36,7 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 		if h.KeepsToSlots(s) && spec.CrossesSlots(args) {
 			return ErrCrossSlot
 		}
-		if h.LacksReplicas(s) && h.public.Writes(args) {
+		if h.LacksReplicas(s) && h.TableFor(s).Writes(args) {
 			return ErrNoReplicas
 		}
 		return ""
@@ -93,7 +93,7 @@ func (h *Handler) Loading() bool { return h.loading.Load() }
 
 // TableFor returns the command table that a session sees.
 func (h *Handler) TableFor(s *frontend.Session) *Table {
-	if s.Account == h.Accounts.inner {
+	if s.Account == h.Accounts.inner || s.Forwarded {
 		return h.table
 	}
 	return h.public

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // killTimeout is how long a peer may take to kill a script.
@@ -68,17 +68,12 @@ func (s *runningScripts) kill(eval bool) *runningScript {
 // killOnPeers forwards the request to one peer after another until one kills a script. unreachable is the number of
 // peers that did not respond.
 func killOnPeers(r *command.Request) (killed bool, unreachable int) {
-	var command resp.Writer
-	command.Array(len(r.Args))
-	for _, arg := range r.Args {
-		command.Bulk(arg)
-	}
 	status := r.Handler.Cluster.Status()
 	for i, node := range status.Nodes {
 		if i == status.Self {
 			continue
 		}
-		reply, err := r.Handler.Cluster.Forward(node.ID, r.Session.User, command.Buf, killTimeout)
+		reply, err := transaction.RunAt(r, node.ID, killTimeout)
 		switch {
 		case err != nil:
 			unreachable++

@@ -57,6 +57,8 @@ type Session struct {
 	NoEvict, NoTouch bool
 	// Replay is true if the commands come from a replication stream, for which no key counts as expired.
 	Replay bool
+	// Forwarded is true if another node has admitted the commands, and given them their canonical names.
+	Forwarded bool
 	// Deadline is when the lease of an in-process client ends, or zero.
 	Deadline time.Time
 	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.

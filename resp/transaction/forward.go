@@ -64,6 +64,19 @@ func encodeForwarded(r *command.Request, commands [][][]byte) []byte {
 	return appendCommands(appendCommands(nil, onBehalf(r)), commands...)
 }
 
+// IsForwarded reports whether commands in RESP begin like those of encodeForwarded.
+func IsForwarded(commands []byte) bool {
+	_, args, _ := command.Header(commands)
+	name, _, _ := command.BulkOf(args)
+	return string(name) == behalf
+}
+
+// RunAt runs a request on another node for its client, and returns the reply.
+func RunAt(r *command.Request, node string, timeout time.Duration) ([]byte, error) {
+	replies, err := r.Handler.Cluster.Forward(node, r.Session.User, encodeForwarded(r, [][][]byte{r.Args}), timeout)
+	return lastReply(replies), err
+}
+
 func appendCommands(b []byte, commands ...[][]byte) []byte {
 	w := resp.Writer{Buf: b}
 	for _, args := range commands {

@@ -186,3 +186,15 @@ func TestEveryRegionPublishesExpiry(t *testing.T) {
 		}
 	}
 }
+
+func TestRenamedCommandsReachTheirHome(t *testing.T) {
+	t.Parallel()
+	_, us := twoRegions(t, "--rename-command", "EVAL", "run", "--rename-command", "INCR", "add")
+	far := us.client()
+	far.want("1", "run", "return redis.call('add', KEYS[1])", "1", "eu:n")
+	wantText(t, far.do("run", "return redis.call('incr', KEYS[1])", "1", "eu:n"), "Unknown Redis command")
+	far.want("OK", "MULTI")
+	far.want("QUEUED", "add", "eu:n")
+	far.want("QUEUED", "add", "eu:other")
+	far.want("[2 1]", "EXEC")
+}

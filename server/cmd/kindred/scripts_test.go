@@ -77,3 +77,21 @@ func TestScriptsThatAskOtherNodes(t *testing.T) {
 		}
 	}
 }
+
+// Nodes forward a renamed command under its original name, which the console may not use.
+func TestRenamedScriptKill(t *testing.T) {
+	t.Parallel()
+	flags := []string{"--rename-command", "SCRIPT", "hidden"}
+	first := serve(t, t.TempDir(), flags...)
+	second := serve(t, t.TempDir(), append(joining(first), flags...)...)
+	awaitMembers(t, first, second)
+	second.client().send(encode("EVAL", "while true do end", "0"))
+	c := first.client()
+	await(t, "the script is killed", func() bool { return c.do("hidden", "KILL") == "OK" })
+
+	p, id := first.page(), dial(t, second.address(clusterPort)).do("CLUSTER", "MYID")
+	p.want(200, "default", "session", `{}`)
+	const commands = `["kindred.behalf","\u0002\u0000\u0000\u0000\u0000"],["SCRIPT","FLUSH"]]}]}`
+	p.want(200, "only nodes", "run", `{"asks":[{"node":"`+id+`","commands":[`+commands)
+	p.want(200, "unknown command 'SCRIPT'", "run", `{"asks":[{"node":"`+id+`","commands":[["PING"],`+commands)
+}
