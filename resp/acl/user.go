@@ -61,7 +61,12 @@ func (c *Commands) Restore(name, text string) (*User, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.applyAll(u, fields(text), false, true)
+	parts := strings.Split(text, " (") // a closing parenthesis may also end a pattern
+	rules := fields(parts[0])
+	for _, selector := range parts[1:] {
+		rules = append(rules, "("+selector)
+	}
+	return c.applyAll(u, rules, false, true)
 }
 
 func (c *Commands) applyAll(u *User, rules []string, allChannels, lenient bool) (*User, error) {

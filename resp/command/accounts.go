@@ -105,8 +105,8 @@ func (h *Handler) applyUsers(changes []metadata.Change) {
 			var err error
 			u, err = a.Commands.Restore(name, string(c.Value))
 			if err != nil {
-				h.Logger.Error("cannot parse the rules of a user; ignoring its definition",
-					"user", name, "error", err)
+				h.Logger.Error("cannot parse the rules of a user; disabling it", "user", name, "error", err)
+				u, _ = a.Commands.NewUser(name, false) // nil for an invalid name
 			}
 		}
 		switch {
