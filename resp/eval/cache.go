@@ -292,26 +292,6 @@ func (h *Scripts) ScriptStats() (out ScriptStats) {
 	return out
 }
 
-// DeclaresNoWrites reports whether the script or function that a command names has the flag no-writes.
-func (h *Scripts) DeclaresNoWrites(spec *command.Spec, name []byte) bool {
-	var flags script.Flags
-	switch scripts := &h.scripts; spec.Name {
-	case "eval":
-		if s, err := script.Compile(string(name)); err == nil {
-			flags = s.Flags
-		}
-	case "evalsha":
-		if s := scripts.find(name); s != nil {
-			flags = s.Flags
-		}
-	case "fcall":
-		if f, ok := h.libraries().functions[string(name)]; ok {
-			flags = f.Flags
-		}
-	}
-	return flags&script.NoWrites != 0
-}
-
 // Flags returns the flags of the script or function that EVAL, EVALSHA or FCALL would run, or script.Undeclared if it
 // is unknown.
 func (h *Scripts) Flags(spec *command.Spec, name []byte) script.Flags {

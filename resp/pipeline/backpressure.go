@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/script"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
@@ -145,7 +146,7 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 		inner := p.h.PublicTable().Find(args[end+1:])
 		return inner != nil && (inner.Inner != nil || p.mayReplicate(p.h.PublicTable(), args[end+1:]))
 	case spec.IsScript && spec.Flags&command.ReadOnly == 0:
-		return !p.owner.DeclaresNoWrites(spec, args[1])
+		return p.h.ScriptCache.Flags(spec, args[1])&script.NoWrites == 0
 	default:
 		return spec.Flags&command.WriteFlag != 0 || spec.Publishes() || spec.FullName() == "pfcount"
 	}

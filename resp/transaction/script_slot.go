@@ -147,11 +147,12 @@ func unpackScript(h *command.Handler, args [][]byte) (*command.Spec, [][]byte, *
 // RefusesInSlot ends a script at its coordinator, and reports true, if only the client's node can run one of its
 // commands or log its denial.
 func (s *Txn) RefusesInSlot(spec *command.Spec, args [][]byte) bool {
-	if !s.inSlot || (spec != nil && (runsInSlot(spec, args) || spec.Name == "time") && s.h.Allows(s.session, spec, args)) {
-		return false
+	refuses := s.inSlot &&
+		(spec == nil || (!runsInSlot(spec, args) && spec.Name != "time") || !s.h.Allows(s.session, spec, args))
+	if refuses {
+		s.Abort(errNotInSlot)
 	}
-	s.Abort(errNotInSlot)
-	return true
+	return refuses
 }
 
 // evalInSlot runs an EVAL of kindred.exec, or refuses.
