@@ -150,7 +150,7 @@ func (s *stopper) wait(w *draining, session *frontend.Session) {
 func (n *Node) awaitReplicas(ctx context.Context, deadline time.Time) (resume func()) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	behind, resume := n.handler.AwaitReplicas(ctx, time.Until(deadline)+minGrace)
+	behind, resume := n.handler.AwaitReplicas(ctx)
 	if behind > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		n.log.Warn("Redis replicas have not caught up within shutdown-timeout", "replicas", behind)
 	}

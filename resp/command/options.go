@@ -140,6 +140,7 @@ type Clients interface {
 	Kill(f frontend.Filter, self *frontend.Session) int
 	Pause(mode frontend.PauseMode, d time.Duration)
 	Unpause()
+	HoldWrites() (release func())
 	// Paused is called before every command.
 	Paused() frontend.PauseMode
 	// AwaitUnpause blocks until the current pause ends. After an error, the command must not run.

@@ -52,17 +52,12 @@ type ReplicaState struct {
 const ReplicaOnline = "online"
 
 // AwaitReplicas prepares for shutdown. If replicas are connected to this node, it pauses writes and waits until they
-// have all acknowledged writes or ctx ends. It returns how many still lag. resume ends the pause early, unless a client
-// had already started one.
-func (h *Handler) AwaitReplicas(ctx context.Context, pause time.Duration) (lagging int, resume func()) {
-	resume = func() {}
+// have all acknowledged writes or ctx ends. It returns how many still lag. resume ends the pause.
+func (h *Handler) AwaitReplicas(ctx context.Context) (lagging int, resume func()) {
 	if h.Replicas == nil || h.Replicas.State().Attached == 0 {
-		return 0, resume
+		return 0, func() {}
 	}
-	if h.Clients.Paused() == frontend.NotPaused {
-		resume = h.Clients.Unpause
-	}
-	h.Clients.Pause(frontend.PauseWrites, pause)
+	resume = h.Clients.HoldWrites()
 	h.DrainWrites()
 	for progress := h.Replicas.Barrier(); ; {
 		p := progress()

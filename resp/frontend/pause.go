@@ -23,41 +23,59 @@ func (m PauseMode) String() string {
 	return [...]string{NotPaused: "none", PauseWrites: "write", PauseAll: "all"}[m]
 }
 
-// pause is the state of CLIENT PAUSE.
+// pause combines the pause of CLIENT PAUSE with those that the node holds itself.
 type pause struct {
 	mu    sync.Mutex // guards the fields below
-	mode  PauseMode
+	mode  PauseMode  // of CLIENT PAUSE
 	until time.Time
-	ended chan struct{} // closed when the pause is over
 	timer *time.Timer
+	holds int           // see HoldWrites
+	ended chan struct{} // closed when nothing is paused any more
+}
+
+// changePause applies a change, and puts the result into effect.
+func (s *Server) changePause(change func(*pause)) {
+	p := &s.pause
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change(p)
+	if p.timer != nil {
+		p.timer.Stop()
+	}
+	if left := time.Until(p.until); left > 0 {
+		p.timer = time.AfterFunc(left, func() { s.changePause(func(*pause) {}) })
+	} else {
+		p.mode = NotPaused
+	}
+	mode := p.mode
+	if p.holds > 0 {
+		mode = max(mode, PauseWrites)
+	}
+	switch before := PauseMode(s.paused.Swap(uint32(mode))); {
+	case before == NotPaused && mode != NotPaused:
+		p.ended = make(chan struct{})
+	case before != NotPaused && mode == NotPaused:
+		close(p.ended)
+	}
 }
 
 // Pause holds commands back for d. It never weakens or shortens a pause that is already in force.
 func (s *Server) Pause(mode PauseMode, d time.Duration) {
-	p := &s.pause
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	until := time.Now().Add(d)
-	if p.mode == NotPaused {
-		p.ended = make(chan struct{})
-	}
-	p.mode = max(p.mode, mode)
-	if until.After(p.until) {
-		p.until = until
-	}
-	if p.timer != nil {
-		p.timer.Stop()
-	}
-	p.timer = time.AfterFunc(time.Until(p.until), s.expirePause)
-	s.paused.Store(uint32(p.mode))
+	s.changePause(func(p *pause) {
+		p.mode = max(p.mode, mode)
+		if until := time.Now().Add(d); until.After(p.until) {
+			p.until = until
+		}
+	})
 }
 
-// Unpause ends a pause.
-func (s *Server) Unpause() {
-	p := &s.pause
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.end(s)
+// Unpause undoes Pause.
+func (s *Server) Unpause() { s.changePause(func(p *pause) { p.until = time.Time{} }) }
+
+// HoldWrites pauses writes until release is called, whatever clients do.
+func (s *Server) HoldWrites() (release func()) {
+	s.changePause(func(p *pause) { p.holds++ })
+	return sync.OnceFunc(func() { s.changePause(func(p *pause) { p.holds-- }) })
 }
 
 // Paused returns the current pause mode. It is cheap enough to call before every command.
@@ -68,7 +86,7 @@ func (s *Server) Paused() PauseMode { return PauseMode(s.paused.Load()) }
 func (s *Server) AwaitUnpause(ctx context.Context) error {
 	p := &s.pause
 	p.mu.Lock()
-	mode, ended := p.mode, p.ended
+	mode, ended := s.Paused(), p.ended
 	p.mu.Unlock()
 	if mode == NotPaused {
 		return nil
@@ -81,24 +99,4 @@ func (s *Server) AwaitUnpause(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// expirePause ends the pause, unless it was extended after the timer was set.
-func (s *Server) expirePause() {
-	p := &s.pause
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !time.Now().Before(p.until) {
-		p.end(s)
-	}
-}
-
-func (p *pause) end(s *Server) {
-	if p.mode == NotPaused {
-		return
-	}
-	p.timer.Stop()
-	p.timer, p.mode, p.until = nil, NotPaused, time.Time{}
-	s.paused.Store(uint32(NotPaused))
-	close(p.ended)
 }

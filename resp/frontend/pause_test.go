@@ -22,3 +22,16 @@ func TestPause(t *testing.T) {
 		t.Error("still paused")
 	}
 }
+
+func TestAHoldAndAClientsPauseEndSeparately(t *testing.T) {
+	s := NewServer(Options{Handler: newTester(), Limits: DefaultLimits()})
+	release, pause := s.HoldWrites(), func() { s.Pause(PauseAll, time.Hour) }
+	for i, step := range []struct {
+		do   func()
+		want PauseMode
+	}{{pause, PauseAll}, {s.Unpause, PauseWrites}, {pause, PauseAll}, {release, PauseAll}, {s.Unpause, NotPaused}} {
+		if step.do(); s.Paused() != step.want {
+			t.Errorf("after step %d the mode is %v, want %v", i, s.Paused(), step.want)
+		}
+	}
+}

@@ -426,6 +426,8 @@ func (f *fakeClients) Unpause() {
 	}
 }
 
+func (f *fakeClients) HoldWrites() func() { return func() {} }
+
 func (f *fakeClients) Paused() frontend.PauseMode { return frontend.PauseMode(f.mode.Load()) }
 
 func (f *fakeClients) AwaitUnpause(ctx context.Context) error {

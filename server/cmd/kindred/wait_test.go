@@ -103,6 +103,7 @@ func TestStopWaitsForReplicas(t *testing.T) {
 				return c.infoNumber("blocked_clients") == 1
 			})
 			acknowledged := c.do("GET", "late")
+			c.want("OK", "CLIENT", "UNPAUSE") // as at the end of a backup
 			replica.signal(syscall.SIGCONT)
 			if code := n.wait(); code != 0 || n.logged("have not caught up") {
 				t.Errorf("exit code %d", code)
