@@ -17,6 +17,8 @@ var evictions = map[string]keyspace.Eviction{
 	"volatile-lru":    {Evicts: true, Volatile: true, By: keyspace.LeastRecent},
 	"volatile-lfu":    {Evicts: true, Volatile: true, By: keyspace.LeastFrequent},
 	"volatile-random": {Evicts: true, Volatile: true, By: keyspace.AtRandom},
+	"allkeys-lrm":     {Evicts: true, By: keyspace.LeastModified},
+	"volatile-lrm":    {Evicts: true, Volatile: true, By: keyspace.LeastModified},
 	"volatile-ttl":    {Evicts: true, Volatile: true, By: keyspace.SoonestDeadline},
 }
 

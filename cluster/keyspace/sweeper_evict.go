@@ -32,6 +32,8 @@ const (
 	LeastFrequent
 	// SoonestDeadline evicts the keys that expire soonest first.
 	SoonestDeadline
+	// LeastModified evicts the least recently written keys first.
+	LeastModified
 )
 
 const (

@@ -162,7 +162,7 @@ func (w *Sweeper) logSample(err error) {
 // approximates the accesses that other nodes have seen.
 func score(policy Eviction, o *object.Object) float64 {
 	switch policy.By {
-	case LeastRecent, LeastFrequent:
+	case LeastRecent, LeastFrequent, LeastModified:
 		return float64(o.LatestWrite())
 	case SoonestDeadline:
 		return float64(o.Deadline())

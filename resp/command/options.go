@@ -166,6 +166,8 @@ type Settings struct {
 	RequirePass string
 	// ACLPubSubAll gives new users access to all channels.
 	ACLPubSubAll bool
+	// ReplTimeout is how long a Redis replica may stop acknowledging; 0 means no limit.
+	ReplTimeout time.Duration
 	// ACLLogMaxLen bounds the entries of ACL LOG.
 	ACLLogMaxLen int
 	// TrackingTableMaxKeys limits the keys tracked for client-side caching; 0 means no limit.

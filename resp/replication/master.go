@@ -231,7 +231,7 @@ func (s *Master) withLink(session *frontend.Session, do func(*stream, *link)) {
 func (s *Master) Acknowledge(session *frontend.Session, offset, synced int64) {
 	s.withLink(session, func(_ *stream, l *link) {
 		session.LimitAsReplica() // after a partial resynchronization, whose backlog may be above the limit
-		l.acked, l.synced, l.online = max(l.acked, offset), synced, true
+		l.acked, l.synced, l.online, l.acknowledges = max(l.acked, offset), synced, true, true
 		l.confirm()
 	})
 }

@@ -38,6 +38,8 @@ type link struct {
 	// marks are the barriers in the stream that the replica has not synced, in order.
 	marks     []mark
 	confirmed map[ring.NodeID]feed.Confirmed
+
+	acknowledges bool // false while it loads its snapshot, and for a client of SYNC
 }
 
 // mark is a barrier with its offset in the stream.

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 const (
@@ -81,6 +82,7 @@ func (s *stream) poll(ctx context.Context) error {
 		case <-timer.C:
 		}
 		now := s.h.Now()
+		s.dropSilent(now)
 		s.linkMu.Lock()
 		replica, confirmed, idle := s.link.replica(now), s.link.confirmed, now.Sub(s.link.lastHeard)
 		s.linkMu.Unlock()
@@ -106,6 +108,18 @@ func (s *stream) poll(ctx context.Context) error {
 		default:
 			pause = min(2*pause, maxPause)
 		}
+	}
+}
+
+// dropSilent disconnects a replica that has stopped acknowledging. It can resume from the backlog.
+func (s *stream) dropSilent(now time.Time) {
+	s.linkMu.Lock()
+	session, timeout := s.link.session, s.h.Settings().ReplTimeout
+	// A replica acknowledges once a second, so only whole seconds count.
+	silent := s.link.acknowledges && timeout > 0 && now.Sub(s.link.lastHeard).Truncate(time.Second) > timeout
+	s.linkMu.Unlock()
+	if silent && session != nil && s.h.Clients.Kill(frontend.Filter{IDs: []uint64{session.ID}}, nil) > 0 {
+		s.h.Logger.Warn("disconnected a replica that has exceeded repl-timeout", "replica", session.RemoteAddr)
 	}
 }
 

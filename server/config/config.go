@@ -139,6 +139,8 @@ type Config struct {
 	// counts for MinReplicasMaxLag, in whole seconds, after each acknowledgement. Either is 0 for no such check.
 	MinReplicasToWrite int
 	MinReplicasMaxLag  time.Duration
+	// ReplTimeout is how long a Redis replica may stop acknowledging before it is disconnected.
+	ReplTimeout time.Duration
 	// ClientQueryBufferLimit bounds the bytes of one command.
 	ClientQueryBufferLimit int64
 	// SlowlogLogSlowerThan is the SLOWLOG threshold, in whole microseconds; negative: log nothing; 0: log everything.

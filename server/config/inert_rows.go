@@ -153,7 +153,6 @@ func inertList() []inert {
 		{name: "repl-mptcp", value: "no", kind: yn, fixed: true},
 		{name: "repl-ping-replica-period", value: "10", kind: num(1, maxInt), alias: "repl-ping-slave-period"},
 		{name: "repl-rdb-channel", value: "no", kind: yn},
-		{name: "repl-timeout", value: "60", kind: num(1, maxInt)},
 		{name: "replica-announced", value: "yes", kind: yn},
 		{name: "replica-full-sync-buffer-limit", value: "0", kind: size},
 		{name: "replica-ignore-disk-write-errors", value: "no", kind: yn},

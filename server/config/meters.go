@@ -27,7 +27,25 @@ func meterRows() []Directive {
 			}, "Maximum number of large requests in COMMANDLOG.")),
 		mutable(row("commandlog-large-reply-max-len", "128", length,
 			func(c *Config) *int { return &c.Meters.ReplyMaxLen }, "Maximum number of large replies in COMMANDLOG.")),
-		mutable(row("cluster-slot-stats-enabled", "no", yesNo(), func(c *Config) *bool { return &c.Meters.SlotStats },
-			"Counts time and traffic of commands for CLUSTER SLOT-STATS.")),
+		mutable(row("cluster-slot-stats-enabled", "no", slotStats(),
+			func(c *Config) *bool { return &c.Meters.SlotStats },
+			"Counts time and traffic of commands for CLUSTER SLOT-STATS. Any of cpu, net and mem also means yes.")),
 	}
+}
+
+// slotStats also takes the lists of statistics that Redis has.
+func slotStats() kind[bool] {
+	k, word := yesNo(), enum("no", "yes", "cpu", "net", "mem")
+	k.multi = true
+	k.parse = func(words []string, _ bool) (on bool, err error) {
+		for i := range words {
+			w, err := word.parse(words[i:i+1], "")
+			if err != nil {
+				return false, err
+			}
+			on = on || w != "no"
+		}
+		return on, nil
+	}
+	return k
 }

@@ -17,8 +17,8 @@ const pubSubAll = "allchannels"
 func redisRows() []Directive {
 	fsync := enum(FsyncEverySecond, FsyncAlways, FsyncNo)
 	level := enum[LogLevel]("debug", "verbose", "notice", "warning", "nothing")
-	policy := enum("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu",
-		"allkeys-random", "noeviction")
+	policy := enum("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-lrm",
+		"allkeys-lru", "allkeys-lfu", "allkeys-random", "allkeys-lrm", "noeviction")
 	seconds := units(time.Second, "seconds", 0, math.MaxInt32)
 	return []Directive{
 		row("port", "6379", integer[int](0, maxPort), func(c *Config) *int { return &c.Port },
@@ -88,6 +88,9 @@ func redisRows() []Directive {
 			func(c *Config) *int { return &c.MinReplicasToWrite },
 			"Refuses writes while fewer other nodes and Redis replicas are connected. A value given at startup "+
 				"applies once a Redis replica has been online. 0: off."))),
+		mutable(row("repl-timeout", "60", units(time.Second, "seconds", 1, math.MaxInt32),
+			func(c *Config) *time.Duration { return &c.ReplTimeout },
+			"Seconds since its last acknowledgement after which a Redis replica is disconnected.")),
 		aliased("min-slaves-max-lag", mutable(row("min-replicas-max-lag", "10",
 			units(time.Second, "seconds", 0, math.MaxInt32),
 			func(c *Config) *time.Duration { return &c.MinReplicasMaxLag },

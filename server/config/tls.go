@@ -2,7 +2,6 @@ package config
 
 import (
 	"crypto/tls"
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -80,7 +79,7 @@ func tlsRows() []Directive {
 			"TLS versions that clients may use, such as TLSv1.2 TLSv1.3. Empty: both.")),
 		mutable(row("tls-ciphers", "", text[string]("OpenSSL names", checkCiphers),
 			func(c *Config) *string { return &c.TLS.Ciphers },
-			"Ciphers of TLS 1.2, as OpenSSL names them. Empty: all that are safe.")),
+			"Ciphers of TLS 1.2, as an OpenSSL cipher list. Empty: all that are safe. Groups add only ECDHE ciphers.")),
 		mutable(row("tls-session-caching", "yes", yesNo(), func(c *Config) *bool { return &c.TLS.SessionCaching },
 			"Lets clients resume earlier sessions, which saves them part of the handshake.")),
 	}
@@ -119,58 +118,4 @@ func (t *TLS) Versions() (lowest, highest uint16) {
 		lowest, highest = min(lowest, v), max(highest, v)
 	}
 	return lowest, highest
-}
-
-// ciphers are the suites up to TLS 1.2 that Go has, as OpenSSL names them.
-var ciphers = map[string]uint16{
-	"ECDHE-ECDSA-AES128-GCM-SHA256": tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
-	"ECDHE-ECDSA-AES256-GCM-SHA384": tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
-	"ECDHE-ECDSA-CHACHA20-POLY1305": tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
-	"ECDHE-ECDSA-AES128-SHA":        tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA,
-	"ECDHE-ECDSA-AES256-SHA":        tls.TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA,
-	"ECDHE-RSA-AES128-GCM-SHA256":   tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-	"ECDHE-RSA-AES256-GCM-SHA384":   tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
-	"ECDHE-RSA-CHACHA20-POLY1305":   tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
-	"ECDHE-RSA-AES128-SHA":          tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA,
-	"ECDHE-RSA-AES256-SHA":          tls.TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA,
-	"AES128-GCM-SHA256":             tls.TLS_RSA_WITH_AES_128_GCM_SHA256,
-	"AES256-GCM-SHA384":             tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
-	"AES128-SHA":                    tls.TLS_RSA_WITH_AES_128_CBC_SHA,
-	"AES256-SHA":                    tls.TLS_RSA_WITH_AES_256_CBC_SHA,
-}
-
-// CipherSuites returns the allowed suites for TLS 1.2 and below; nil means Go's safe defaults. OpenSSL's group names,
-// such as DEFAULT and !MEDIUM, are ignored: the weak suites they exclude are unavailable anyway.
-func (t *TLS) CipherSuites() (ids []uint16) {
-	for _, name := range cipherNames(t.Ciphers) {
-		if id, ok := ciphers[name]; ok {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-func cipherNames(s string) []string {
-	return strings.FieldsFunc(s, func(r rune) bool { return r == ':' || r == ',' || r == ' ' })
-}
-
-func checkCiphers(s string) error {
-	names := cipherNames(s)
-	known := slices.ContainsFunc(names, func(name string) bool { _, ok := ciphers[name]; return ok })
-	group := func(name string) bool {
-		return strings.ContainsRune("!-+@", rune(name[0])) || !strings.ContainsRune(name, '-')
-	}
-	if len(names) > 0 && !known && !slices.ContainsFunc(names, group) {
-		return fmt.Errorf("none of these ciphers is supported; the supported ones are %s",
-			strings.Join(sortedCiphers(), " "))
-	}
-	return nil
-}
-
-func sortedCiphers() (names []string) {
-	for name := range ciphers {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

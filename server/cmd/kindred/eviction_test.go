@@ -145,10 +145,29 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
+func TestOnlyWritesKeepAKeyUnderLRM(t *testing.T) {
+	t.Parallel()
+	const keys, step = 100, 1000
+	c := serve(t, "", "--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lrm").client()
+	c.fill("read%d", 0, keys)
+	var read, written int // the keys that are left
+	for round := range 40 {
+		read, written = 0, 0
+		for k := range keys {
+			read += c.number("TOUCH", fmt.Sprint("read", k))
+			written += c.number("INCR", fmt.Sprint("written", k)) / (round + 1)
+		}
+		c.fill("cold%d", round*step, (round+1)*step)
+	}
+	if read > keys/10 || written < keys*9/10 {
+		t.Errorf("%d keys that were read are left, and %d that were written, of %d each", read, written, keys)
+	}
+}
+
 // The volatile policies never evict keys without a deadline.
 func TestVolatileEviction(t *testing.T) {
 	t.Parallel()
-	policies := []string{"volatile-ttl", "volatile-lru", "volatile-lfu", "volatile-random"}
+	policies := []string{"volatile-ttl", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-lrm"}
 	if testing.Short() { // the others share the code path of the second
 		policies = policies[:2]
 	}

@@ -53,6 +53,24 @@ func TestMinReplicasCountsNodesAndReplicas(t *testing.T) {
 	c.awaitWritable(true)
 }
 
+func TestASilentReplicaIsDisconnectedAndResumes(t *testing.T) {
+	t.Parallel()
+	n := serve(t, "")
+	c, replica := n.client(), startReplica(t, testkit.Redis7, n)
+	c.all("SET k before")
+	c.replicated(1)
+	replica.signal(syscall.SIGSTOP)
+	c.all("CONFIG SET repl-timeout 1")
+	await(t, "it is disconnected", func() bool { return c.field("connected_slaves") == "0" })
+	c.all("CONFIG SET repl-timeout 60\nSET k meanwhile")
+	replica.signal(syscall.SIGCONT)
+	c.replicated(1)
+	replica.client().want("meanwhile", "GET", "k")
+	if got := c.field("sync_full"); got != "1" {
+		t.Errorf("it took %s snapshots", got)
+	}
+}
+
 // A node that follows a Redis applies its stream however few replicas it has, and counts the bytes of both directions.
 func TestReplicationThroughANode(t *testing.T) {
 	t.Parallel()
