@@ -67,6 +67,9 @@ func (s *State) LockGlobals() {
 	s.Lock(s.strings)
 }
 
+// Metatable returns a table's metatable, or nil.
+func (t *Table) Metatable() *Table { return t.meta }
+
 // SetMetatable gives a table a metatable.
 func (t *Table) SetMetatable(meta *Table) { t.meta = meta }
 

@@ -15,6 +15,7 @@ type jsonConfig struct {
 	keepBuffer              bool
 	decodeDepth             int
 	decodeInvalid           bool // accept numbers outside JSON, such as 0x10 and inf
+	markArrays              bool // give decoded arrays a metatable with arrayMark
 }
 
 var defaultJSON = jsonConfig{
@@ -27,6 +28,8 @@ const (
 	maxJSONDepth = 8000
 	// shortItem is enough space for any value other than a string, including its punctuation.
 	shortItem = 32
+	// arrayMark in its metatable makes a table an array, even if it is empty.
+	arrayMark = "__is_cjson_array"
 )
 
 // openJSON populates the cjson table.
@@ -58,6 +61,9 @@ func (w *interp) openJSON(t *lua.Table) {
 		},
 		"decode_invalid_numbers": func(t *lua.Thread, args []lua.Value) []lua.Value {
 			return t.Return(boolOption(t, options(t, args, 1), 0, &c.decodeInvalid))
+		},
+		"decode_array_with_array_mt": func(t *lua.Thread, args []lua.Value) []lua.Value {
+			return t.Return(boolOption(t, options(t, args, 1), 0, &c.markArrays))
 		},
 		"new": func(t *lua.Thread, _ []lua.Value) []lua.Value {
 			other := &interp{state: t.State, json: defaultJSON}
@@ -167,7 +173,9 @@ func (e *encoder) value(v lua.Value) {
 		if e.depth > min(e.c.encodeDepth, maxJSONDepth) {
 			e.t.Errorf("Cannot serialise, excessive nesting (%d)", e.depth)
 		}
-		if n := e.arrayLength(v); n > 0 {
+		if meta := v.AsTable().Metatable(); meta != nil && meta.GetString(arrayMark).Truth() {
+			e.array(v.AsTable(), v.AsTable().Len())
+		} else if n := e.arrayLength(v); n > 0 {
 			e.array(v.AsTable(), n)
 		} else {
 			e.object(v.AsTable())
@@ -254,7 +262,7 @@ func (e *encoder) object(t *lua.Table) {
 }
 
 // jsonEscapes maps characters to their short escapes. Other control characters are written as \u00XX.
-var jsonEscapes = map[byte]byte{'\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r', '"': '"', '/': '/', '\\': '\\'}
+var jsonEscapes = [256]byte{'\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r', '"': '"', '/': '/', '\\': '\\'}
 
 // text appends a quoted string, in chunks.
 func (e *encoder) text(s string) {
@@ -276,7 +284,7 @@ func appendEscaped(b []byte, s string) []byte {
 		}
 		b = append(b, s[start:i]...)
 		start = i + 1
-		if e, ok := jsonEscapes[c]; ok {
+		if e := jsonEscapes[c]; e != 0 {
 			b = append(b, '\\', e)
 		} else {
 			b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])

@@ -25,7 +25,7 @@ const (
 )
 
 // jsonPunctuation maps the single-character tokens.
-var jsonPunctuation = map[byte]jsonToken{
+var jsonPunctuation = [256]jsonToken{
 	'{': jsonObject, '}': jsonObjectEnd, '[': jsonArray, ']': jsonArrayEnd, ':': jsonColon, ',': jsonComma, 0: jsonEnd,
 }
 
@@ -79,7 +79,7 @@ func (d *decoder) next() {
 	}
 	d.start = d.pos
 	c := d.char(d.pos)
-	if tok, ok := jsonPunctuation[c]; ok {
+	if tok := jsonPunctuation[c]; tok != "" {
 		d.tok = tok
 		if tok != jsonEnd {
 			d.pos++
@@ -175,11 +175,9 @@ func (d *decoder) escape(b []byte) ([]byte, bool) {
 		d.pos += n
 		return appendRune(b, r), true
 	}
-	for plain, letter := range jsonEscapes {
-		if letter == c {
-			d.pos += 2
-			return append(b, plain), true
-		}
+	if i := strings.IndexByte(`"\/btnfr`, c); i >= 0 {
+		d.pos += 2
+		return append(b, "\"\\/\b\t\n\f\r"[i]), true
 	}
 	d.tok = "invalid escape code"
 	return b, false
@@ -285,6 +283,9 @@ func (d *decoder) object() lua.Value {
 func (d *decoder) array() lua.Value {
 	s := d.t.State
 	t := s.NewTable(0, 0)
+	if d.c.markArrays {
+		t.SetMetatable(d.arrayMetatable())
+	}
 	d.next()
 	if d.tok == jsonArrayEnd {
 		return lua.TableValue(t)
@@ -301,4 +302,12 @@ func (d *decoder) array() lua.Value {
 			d.fail("comma or array end")
 		}
 	}
+}
+
+func (d *decoder) arrayMetatable() *lua.Table {
+	s := d.t.State
+	meta := s.NewTable(0, 1)
+	meta.SetString(s, arrayMark, lua.True)
+	s.Lock(meta)
+	return meta
 }

@@ -190,6 +190,7 @@ func (w *interp) libraryGlobals(l *Library, functions map[string]lua.Value) *lua
 	meta.SetString(s, "__index", s.NewNative("__index", missingGlobal, lua.TableValue(registered)))
 	redis.SetMetatable(meta)
 	globals.SetString(s, "redis", lua.TableValue(redis))
+	globals.SetString(s, valkeyAlias, lua.TableValue(redis))
 	globals.SetMetatable(meta)
 	s.Lock(globals)
 	return globals

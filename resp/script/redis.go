@@ -46,6 +46,7 @@ func (w *interp) openRedis() {
 		"replicate_commands": func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return(lua.True) },
 	})
 	setConstants(s, t)
+	s.Globals.SetString(s, valkeyAlias, lua.TableValue(t))
 	for name, value := range map[string]int{
 		"REPL_NONE": 0, "REPL_AOF": replAOF, "REPL_SLAVE": replReplica, "REPL_REPLICA": replReplica,
 		"REPL_ALL": replAOF | replReplica,
@@ -53,6 +54,9 @@ func (w *interp) openRedis() {
 		t.SetString(s, name, lua.Int(value))
 	}
 }
+
+// valkeyAlias is Valkey's name for the table redis.
+const valkeyAlias = "server"
 
 // setConstants sets the constants available both to scripts and to loading libraries.
 func setConstants(s *lua.State, t *lua.Table) {

@@ -23,6 +23,28 @@ func TestNumbersAsArguments(t *testing.T) {
 	}
 }
 
+// The results are those of Valkey 9.1 for server, and of Redis 8.8 for cjson.
+func TestAdditionsOfLaterServers(t *testing.T) {
+	const marking = `cjson.decode_array_with_array_mt(true) `
+	e := NewEngine(limited)
+	for _, c := range []struct{ text, want string }{
+		{`return server == redis and server.call("get", "k")`, "value"},
+		{marking + `return cjson.encode(cjson.decode('{"a":[[],{}]}'))`, `{"a":[[],{}]}`},
+		{marking + `local t = cjson.decode('[1]') t.x = 1 return cjson.encode(t)`, `[1]`},
+		{marking + `getmetatable(cjson.decode('[]')).x = 1`, "readonly table"},
+		{`return cjson.encode({setmetatable({}, {__is_cjson_array = true}), cjson.decode('[]')})`, `[[],{}]`},
+	} {
+		if got := run(t, e, c.text); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.text, got, c.want)
+		}
+	}
+	r := e.Start()
+	defer r.Close()
+	if _, err := r.Load("#!lua name=l\nserver.register_function('f', function() end)", fixedHost{}); err != nil {
+		t.Error(err)
+	}
+}
+
 type argsHost struct {
 	fixedHost
 	args string
