@@ -90,6 +90,8 @@ type Tracker interface {
 	ReadsWithin(s *frontend.Session, spec *Spec, args [][]byte)
 	// ReadAfterWait is called after a read that ended a wait.
 	ReadAfterWait(s *frontend.Session, spec *Spec, args [][]byte)
+	// Untracked reports whether the client's current and next commands need no such records.
+	Untracked(s *frontend.Session) bool
 	// AuthorOf returns the id attached to the client's writes, or 0 if none is needed.
 	AuthorOf(s *frontend.Session) uint64
 }

@@ -77,7 +77,7 @@ type slotScript struct {
 // command carries.
 func mayLeaveNode(r *command.Request) bool {
 	h, s := r.Handler, r.Session
-	return r.Spec().IsScript && !h.Cluster.Standalone() && s.Tracker == nil && !s.Replay &&
+	return r.Spec().IsScript && !h.Cluster.Standalone() && h.Tracker.Untracked(s) && !s.Replay &&
 		!h.Cluster.Monitor().Wanted() && !h.MemoryFull() && !h.LacksReplicas(s)
 }
 
@@ -112,6 +112,7 @@ func packScript(r *command.Request, keys []object.Key) *slotScript {
 	command.Prepare(&c.Command, r.Handler.Table().Find(args), args, slot)
 	c.Mode, c.DB, c.Proto, c.Quorum, c.Known = mode, keys[0].DB, r.Reply.Proto, r.Quorum, keys
 	c.Mode |= r.Spec().NoTouchMode(r.Session.NoTouch)
+	c.By = r.Handler.Author(r.Session)
 	return c
 }
 

@@ -52,6 +52,7 @@ func TestClientSideCaching(t *testing.T) {
 	}
 	writers := []*client{nodes[0].client(), nodes[1].client(), nodes[2].client()}
 	write(0, 300, writers...)
+	wantScriptsTracked(t, cache)
 	nodes[2].kill()
 	write(300, 600, writers[:2]...)
 	if hits == 0 {
@@ -63,6 +64,22 @@ func TestClientSideCaching(t *testing.T) {
 		await(t, "all is forgotten", func() bool {
 			got, _ := get(fmt.Sprint("key", i))
 			return got == ""
+		})
+	}
+}
+
+// wantScriptsTracked caches the result of a script, and changes its key with another, which may run at the coordinator.
+func wantScriptsTracked(t *testing.T, cache rueidis.Client) {
+	for i := range 60 {
+		key, value := fmt.Sprint("scripted", i%10), strconv.Itoa(i)
+		set := cache.B().Eval().Script("return redis.call('set', KEYS[1], ARGV[1])").Numkeys(1).Key(key).Arg(value)
+		if err := cache.Do(t.Context(), set.Build()).Error(); err != nil {
+			t.Fatal(err)
+		}
+		await(t, key+" is read again", func() bool {
+			get := cache.B().EvalRo().Script("return redis.call('get', KEYS[1])").Numkeys(1).Key(key)
+			got, _ := cache.DoCache(t.Context(), get.Cache(), time.Hour).ToString()
+			return got == value
 		})
 	}
 }
