@@ -78,6 +78,18 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+// Ignoring a rule that limits a user to some databases would open the others.
+func TestRulesForDatabases(t *testing.T) {
+	c := few()
+	for rule, want := range map[string]error{
+		"alldbs": nil, "(+get ALLDBS)": nil, "db=0,1": ErrDatabases, "(resetdbs)": ErrDatabases,
+	} {
+		if _, err := c.Apply(user(t, c, ""), []string{rule}, false); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", rule, err, want)
+		}
+	}
+}
+
 func TestChannels(t *testing.T) {
 	u := user(t, few(), "&news.* (&x)")
 	for _, tt := range []struct {

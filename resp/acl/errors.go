@@ -21,7 +21,8 @@ const (
 	ErrNoPassword errorText = "The password you are trying to remove from the user does not exist"
 	ErrHash       errorText = "The password hash must be exactly 64 characters and contain only lowercase " +
 		"hexadecimal characters"
-	ErrFirstArg errorText = "Allowing first-arg of a subcommand is not supported"
+	ErrFirstArg  errorText = "Allowing first-arg of a subcommand is not supported"
+	ErrDatabases errorText = "Permissions per database (db=, resetdbs) are not supported"
 	// ErrName reports an invalid user name.
 	ErrName errorText = "Usernames can't contain spaces or null characters"
 )

@@ -74,7 +74,11 @@ func (s *selector) apply(c *Commands, rule string, lenient bool) error {
 		s.allowAll(c, true)
 	case "nocommands", "-@all":
 		s.allowAll(c, false)
+	case "alldbs": // Valkey 9.1 writes it for every user
 	default:
+		if name, _, _ := strings.Cut(lower(rule), "="); name == "db" || name == "resetdbs" {
+			return ErrDatabases
+		}
 		switch rule[0] {
 		case '~', '%':
 			return s.addKeys(rule)

@@ -32,6 +32,7 @@ func parseRedisURL(text, passwordFile string) (redisURL, error) {
 	if err != nil {
 		return redisURL{}, errURLSyntax
 	}
+	at.Scheme = strings.Replace(at.Scheme, "valkey", "redis", 1)
 	if (at.Scheme != "redis" && at.Scheme != "rediss") || at.Hostname() == "" || strings.Trim(at.Path, "/") != "" {
 		return redisURL{}, errURLForm
 	}

@@ -22,6 +22,7 @@ func TestParseRedisURL(t *testing.T) {
 		{url: "redis://u@h:7", file: file, env: "env", want: redisURL{"h", "7", "u", "file", false}},
 		{url: "redis://u@h:7", env: "env", want: redisURL{"h", "7", "u", "env", false}},
 		{url: "redis://u:@h:7", env: "env", want: redisURL{"h", "7", "u", "", false}},
+		{url: "valkeys://h", want: redisURL{"h", "6379", "", "", true}},
 		{url: "redis://u@h", err: errNoPassword},
 		{url: "redis://h", file: file + ".missing", err: os.ErrNotExist},
 		{url: "redis://u:a/b@h", err: errURLSyntax},

@@ -128,3 +128,18 @@ func TestJoiningNodeKeepsThePassword(t *testing.T) {
 	}
 	bare.client().want(noAuth, "GET", "k")
 }
+
+func TestACLFilesOfOtherServers(t *testing.T) {
+	t.Parallel()
+	for _, server := range []testkit.Server{testkit.Redis7, testkit.Redis8, testkit.Valkey} {
+		file := writeFile(t, "")
+		from := source(t, server, t.TempDir(), "--aclfile", file).client()
+		from.want("OK", "ACL", "SETUSER", "app", "on", ">pw", "~a*", "+@write", "(~b* +exists)")
+		from.want("OK", "ACL", "SAVE")
+		c := serve(t, "", "--aclfile", file).client()
+		c.want("OK", "AUTH", "app", "pw")
+		c.want("OK", "SET", "a", "1")
+		c.want("0", "EXISTS", "b")
+		wantText(t, c.do("SET", "b", "1"), "NOPERM")
+	}
+}
