@@ -60,7 +60,7 @@ func TestObserve(t *testing.T) {
 	}
 	expect("a write", 2)
 	run(3, []Owner{"someone"}, put)
-	expect("a hint", 0)
+	expect("a hint", 3)
 	run(4, nil, func(access *Access) { access.Edit(key).Clear() })
 	expect("a removal", 4)
 	run(5, nil, func(access *Access) { access.Edit(key).Clear() })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -127,7 +128,7 @@ func TestARetryIsNotRunAgain(t *testing.T) {
 		command := sampleCommand()
 		command.RequestID = sampleID
 		command.RequestID.Attempt = attempt
-		kind, payload := new(RunRequest).Encode([]*Command{command}, 0, true)
+		kind, payload := new(RunRequest).Encode([]*Command{command}, 0, transport.Version20)
 		r := c.ask(t, kind, bytes.Join(payload, nil))
 		if err := DecodeOutcomes(r.Payload, []*Command{command}, noPeers{}, ""); err != nil || command.Err != nil {
 			t.Fatalf("attempt %d: %v, %v", attempt, err, command.Err)
@@ -240,7 +241,7 @@ func TestRollBack(t *testing.T) {
 func FuzzServeRequestIDs(f *testing.F) {
 	command := sampleCommand()
 	command.RequestID = sampleID
-	_, run := new(RunRequest).Encode([]*Command{command, sampleCommand()}, time.Hour, true)
+	_, run := new(RunRequest).Encode([]*Command{command, sampleCommand()}, time.Hour, transport.Version20)
 	f.Add(uint8(0), bytes.Join(run, nil))
 	f.Add(uint8(1), prepareOf(1))
 	f.Add(uint8(2), changeWithID(0))

@@ -82,23 +82,20 @@ func (q *RunRequest) Clear() {
 }
 
 // Encode returns the kind and the payload of a request to run commands. within is the time in which they must start,
-// or 0 for no limit. supportsIDs says whether the receiver understands request ids.
-func (q *RunRequest) Encode(commands []*Command, within time.Duration, supportsIDs bool) (uint8, [][]byte) {
+// or 0 for no limit. version is the receiver's protocol version.
+func (q *RunRequest) Encode(commands []*Command, within time.Duration, version uint8) (uint8, [][]byte) {
 	m, kind := &q.message, KindRun
-	supportsIDs = supportsIDs && slices.ContainsFunc(commands, func(c *Command) bool { return c.RequestID.IsSet() })
-	if within > 0 || supportsIDs {
+	withIDs := slices.ContainsFunc(commands, func(c *Command) bool { return idsOf(c, version) != 0 })
+	if within > 0 || withIDs {
 		kind, m.b = KindRunWithin, binary.AppendUvarint(m.b, uint64(within.Microseconds()))
 	}
-	if supportsIDs {
+	if withIDs {
 		kind = KindRunWithIDs
 	}
 	m.b = mem.Grow(m.b, copiedBytes(commands))
 	for _, command := range commands {
-		switch {
-		case supportsIDs && command.RequestID.IsSet():
-			m.b = appendRequestID(append(m.b, 1), command.RequestID)
-		case supportsIDs:
-			m.b = append(m.b, 0)
+		if withIDs {
+			m.b = appendIDs(m.b, command, version)
 		}
 		m.command(command)
 	}

@@ -36,7 +36,7 @@ const (
 	KindRunWithin uint8 = 10
 	// KindProbe is a liveness probe.
 	KindProbe uint8 = 11
-	// KindRunWithIDs is KindRunWithin with an optional request id before each command. A time of 0 means no deadline.
+	// KindRunWithIDs is KindRunWithin with ids before each command: see appendIDs. A time of 0 means no deadline.
 	KindRunWithIDs uint8 = 12
 	// KindPrepare asks a replica whether it holds the effect of an earlier attempt and, if not, to promise to reject
 	// it.
@@ -203,6 +203,45 @@ func readOptionalRequestID(r *wire.Reader) dedup.RequestID {
 		return dedup.RequestID{}
 	}
 	return readRequestID(r)
+}
+
+// The flags that say which ids a command has in KindRunWithIDs.
+const (
+	hasRequestID = 1 << iota
+	hasAuthor
+)
+
+// idsOf returns the flags of the ids that a peer with a protocol version is sent.
+func idsOf(c *Command, version uint8) (flags byte) {
+	if c.RequestID.IsSet() && version >= transport.Version20 {
+		flags |= hasRequestID
+	}
+	if c.By != 0 && c.Mode&Write != 0 && version >= transport.VersionAuthors {
+		flags |= hasAuthor
+	}
+	return flags
+}
+
+func appendIDs(b []byte, c *Command, version uint8) []byte {
+	flags := idsOf(c, version)
+	b = append(b, flags)
+	if flags&hasRequestID != 0 {
+		b = appendRequestID(b, c.RequestID)
+	}
+	if flags&hasAuthor != 0 {
+		b = binary.BigEndian.AppendUint64(b, c.By)
+	}
+	return b
+}
+
+func readIDs(r *wire.Reader, c *Command) {
+	flags := r.Byte()
+	if flags&hasRequestID != 0 {
+		c.RequestID = readRequestID(r)
+	}
+	if flags&hasAuthor != 0 {
+		c.By = r.Uint64()
+	}
 }
 
 // command appends an item of a run request. Arguments of StableArg bytes or more are not copied.

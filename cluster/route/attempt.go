@@ -23,8 +23,7 @@ func (g *dispatch) send(attempts []*attempt) {
 			}
 			// The coordinator needs time to write large values and to replicate them.
 			timeout := g.router.peers.Settings().Timeout + 2*arrival(a.commands)
-			supportsIDs := g.router.peers.SpeaksV20(string(a.peer))
-			kind, payload := a.request.Encode(a.commands, a.within, supportsIDs)
+			kind, payload := a.request.Encode(a.commands, a.within, g.router.peers.Protocol(string(a.peer)))
 			g.router.peers.CallParts(string(a.peer), kind, 0, payload, timeout, a.onReply)
 		}
 	}

@@ -55,7 +55,7 @@ type request struct {
 	op     op
 	slots  []object.Slot // at least one, all of one group; those of commands may repeat
 	quorum ring.Quorum   // see Service.quorumOf
-	by     uint64        // as in coordinator.Command; not sent
+	by     uint64        // as in coordinator.Command; follows the encoding if the receiver knows it
 
 	id       requestID     // zero unless it must take effect once
 	floor    causal.Time   // the origin repeats no request below this number

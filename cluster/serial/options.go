@@ -67,6 +67,7 @@ type Peers interface {
 
 	CallBy(id string, kind uint8, view uint64, payload []byte, timeout time.Duration, done func(transport.Reply))
 	Agree(peer ring.NodeID, done func(same bool))
+	Speaks(id string, version uint8) bool
 	SpeaksOnlyBelow(id string, version uint8) bool
 	AllSpeak(version uint8) bool
 	Process(id string) uint64

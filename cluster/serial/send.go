@@ -279,6 +279,9 @@ func (s *Service) attempt(to ring.NodeID, q *request, done func(response)) {
 		s.submit(&pending{request: q, local: true, respond: done}, time.Now().Add(s.timeout()))
 	} else {
 		payload := appendRequest(make([]byte, 0, q.overhead()+q.size()), q)
+		if q.by != 0 && s.Peers.Speaks(string(to), transport.VersionAuthors) {
+			payload = appendNumber(payload, q.by)
+		}
 		s.ask(to, s.view.Load().groupOf(q.slots[0]), kindRequest, payload, done)
 	}
 }

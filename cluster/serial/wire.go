@@ -124,6 +124,9 @@ func readRequest(r *wire.Reader) *request {
 		q.keys, q.changes = readList(r, readKey), readChanges(r)
 		q.home, q.others, q.recovers = readSlot(r), readList(r, readSlot), r.Bool()
 	}
+	if r.Len() > 0 {
+		q.by = r.Uint64()
+	}
 	if q.op >= ops || len(q.slots) == 0 {
 		r.Fail()
 	}

@@ -295,6 +295,7 @@ func (p *process) flush() (err error) {
 
 func (p *process) Context() context.Context           { return p.ctx }
 func (p *process) Sleep(d time.Duration) bool         { return throttle.Sleep(p.ctx, d) == nil }
+func (p *process) Speaks(string, uint8) bool          { return true }
 func (p *process) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (p *process) AllSpeak(uint8) bool                { return true }
 func (p *process) IsBootstrapping(ring.NodeID) bool   { return false }

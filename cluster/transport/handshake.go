@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionRetransmit
+	maxVersion       = VersionAuthors
 )
 
 const (
@@ -69,6 +69,8 @@ const (
 	VersionStaleCounts uint8 = 35
 	// VersionRetransmit numbers published messages, so that they can be sent again after a lost connection.
 	VersionRetransmit uint8 = 36
+	// VersionAuthors tells a coordinator or leader which client has sent a write, for CLIENT TRACKING NOLOOP.
+	VersionAuthors uint8 = 37
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.

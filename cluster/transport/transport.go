@@ -162,24 +162,23 @@ func (t *Transport) Accepted(id string) bool {
 	return t.incoming[id] != nil
 }
 
-// Speaks reports whether the peer is connected with at least this protocol version.
-func (t *Transport) Speaks(id string, version uint8) bool {
-	p := (*t.peers.Load())[id]
-	if p == nil {
-		return false
+// Protocol returns the protocol version with which the peer is connected, or 0 if it is not.
+func (t *Transport) Protocol(id string) uint8 {
+	if p := (*t.peers.Load())[id]; p != nil {
+		if conn := p.conn.Load(); conn != nil {
+			return conn.version
+		}
 	}
-	conn := p.conn.Load()
-	return conn != nil && conn.version >= version
+	return 0
 }
+
+// Speaks reports whether the peer is connected with at least this protocol version.
+func (t *Transport) Speaks(id string, version uint8) bool { return t.Protocol(id) >= max(version, 1) }
 
 // SpeaksOnlyBelow reports whether the peer is connected with an earlier protocol version.
 func (t *Transport) SpeaksOnlyBelow(id string, version uint8) bool {
-	p := (*t.peers.Load())[id]
-	if p == nil {
-		return false
-	}
-	conn := p.conn.Load()
-	return conn != nil && conn.version < version
+	spoken := t.Protocol(id)
+	return spoken > 0 && spoken < version
 }
 
 // SpeaksV20 reports whether the peer is connected and speaks protocol version 20 or later.

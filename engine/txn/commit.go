@@ -60,16 +60,21 @@ func (g *GroupCommit) note(base *Base, e *entry) {
 	}
 	if e.isHint() {
 		base.Hints.Replace(e.Key.Key, e.Header.Debts, len(e.Value), e.hint.Debts, e.size)
-		if e.size > 0 && base.Observer.On() {
-			g.observed = append(g.observed, Observed{Key: e.Key.Key})
+		// A delivery changes only the debts.
+		if e.size > 0 && base.Observer.On() && record.Digest(e.hint.Object) != record.Digest(e.Object) {
+			g.observe(e, e.hint.Object)
 		}
 		return
 	}
 	changes, watched := e.changes()
 	g.changes += changes
 	if watched && base.Observer.On() {
-		g.observed = append(g.observed, Observed{Key: e.Key.Key, Digest: record.Digest(e.result), By: e.part.Origin})
+		g.observe(e, e.result)
 	}
+}
+
+func (g *GroupCommit) observe(e *entry, state *object.Object) {
+	g.observed = append(g.observed, Observed{Key: e.Key.Key, Digest: record.Digest(state), By: e.part.Origin})
 }
 
 // changes returns how many changes an object's write counts as, and whether client-side caches must learn of it.

@@ -11,8 +11,8 @@ import (
 // Observed is a key that has changed in the store.
 type Observed struct {
 	Key object.Key
-	// Digest is the digest of the key's state, equal on stores that have the same writes. It is 0 for a hint,
-	// and for a change in place.
+	// Digest is the digest of the key's state, equal on stores that have the same writes. It is 0 for a change in
+	// place.
 	Digest causal.Digest
 	// By is the Origin of the task that changed it.
 	By uint64

@@ -72,6 +72,14 @@ func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	}
 }
 
+// ForSession adds to a prepared command what its coordinator must know of the client.
+func (h *Handler) ForSession(c *cluster.Command, spec *Spec, s *frontend.Session) {
+	c.Mode, c.By = c.Mode|spec.NoTouchMode(s.NoTouch), h.Author(s)
+	if s.Replay {
+		c.Mode |= cluster.Replay
+	}
+}
+
 // IsPaused reports whether CLIENT PAUSE currently holds back a blocked command.
 func (h *Handler) IsPaused(spec *Spec) bool {
 	mode := h.Clients.Paused()

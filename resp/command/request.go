@@ -111,11 +111,8 @@ func (r *Request) Command(args ...[]byte) *cluster.Command {
 	c := &cluster.Command{}
 	first, _, _ := spec.Keys(args)
 	Prepare(c, spec, args, object.SlotOf(args[first]))
-	c.Mode |= spec.NoTouchMode(r.Session.NoTouch)
+	r.Handler.ForSession(c, spec, r.Session)
 	c.DB, c.Proto, c.Quorum = r.StoredDB(), 2, r.Quorum
-	if r.Session.Replay {
-		c.Mode |= cluster.Replay
-	}
 	return c
 }
 

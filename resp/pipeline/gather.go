@@ -158,13 +158,7 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	c := p.freeCommand()
 	command.Prepare(c, spec, args, slot)
 	c.DB, c.Proto, c.Quorum = p.h.Cluster.Databases().Stored(p.s.DB), p.s.Out.Proto, choice
-	if p.s.Tracker != nil {
-		c.By = p.h.Author(p.s)
-	}
-	c.Mode |= spec.NoTouchMode(p.s.NoTouch)
-	if p.s.Replay {
-		c.Mode |= cluster.Replay
-	}
+	p.h.ForSession(c, spec, p.s)
 	c.AllowFollowerRead = spec.AllowFollowerRead
 	return c
 }

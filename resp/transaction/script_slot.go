@@ -111,8 +111,7 @@ func packScript(r *command.Request, keys []object.Key) *slotScript {
 	c := &slotScript{history: historyOf(s)}
 	command.Prepare(&c.Command, r.Handler.Table().Find(args), args, slot)
 	c.Mode, c.DB, c.Proto, c.Quorum, c.Known = mode, keys[0].DB, r.Reply.Proto, r.Quorum, keys
-	c.Mode |= r.Spec().NoTouchMode(r.Session.NoTouch)
-	c.By = r.Handler.Author(r.Session)
+	r.Handler.ForSession(&c.Command, r.Spec(), r.Session)
 	return c
 }
 
