@@ -86,7 +86,7 @@ type Command struct {
 	// Err is why there is no reply: ErrClusterDown, ErrNoQuorum or another error of this package.
 	Err error
 
-	// Silent suppresses the command's keyspace events. It is not sent to peers.
+	// Silent suppresses the command's keyspace events, hits and misses.
 	Silent bool
 	// Events are the command's keyspace events. The runner appends them in order, and resets them each time it runs the
 	// command.

@@ -85,7 +85,7 @@ func (q *RunRequest) Clear() {
 // or 0 for no limit. version is the receiver's protocol version.
 func (q *RunRequest) Encode(commands []*Command, within time.Duration, version uint8) (uint8, [][]byte) {
 	m, kind := &q.message, KindRun
-	withIDs := slices.ContainsFunc(commands, func(c *Command) bool { return idsOf(c, version) != 0 })
+	withIDs := slices.ContainsFunc(commands, func(c *Command) bool { return runFlagsOf(c, version) != 0 })
 	if within > 0 || withIDs {
 		kind, m.b = KindRunWithin, binary.AppendUvarint(m.b, uint64(within.Microseconds()))
 	}
@@ -95,7 +95,7 @@ func (q *RunRequest) Encode(commands []*Command, within time.Duration, version u
 	m.b = mem.Grow(m.b, copiedBytes(commands))
 	for _, command := range commands {
 		if withIDs {
-			m.b = appendIDs(m.b, command, version)
+			m.b = appendRunFlags(m.b, command, version)
 		}
 		m.command(command)
 	}

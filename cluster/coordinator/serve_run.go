@@ -47,7 +47,7 @@ func (s *servedRun) decode(payload []byte, before time.Time) error {
 	for r := wire.NewReader(payload); r.Len() > 0; {
 		command := s.commands.next()
 		if s.request.Kind == KindRunWithIDs {
-			readIDs(&r, command)
+			readRunFlags(&r, command)
 		}
 		readCommand(&r, command)
 		if r.Failed() {

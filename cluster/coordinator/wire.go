@@ -36,7 +36,7 @@ const (
 	KindRunWithin uint8 = 10
 	// KindProbe is a liveness probe.
 	KindProbe uint8 = 11
-	// KindRunWithIDs is KindRunWithin with ids before each command: see appendIDs. A time of 0 means no deadline.
+	// KindRunWithIDs is KindRunWithin with flags and ids before each command. A time of 0 means no deadline.
 	KindRunWithIDs uint8 = 12
 	// KindPrepare asks a replica whether it holds the effect of an earlier attempt and, if not, to promise to reject
 	// it.
@@ -205,25 +205,29 @@ func readOptionalRequestID(r *wire.Reader) dedup.RequestID {
 	return readRequestID(r)
 }
 
-// The flags that say which ids a command has in KindRunWithIDs.
+// The flags before a command in KindRunWithIDs. The ids that they announce follow them.
 const (
 	hasRequestID = 1 << iota
 	hasAuthor
+	isSilent
 )
 
-// idsOf returns the flags of the ids that a peer with a protocol version is sent.
-func idsOf(c *Command, version uint8) (flags byte) {
+// runFlagsOf returns the flags that a peer with a protocol version is sent.
+func runFlagsOf(c *Command, version uint8) (flags byte) {
 	if c.RequestID.IsSet() && version >= transport.Version20 {
 		flags |= hasRequestID
 	}
 	if c.By != 0 && c.Mode&Write != 0 && version >= transport.VersionAuthors {
 		flags |= hasAuthor
 	}
+	if c.Silent && version >= transport.VersionAuthors {
+		flags |= isSilent
+	}
 	return flags
 }
 
-func appendIDs(b []byte, c *Command, version uint8) []byte {
-	flags := idsOf(c, version)
+func appendRunFlags(b []byte, c *Command, version uint8) []byte {
+	flags := runFlagsOf(c, version)
 	b = append(b, flags)
 	if flags&hasRequestID != 0 {
 		b = appendRequestID(b, c.RequestID)
@@ -234,8 +238,9 @@ func appendIDs(b []byte, c *Command, version uint8) []byte {
 	return b
 }
 
-func readIDs(r *wire.Reader, c *Command) {
+func readRunFlags(r *wire.Reader, c *Command) {
 	flags := r.Byte()
+	c.Silent = flags&isSilent != 0
 	if flags&hasRequestID != 0 {
 		c.RequestID = readRequestID(r)
 	}

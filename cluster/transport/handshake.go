@@ -69,7 +69,7 @@ const (
 	VersionStaleCounts uint8 = 35
 	// VersionRetransmit numbers published messages, so that they can be sent again after a lost connection.
 	VersionRetransmit uint8 = 36
-	// VersionAuthors tells a coordinator or leader which client has sent a write, for CLIENT TRACKING NOLOOP.
+	// VersionAuthors adds Command.By and Command.Silent to forwarded commands.
 	VersionAuthors uint8 = 37
 )
 
