@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/kindredkv/kindred/resp/command"
@@ -49,7 +50,7 @@ func configGet(r *command.Request) {
 			case "cluster-enabled":
 				pairs[i+1] = "yes"
 			case "databases":
-				pairs[i+1] = "1"
+				pairs[i+1] = strconv.Itoa(r.DatabaseCount())
 			}
 		}
 	}

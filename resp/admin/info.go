@@ -374,11 +374,7 @@ func infoKeyspace(w *infoWriter) { w.keyspace(w.r.Scope()) }
 
 func (w *infoWriter) keyspace(scope keyspace.Scope) {
 	w.section("Keyspace")
-	databases := w.r.Settings().Databases
-	if w.r.Session.Persona == frontend.Cluster {
-		databases = 1
-	}
-	stored := make([]uint8, databases)
+	stored := make([]uint8, w.r.DatabaseCount())
 	for db := range stored {
 		stored[db] = w.r.Databases.Stored(uint8(db))
 	}

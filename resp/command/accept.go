@@ -107,9 +107,21 @@ func (h *Handler) TableFor(s *frontend.Session) *Table {
 	return h.public
 }
 
+// DatabaseCount returns how many databases the client's port has.
+func (r *Request) DatabaseCount() int {
+	s := r.Settings()
+	if r.OnClusterPort() {
+		return max(1, min(s.ClusterDatabases, s.Databases))
+	}
+	return s.Databases
+}
+
+// InRedisCluster reports whether the client's port acts as a Redis Cluster, which refuses all but database 0.
+func (r *Request) InRedisCluster() bool { return r.OnClusterPort() && r.DatabaseCount() == 1 }
+
 // HasDatabase reports whether a client may select a database.
 func (r *Request) HasDatabase(n int64) bool {
-	return (n >= 0 && n < int64(r.Settings().Databases)) ||
+	return (n >= 0 && n < int64(r.DatabaseCount())) ||
 		(n == CheckpointDatabase && r.Session.Account == r.Handler.Accounts.inner)
 }
 

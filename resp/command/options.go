@@ -174,6 +174,8 @@ type Settings struct {
 	TrackingTableMaxKeys int
 	// Databases is the number of databases that SELECT knows, at most 256.
 	Databases int
+	// ClusterDatabases is how many of them cluster-port has.
+	ClusterDatabases int
 	// ProtoMaxBulkLen bounds a string value, in bytes.
 	ProtoMaxBulkLen int64
 	// Replicas, ReadQuorum and WriteQuorum are N, R and W.

@@ -127,6 +127,8 @@ type Config struct {
 	TCPBacklog int
 	// Databases is the number of databases available to SELECT.
 	Databases int
+	// ClusterDatabases is how many of them cluster-port has.
+	ClusterDatabases int
 	// LogLevel is the minimum level that is logged.
 	LogLevel LogLevel
 	// LogFile is where logs go; empty: standard error.

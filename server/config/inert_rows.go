@@ -60,7 +60,6 @@ func inertList() []inert {
 		{name: "cluster-compatibility-sample-ratio", value: "0", kind: num(0, 100)},
 		{name: "cluster-config-file", value: "nodes.conf", kind: str, fixed: true},
 		{name: "cluster-config-save-behavior", value: "sync", kind: str},
-		{name: "cluster-databases", value: "1", kind: num(1, maxInt), fixed: true},
 		{name: "cluster-enabled", value: "no", kind: yn, fixed: true},
 		{name: "cluster-link-sendbuf-limit", value: "0", kind: size},
 		{name: "cluster-manual-failover-timeout", value: "5000", kind: num(1, maxInt)},

@@ -71,3 +71,16 @@ func TestImportAfterSlotMigration(t *testing.T) {
 		})
 	}
 }
+
+func TestClusterDatabasesAreThoseOfValkey(t *testing.T) {
+	t.Parallel()
+	valkey := clusterNode(t, testkit.Valkey, t.TempDir(), "--cluster-databases", "4").client()
+	valkey.all("CLUSTER ADDSLOTSRANGE 0 16383")
+	valkey.awaitClusterUp()
+	c := dial(t, serve(t, "", "--cluster-databases", "4").address(clusterPort))
+	for line := range strings.SplitSeq("SELECT 4;SELECT 3;SET a 1;COPY a {a}b DB 1;COPY a {a}b DB 4;MOVE a 4;MOVE a 2;"+
+		"DBSIZE;SELECT 2;DBSIZE;CLUSTER GETKEYSINSLOT 15495 9;SCAN 0;SWAPDB 1 2;MULTI;SELECT 1;GET {a}b;EXEC;FLUSHDB;"+
+		"DBSIZE;SELECT 2;GET a;SELECT 0;FLUSHALL;SELECT 2;GET a", ";") {
+		c.want(valkey.do(strings.Fields(line)...), strings.Fields(line)...)
+	}
+}
