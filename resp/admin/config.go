@@ -95,5 +95,8 @@ func configRewrite(r *command.Request) {
 func configResetStat(r *command.Request) {
 	r.Handler.Stats.Reset(r.Handler.Now())
 	r.Handler.Clients.ResetStats()
+	keys := r.Handler.Cluster.Status().Stats
+	r.Handler.Stats.ExpiredAtReset.Store(keys.Expired)
+	r.Handler.Stats.EvictedAtReset.Store(keys.Evicted)
 	r.OK()
 }

@@ -259,10 +259,10 @@ func infoStats(w *infoWriter) {
 	w.field("sync_full", syncs.Full)
 	w.field("sync_partial_ok", syncs.PartialOK)
 	w.field("sync_partial_err", syncs.PartialErr)
-	w.field("expired_keys", keys.Expired)
+	w.field("expired_keys", keys.Expired-min(keys.Expired, s.ExpiredAtReset.Load()))
 	w.field("expired_stale_perc", "0.00") // expired keys are found by their deadlines, not by sampling
 	w.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
-	w.field("evicted_keys", keys.Evicted)
+	w.field("evicted_keys", keys.Evicted-min(keys.Evicted, s.EvictedAtReset.Load()))
 	w.field("evicted_clients", c.Evicted)
 	w.field("keyspace_hits", s.Hits.Load())
 	w.field("keyspace_misses", s.Misses.Load())

@@ -24,6 +24,8 @@ type stats struct {
 	Throttled, Throttles atomic.Int64
 	// ReplInput and ReplOutput are the bytes received from a followed Redis, and those sent to Redis replicas.
 	ReplInput, ReplOutput atomic.Int64
+	// ExpiredAtReset and EvictedAtReset are the cluster's counters at CONFIG RESETSTAT, from which INFO counts.
+	ExpiredAtReset, EvictedAtReset atomic.Uint64
 
 	mu       sync.Mutex // guards the fields below
 	errors   map[string]int64

@@ -201,6 +201,18 @@ func TestVolatileEviction(t *testing.T) {
 	}
 }
 
+func TestResetStatCoversRemovedKeys(t *testing.T) {
+	t.Parallel()
+	c := serve(t, "", "--maxmemory", "4mb", "--maxmemory-policy", "allkeys-random").client()
+	c.want("OK", "SET", "brief", "v", "PX", "1")
+	await(t, "the key has expired", func() bool { return c.info("expired_keys") == 1 })
+	c.fill("k%d", 0, 30_000)
+	c.want("OK", "CONFIG", "SET", "maxmemory", "0")
+	await(t, "both counters are reset", func() bool { // an eviction may still be under way
+		return c.do("CONFIG", "RESETSTAT") == "OK" && c.info("expired_keys")+c.info("evicted_keys") == 0
+	})
+}
+
 func TestObjectUses(t *testing.T) {
 	t.Parallel()
 	c := serve(t, "", "--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lfu").client()
