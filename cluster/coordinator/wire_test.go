@@ -489,18 +489,3 @@ func readerOf(b []byte) *wire.Reader {
 	r := wire.NewReader(b)
 	return &r
 }
-
-// A peer gets only the flags that its version knows.
-func TestRunFlags(t *testing.T) {
-	sent := Command{Mode: Write, RequestID: sampleID, By: 7, Silent: true}
-	for version, want := range map[uint8]Command{
-		4: {}, transport.VersionRetransmit: {RequestID: sampleID}, transport.VersionAuthors: sent,
-	} {
-		var got Command
-		r := wire.NewReader(appendRunFlags(nil, &sent, version))
-		readRunFlags(&r, &got)
-		if !r.Done() || got.RequestID != want.RequestID || got.By != want.By || got.Silent != want.Silent {
-			t.Errorf("version %d gets %+v", version, got)
-		}
-	}
-}

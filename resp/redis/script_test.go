@@ -273,7 +273,8 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 		return "-" + eval.ErrNotBusy + "\r\n", nil
 	}
 	n.expect(t, s, "script kill", "OK")
-	want := []string{"a default *2 $6 script $4 kill ", "b default *2 $6 script $4 kill "}
+	const request = " default *2 $14 kindred.behalf $5 \x02\x00\x00\x00\x00 *2 $6 script $4 kill "
+	want := []string{"a" + request, "b" + request}
 	if !reflect.DeepEqual(asked, want) {
 		t.Errorf("asked %q, want %q", asked, want)
 	}
