@@ -19,14 +19,14 @@ func TestMutants(t *testing.T) {
 		{"TestSchedules", notLinearizable, []string{
 			"accept-ignores-promise", "accept-not-synced", "leads-without-majority",
 			"applies-before-majority", "acceptor-applies-at-once", "replies-before-majority", "skips-predecessor",
-			"takes-own-entry", "trusts-own-store", "read-not-confirmed", "expiry-not-written", "retry-ignores-result",
+			"takes-own-entry", "trusts-own-store", "expiry-not-written", "retry-ignores-result",
 			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers",
 			"commit-without-lock", "intent-does-not-block", "takeover-drops-intent", "aborts-without-asking",
 			"split-drops-entry", "sends-before-own-vote", "serial-passes-gate", "ignores-other-intents",
 			"term-outlives-partner", "leads-one-register", "found-keys-not-validated",
 		}},
 		{"Scenarios$", "--- FAIL", []string{
-			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded", "votes-first-after-jump",
+			"promise-not-synced", "no-rewrite", "idle-retry-unrecorded", "votes-first-after-jump", "read-not-confirmed",
 			"intent-without-lock", "reads-not-validated", "outcome-keeps-lock", "outcome-not-confirmed",
 			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
 			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",

@@ -19,6 +19,7 @@ import (
 func TestScenarios(t *testing.T) {
 	for name, run := range map[string]func(script){
 		"a read ends a minority's proposal":                readEndsProposal,
+		"a deposed leader answers no read":                 deposedLeaderIsSilent,
 		"a promise survives a crash":                       promiseSurvivesCrash,
 		"a retry without changes is final":                 idleRetryIsFinal,
 		"an aborted transaction cannot go on":              abortIsFinal,
@@ -132,6 +133,19 @@ func readEndsProposal(s script) {
 	s.wantReply(1, getA, "")
 	s.isolate(1)
 	s.wantReply(2, getA, "")
+}
+
+func deposedLeaderIsSilent(s script) {
+	s.wantReply(0, setA, "")
+	for range 3 { // until the leader trusts its store
+		s.want(0, request{op: opSettle, slots: slotA}, statusOK)
+		s.wantReply(0, step{claim, keyA, "unused"}, "x")
+	}
+	s.isolate(0)
+	s.wantReply(1, step{swap, keyA, "y"}, "x")
+	if q := s.command(0, getA); s.try(0, q).status == statusOK {
+		s.t.Errorf("it replies %q", q.commands[0].Reply)
+	}
 }
 
 // acceptor returns a function that asks a node for a vote, under the view that it has now.
