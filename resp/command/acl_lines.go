@@ -57,8 +57,26 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 			}
 		}
 		h.dropPresumed()
+		h.warnOfUnlisted(users, shared)
 		return nil
 	})
+}
+
+// warnOfUnlisted names the users that came from a file, and that this node's files omit. Redis would drop them.
+func (h *Handler) warnOfUnlisted(listed []*acl.User, shared *metadata.Register) {
+	names := map[string]bool{acl.Default: true}
+	for _, u := range listed {
+		names[u.Name] = true
+	}
+	var others []string
+	for _, u := range h.Users() {
+		if _, fromFile := shared.Get(lineName(u)); fromFile && !names[u.Name] {
+			others = append(others, u.Name)
+		}
+	}
+	if len(others) > 0 {
+		h.Logger.Warn("users that this node's files do not list remain until ACL DELUSER or ACL LOAD", "users", others)
+	}
 }
 
 // SetPassword sets the default user's password on all nodes. An empty password means nopass.

@@ -143,3 +143,13 @@ func TestACLFilesOfOtherServers(t *testing.T) {
 		wantText(t, c.do("SET", "b", "1"), "NOPERM")
 	}
 }
+
+func TestAUserWhoseLineIsRemovedIsLogged(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n := serve(t, dir, "--aclfile", writeFile(t, "user kept on nopass\nuser former on nopass\n"))
+	n.client().want("OK", "ACL", "SETUSER", "added")
+	n.kill()
+	n = serve(t, dir, "--aclfile", writeFile(t, "user kept on nopass\n"))
+	await(t, "the log names it alone", func() bool { return n.logged("users=[former]") })
+}
