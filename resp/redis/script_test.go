@@ -266,11 +266,11 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 		asked = append(asked, node+" "+user+" "+strings.ReplaceAll(commands, "\r\n", " "))
 		switch node {
 		case runs:
-			return "+OK\r\n", nil
+			return "+OK\r\n+OK\r\n", nil
 		case "a":
 			return "", errors.New("away")
 		}
-		return "-" + eval.ErrNotBusy + "\r\n", nil
+		return "+OK\r\n-" + eval.ErrNotBusy + "\r\n", nil
 	}
 	n.expect(t, s, "script kill", "OK")
 	const request = " default *2 $14 kindred.behalf $5 \x02\x00\x00\x00\x00 *2 $6 script $4 kill "

@@ -46,7 +46,7 @@ func runRemote(r *command.Request, commands [][][]byte, readOnly bool) (reply []
 	primaries, fallbacks := r.Handler.Cluster.Preference(slot)
 	for _, node := range slices.Concat(primaries, fallbacks) {
 		replies, err := r.Handler.Cluster.Forward(node, r.Session.User, encoded, forwardTimeout)
-		reply = lastReply(replies)
+		reply = lastReply(replies, len(commands))
 		switch {
 		case readOnly && len(reply) == 0, err != nil && cluster.NotForwarded(err):
 		case len(reply) == 0: // the node was lost or timed out
@@ -74,7 +74,7 @@ func IsForwarded(commands []byte) bool {
 // RunAt runs a request on another node for its client, and returns the reply.
 func RunAt(r *command.Request, node string, timeout time.Duration) ([]byte, error) {
 	replies, err := r.Handler.Cluster.Forward(node, r.Session.User, encodeForwarded(r, [][][]byte{r.Args}), timeout)
-	return lastReply(replies), err
+	return lastReply(replies, 1), err
 }
 
 func appendCommands(b []byte, commands ...[][]byte) []byte {
@@ -98,15 +98,13 @@ func onBehalf(r *command.Request) [][]byte {
 	return args
 }
 
-// lastReply returns the last of the concatenated replies, or nil if there is none or they are malformed.
-func lastReply(replies []byte) (last []byte) {
-	for len(replies) > 0 {
-		first, rest, ok := command.FirstReply(replies)
-		if !ok {
-			return nil
-		}
-		last, replies = first, rest
+// lastReply returns the reply to the last of some forwarded commands, or the error with which a node has rejected the
+// request. It returns nil if the connection ended before that reply.
+func lastReply(replies []byte, commands int) []byte {
+	if first, rest := nthReply(replies, 1); len(rest) == 0 && bytes.HasPrefix(first, []byte("-")) {
+		return first
 	}
+	last, _ := nthReply(replies, 1+commands) // the first is that of kindred.behalf
 	return last
 }
 
