@@ -111,7 +111,7 @@ func TestTextMakesTheSameUser(t *testing.T) {
 	words := []string{"on", "nopass", ">pw", "~a", "%R~b", "%W~b", "%RW~*", "~*", "resetkeys", "&c", "&*",
 		"resetchannels", "+@all", "-@all", "+@read", "-@admin",
 		"+config", "-config|set", "+set|x", "(+get", "~q)", "(%R~z -@all &y +@write)",
-		"~\u00a0\u0085", "skip-sanitize-payload", "+get", "-get", "(~f(x) +@all -get)", "~g(x)"}
+		"~\u00a0\u0085", "skip-sanitize-payload", "+get", "-get", "(~f(x) +@all -get)", "~g(x)", "+set|a b"}
 	lines := []string{
 		"get a", "set b 1", "config get x", "config set x 1", "set x 1", "publish c 1", "get z", "set q 1",
 	}

@@ -175,7 +175,7 @@ func (s *selector) applyCommand(c *Commands, name string, on bool) error {
 			return ErrUnknown
 		case container.parent != nil:
 			return ErrFirstArg
-		case i == len(name)-1:
+		case i == len(name)-1, hasSpace(name):
 			return ErrSyntax
 		case container.children == nil:
 			s.allowFirst(container.ID, lower(name[i+1:]))
