@@ -160,7 +160,7 @@ func TestCertificateFaults(t *testing.T) {
 	trusting, err := clientTLS(&config.TLS{
 		CertFile: good.CertFile, KeyFile: good.KeyFile, CACertDir: dir, AuthClients: "yes", Protocols: []string{
 			"TLSv1.2",
-		}, Ciphers: "ECDSA+AESGCM:!AES256",
+		}, Ciphers: "DEFAULT:ECDHE-ECDSA-AES128-GCM-SHA256",
 	})
 	if err != nil || trusting.ClientAuth != tls.RequireAndVerifyClientCert || trusting.MaxVersion != tls.VersionTLS12 ||
 		len(trusting.CipherSuites) != 1 {

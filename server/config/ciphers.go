@@ -72,12 +72,15 @@ func (c cipher) allowedBy(terms []string) bool {
 	return allowed
 }
 
-// CipherSuites returns the allowed suites for TLS 1.2 and below; nil means Go's defaults. Go decides their order.
+// CipherSuites returns the allowed suites for TLS 1.2 and below; nil means Go's defaults. Go decides their order. A list
+// that names a supported cipher allows only named ones, so that an upgrade enables none that a release has refused.
 func (t *TLS) CipherSuites() (ids []uint16) {
 	terms := strings.FieldsFunc(strings.ReplaceAll(t.Ciphers, "@", ":@"),
 		func(r rune) bool { return strings.ContainsRune(":;, ", r) })
+	named := func(c cipher) bool { return slices.Contains(terms, c.name) }
+	onlyNamed := slices.ContainsFunc(ciphers, named)
 	for _, c := range ciphers {
-		if t.Ciphers != "" && c.allowedBy(terms) {
+		if t.Ciphers != "" && c.allowedBy(terms) && (named(c) || !onlyNamed) {
 			ids = append(ids, c.id)
 		}
 	}

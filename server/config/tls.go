@@ -79,7 +79,8 @@ func tlsRows() []Directive {
 			"TLS versions that clients may use, such as TLSv1.2 TLSv1.3. Empty: both.")),
 		mutable(row("tls-ciphers", "", text[string]("OpenSSL names", checkCiphers),
 			func(c *Config) *string { return &c.TLS.Ciphers },
-			"Ciphers of TLS 1.2, as an OpenSSL cipher list. Empty: all that are safe. Groups add only ECDHE ciphers.")),
+			"Ciphers of TLS 1.2, as an OpenSSL cipher list. Empty: all that are safe. Groups add only ECDHE "+
+				"ciphers, and none if the list names a supported cipher.")),
 		mutable(row("tls-session-caching", "yes", yesNo(), func(c *Config) *bool { return &c.TLS.SessionCaching },
 			"Lets clients resume earlier sessions, which saves them part of the handshake.")),
 	}
