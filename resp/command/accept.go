@@ -101,8 +101,11 @@ func (h *Handler) Loading() bool { return h.loading.Load() }
 
 // TableFor returns the command table that a session sees.
 func (h *Handler) TableFor(s *frontend.Session) *Table {
-	if s.Account == h.Accounts.inner || s.Forwarded {
+	switch {
+	case s.Account == h.Accounts.inner:
 		return h.table
+	case s.Forwarded:
+		return h.enabled
 	}
 	return h.public
 }

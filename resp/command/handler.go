@@ -20,6 +20,7 @@ type Handler struct {
 	Options
 	table    *Table // commands by canonical name, as nodes use them
 	public   *Table // commands after renames, as clients see them
+	enabled  *Table // those of public by canonical name, for forwarded requests
 	renames  []byte // a hash of Renames, or nil if there are none
 	Stats    stats
 	slowlog  slowlog
@@ -49,6 +50,7 @@ var _ cluster.Runner = (*Handler)(nil)
 func New(o Options) *Handler {
 	h := &Handler{Options: o, table: o.Table, dry: newDryHandler(o.Table)}
 	h.public, h.renames = h.table.public(o.Renames), digestOf(o.Renames)
+	h.enabled = h.table.enabledIn(h.public)
 	h.Accounts.init(h.table)
 	h.Share(metadata.Standalone())
 	h.Accounts.known.Store(true)

@@ -68,6 +68,16 @@ func (t *Table) public(renames []Rename) *Table {
 	return t
 }
 
+// enabledIn returns the table without the commands that public lacks under any name.
+func (t *Table) enabledIn(public *Table) *Table {
+	for name, spec := range t.ByName {
+		if !slices.Contains(public.All, spec) {
+			t, _ = t.Renamed(Rename{From: name}) // the name exists
+		}
+	}
+	return t
+}
+
 // Canonicalize replaces a renamed command's name in args with its canonical one, which all later stages and other nodes
 // expect.
 func (h *Handler) Canonicalize(spec *Spec, args [][]byte) {

@@ -198,3 +198,12 @@ func TestRenamedCommandsReachTheirHome(t *testing.T) {
 	far.want("QUEUED", "add", "eu:other")
 	far.want("[2 1]", "EXEC")
 }
+
+func TestAHomeRunsNoScriptsIfItHasDisabledThem(t *testing.T) {
+	t.Parallel()
+	eu := serve(t, t.TempDir(), append(inRegion("eu"), "--rename-command", "EVAL", "")...)
+	us := serve(t, "", inRegion("us")...)
+	eu.cli(0, "region", "place", "eu:*", "home", "eu")
+	eu.cli(0, "region", "add", us.address(regionPort))
+	wantText(t, us.client().do("EVAL", "return 1", "1", "eu:n"), "unknown command")
+}
