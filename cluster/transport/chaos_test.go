@@ -47,7 +47,7 @@ func chaos(t *testing.T, rnd *rand.Rand) {
 			}
 			if n%10 != 0 {
 				go func() {
-					time.Sleep(time.Duration(n%7) * time.Millisecond)
+					time.Sleep(time.Duration(n%7) * time.Millisecond) // fake time
 					r.Respond(1, r.Payload)
 				}()
 			}
@@ -70,14 +70,14 @@ func chaos(t *testing.T, rnd *rand.Rand) {
 			}
 		})
 		if rnd.IntN(4) == 0 {
-			time.Sleep(time.Duration(rnd.IntN(20)) * time.Millisecond)
+			time.Sleep(time.Duration(rnd.IntN(20)) * time.Millisecond) // fake time
 		}
 		if rnd.IntN(25) == 0 {
 			disturb(n, rnd)
 		}
 	}
 	n.HealAll()
-	time.Sleep(10 * time.Second)
+	time.Sleep(10 * time.Second) // fake time
 	a.Close()
 
 	mu.Lock()

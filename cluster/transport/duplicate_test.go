@@ -32,7 +32,7 @@ func TestDuplicate(t *testing.T) {
 				})
 				c.SetPeers([]transport.Peer{peerOf("a")})
 				a.SetPeers([]transport.Peer{{ID: "b", Address: "c:1"}}) // as the second process's gossip says
-				time.Sleep(20 * time.Second)
+				time.Sleep(20 * time.Second)                            // fake time
 				synctest.Wait()
 				if !a.Up("b") || !b.Up("a") || c.Up("a") || a.eventList() != "[+b]" || b.eventList() != "[+a]" ||
 					c.eventList() != "[]" {
@@ -43,7 +43,7 @@ func TestDuplicate(t *testing.T) {
 					t.Errorf("told %q and %q\n%s", detailA, detailC, &a.log)
 				}
 				end(n, b)
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // fake time
 				synctest.Wait()
 				if r := a.request("b", []byte("x"), 0); r.Err != nil || !c.Up("a") {
 					t.Errorf("the second: %v\n%s\n%s", r.Err, &a.log, &c.log)

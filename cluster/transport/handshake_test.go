@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 				dialer, dialerLog := startLogged(t, n, "a", a)
 				_, acceptorLog := startLogged(t, n, "b", c.b)
 				dialer.SetPeers([]Peer{{ID: "node-b", Address: "b:1"}})
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // fake time
 				if dialer.Up("node-b") {
 					t.Error("the peer is up")
 				}
@@ -359,7 +359,7 @@ func TestUnauthenticatedClients(t *testing.T) {
 		if !a.Up("b") {
 			t.Error("the peer was kept out")
 		}
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // fake time
 		for i, conn := range clients {
 			if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
 				t.Fatalf("outsider %d: %v", i, err)

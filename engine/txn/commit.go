@@ -60,7 +60,7 @@ func (g *GroupCommit) note(base *Base, e *entry) {
 	}
 	if e.isHint() {
 		base.Hints.Replace(e.Key.Key, e.Header.Debts, len(e.Value), e.hint.Debts, e.size)
-		// A delivery changes only the debts.
+		// Delivering a hint changes only its list of recipients, which is not reported.
 		if e.size > 0 && base.Observer.On() && record.Digest(e.hint.Object) != record.Digest(e.Object) {
 			g.observe(e, e.hint.Object)
 		}

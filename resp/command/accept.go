@@ -72,8 +72,8 @@ func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	}
 }
 
-// ForSession adds to a prepared command what its coordinator must know of the client.
-func (h *Handler) ForSession(c *cluster.Command, spec *Spec, s *frontend.Session) {
+// ApplySession adds to a prepared command what its coordinator must know of the client.
+func (h *Handler) ApplySession(c *cluster.Command, spec *Spec, s *frontend.Session) {
 	c.Mode, c.By = c.Mode|spec.NoTouchMode(s.NoTouch), h.Author(s)
 	if s.Replay {
 		c.Mode |= cluster.Replay
@@ -119,8 +119,8 @@ func (r *Request) DatabaseCount() int {
 	return s.Databases
 }
 
-// InRedisCluster reports whether the client's port acts as a Redis Cluster, which refuses all but database 0.
-func (r *Request) InRedisCluster() bool { return r.OnClusterPort() && r.DatabaseCount() == 1 }
+// OnlyDatabaseZero reports whether the client's port acts as a Redis Cluster, which refuses all but database 0.
+func (r *Request) OnlyDatabaseZero() bool { return r.OnClusterPort() && r.DatabaseCount() == 1 }
 
 // HasDatabase reports whether a client may select a database.
 func (r *Request) HasDatabase(n int64) bool {

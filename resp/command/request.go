@@ -111,7 +111,7 @@ func (r *Request) Command(args ...[]byte) *cluster.Command {
 	c := &cluster.Command{}
 	first, _, _ := spec.Keys(args)
 	Prepare(c, spec, args, object.SlotOf(args[first]))
-	r.Handler.ForSession(c, spec, r.Session)
+	r.Handler.ApplySession(c, spec, r.Session)
 	c.DB, c.Proto, c.Quorum = r.StoredDB(), 2, r.Quorum
 	return c
 }

@@ -94,7 +94,7 @@ func selectDatabase(r *command.Request) {
 	n, ok := r.Int(1)
 	switch {
 	case !ok:
-	case r.InRedisCluster() && n != 0:
+	case r.OnlyDatabaseZero() && n != 0:
 		r.Fail("ERR SELECT is not allowed in cluster mode")
 	case !r.HasDatabase(n):
 		r.Fail("ERR DB index is out of range")

@@ -346,7 +346,7 @@ func renameNoted(c *command.Call, from, to object.Key) (moved bool) {
 
 // MOVE key db
 func move(r *command.Request) {
-	if r.InRedisCluster() {
+	if r.OnlyDatabaseZero() {
 		r.Fail("ERR MOVE is not allowed in cluster mode")
 		return
 	}
@@ -374,7 +374,7 @@ func database(r *command.Request, arg []byte) (db uint8, ok bool) {
 	case n < math.MinInt32 || n > math.MaxInt32:
 		r.Fail("ERR value is out of range, value must between -2147483648 and 2147483647")
 		ok = false
-	case r.InRedisCluster() && n > 0 && n < int64(r.Settings().Databases):
+	case r.OnlyDatabaseZero() && n > 0 && n < int64(r.Settings().Databases):
 		r.Fail("ERR Copying to another database is not allowed in cluster mode")
 		ok = false
 	case n < 0 || n >= int64(r.DatabaseCount()):

@@ -45,7 +45,7 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 		runtime.Gosched()
 	}
 	spec := h.r.Handler.PublicTable().Find(args)
-	if s.RefusesInSlot(spec, args) {
+	if s.AbortIfNotInSlot(spec, args) {
 		h.dropped = true
 		return nil
 	}

@@ -244,7 +244,7 @@ func (b *blocked) prepare(args [][]byte, check bool) *cluster.Command {
 	command.Prepare(c, spec, args, object.SlotOf(args[first]))
 	c.DB = b.p.h.Cluster.Databases().Stored(b.waiter.Keys[0].DB)
 	c.Proto, c.Quorum = b.p.s.Out.Proto, b.waiter.Quorum
-	b.p.h.ForSession(c, spec, b.p.s)
+	b.p.h.ApplySession(c, spec, b.p.s)
 	c.Silent = check // an empty key is not a keyspace miss
 	return c
 }

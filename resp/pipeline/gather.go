@@ -158,7 +158,7 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	c := p.freeCommand()
 	command.Prepare(c, spec, args, slot)
 	c.DB, c.Proto, c.Quorum = p.h.Cluster.Databases().Stored(p.s.DB), p.s.Out.Proto, choice
-	p.h.ForSession(c, spec, p.s)
+	p.h.ApplySession(c, spec, p.s)
 	c.AllowFollowerRead = spec.AllowFollowerRead
 	return c
 }

@@ -48,7 +48,7 @@ func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 // BlockAtHome runs a blocking command in another region.
 func BlockAtHome(ctx context.Context, r *command.Request, home string) ([]byte, error) {
 	rest, err := r.Handler.Cluster.Regions().RunAt(ctx, home, r.Session.User, encodeForwarded(r, [][][]byte{r.Args}))
-	if reply, _ := nthReply(rest, 2); reply != nil { // the first is that of kindred.behalf
+	if reply := lastReply(rest, 1); reply != nil {
 		return reply, nil
 	}
 	return nil, cmp.Or(err, cluster.ErrNoQuorum)

@@ -111,7 +111,7 @@ func packScript(r *command.Request, keys []object.Key) *slotScript {
 	c := &slotScript{history: historyOf(s)}
 	command.Prepare(&c.Command, r.Handler.Table().Find(args), args, slot)
 	c.Mode, c.DB, c.Proto, c.Quorum, c.Known = mode, keys[0].DB, r.Reply.Proto, r.Quorum, keys
-	r.Handler.ForSession(&c.Command, r.Spec(), r.Session)
+	r.Handler.ApplySession(&c.Command, r.Spec(), r.Session)
 	return c
 }
 
@@ -144,9 +144,9 @@ func unpackScript(h *command.Handler, args [][]byte) (*command.Spec, [][]byte, *
 	return spec, args, h.AccountWith(limits)
 }
 
-// RefusesInSlot ends a script at its coordinator, and reports true, if only the client's node can run one of its
+// AbortIfNotInSlot ends a script at its coordinator, and reports true, if only the client's node can run one of its
 // commands or log its denial.
-func (s *Txn) RefusesInSlot(spec *command.Spec, args [][]byte) bool {
+func (s *Txn) AbortIfNotInSlot(spec *command.Spec, args [][]byte) bool {
 	refuses := s.inSlot &&
 		(spec == nil || (!runsInSlot(spec, args) && spec.Name != "time") || !s.h.Allows(s.session, spec, args))
 	if refuses {
