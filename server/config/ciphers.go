@@ -72,8 +72,8 @@ func (c cipher) allowedBy(terms []string) bool {
 	return allowed
 }
 
-// CipherSuites returns the allowed suites for TLS 1.2 and below; nil means Go's defaults. Go decides their order. A list
-// that names a supported cipher allows only named ones, so that an upgrade enables none that a release has refused.
+// CipherSuites returns the allowed suites for TLS 1.2 and below; nil means Go's defaults. Go decides their order.
+// A list that names a supported cipher allows only named ones, so that an upgrade enables no further cipher.
 func (t *TLS) CipherSuites() (ids []uint16) {
 	terms := strings.FieldsFunc(strings.ReplaceAll(t.Ciphers, "@", ":@"),
 		func(r rune) bool { return strings.ContainsRune(":;, ", r) })
