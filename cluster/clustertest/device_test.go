@@ -89,7 +89,10 @@ func TestRecoveryAndBootstrapReadColdPagesConcurrently(t *testing.T) {
 		c.Crash(0)
 
 		var reads pageReads
-		reads.mustOverlap(t, "recovery", func() { reads.start(c, 0) })
+		reads.mustOverlap(t, "recovery", func() {
+			reads.start(c, 0)
+			synctest.Wait() // the first checkpoint reads the pages, while the node already serves
+		})
 		reads.mustOverlap(t, "bootstrap", func() {
 			c.Add()
 			time.Sleep(30 * time.Second) // fake time
