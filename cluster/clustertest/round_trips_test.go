@@ -3,6 +3,7 @@ package clustertest
 import (
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -82,6 +83,42 @@ func TestMixedPipelinesShareRoundTrips(t *testing.T) {
 			if got+" " != strings.Repeat(row.each+" ", n) || rounds > row.rounds {
 				t.Errorf("%+v: %q in %d round trips", row, got, rounds)
 			}
+		})
+	}
+}
+
+// Twelve clients use the keys of one queue, and take different times between a reply and their next script.
+func TestClientsOfANodeShareTheirTurnAtLocks(t *testing.T) {
+	const clientCount, calls = 12, 20
+	const incr = "eval redis.call('incr',KEYS[1])redis.call('incr',KEYS[2])redis.call('incr',KEYS[3]) 3 "
+	for _, row := range []struct {
+		keys   string
+		nodes  int // that have clients
+		rounds int // for one call of all clients
+	}{
+		{"{q}a {q}b {q}c", 1, 5},
+		{"{q}a {q}b {q}c", 3, 9},
+		{"a b c", 1, 10},
+		{"a b c", 3, 24},
+	} {
+		t.Run(row.keys, func(t *testing.T) {
+			withDistantNodes(t, func(t *testing.T, c *clients) {
+				began := time.Now()
+				var running sync.WaitGroup
+				for i := range clientCount {
+					running.Go(func() {
+						for range calls {
+							time.Sleep(time.Duration(i) * roundTrip / 100) // fake time
+							c.repeat(i%row.nodes, 0, incr+row.keys)
+						}
+					})
+				}
+				running.Wait()
+				rounds := int(time.Since(began) / roundTrip / calls)
+				if got, _ := c.repeat(0, 0, "mget "+row.keys); got != "240 240 240" || rounds > row.rounds {
+					t.Errorf("%+v: %q, and a call takes %d round trips", row, got, rounds)
+				}
+			})
 		})
 	}
 }

@@ -31,6 +31,7 @@ func TestMutants(t *testing.T) {
 			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
 			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",
 			"abandons-within-epoch", "acknowledges-abandoned", "gate-times-out", "intent-blocks-after-vote",
+			"joins-after-read", "waits-out-of-order",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

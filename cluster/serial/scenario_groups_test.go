@@ -104,6 +104,8 @@ func TestOrdinaryScenarios(t *testing.T) {
 		"a write that a power failure hides is merged":    {three, forgottenWrite},
 		"an origin's read saves the leader's":             {three, originReads},
 		"a read from before the term does not count":      {three, earlyRead},
+		"waiting transactions join, and read again":       {three, lateJoin},
+		"a joined slot is not awaited out of order":       {three, lateJoinOutOfOrder},
 		"a large write is left to the coordinator":        {three, unorderedWrite},
 		"a delta on a failed leader's write is abandoned": {three, baseAtFailedLeader},
 		"a patch of a replaced string is abandoned":       {three, patchOfReplacedString},

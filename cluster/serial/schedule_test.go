@@ -144,7 +144,7 @@ func (w *world) pickKeys() []object.Key {
 	return all[:pick(w, 1, 2, 2, 2, 3, len(all))]
 }
 
-func (h *history) doRandom(used []object.Key, longest int) {
+func (h *history) randomSteps(used []object.Key, longest int) []step {
 	w := h.w
 	steps := make([]step, 1+w.intN(longest))
 	for i := range steps {
@@ -156,15 +156,26 @@ func (h *history) doRandom(used []object.Key, longest int) {
 			steps[i] = step{get, key, ""}
 		}
 	}
-	switch node := w.intN(machines); w.intN(5) {
+	return steps
+}
+
+func (h *history) doRandom(used []object.Key, longest int) {
+	w, steps := h.w, h.randomSteps(used, longest)
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	switch node := w.intN(machines); w.intN(6) {
 	case 0:
 		h.pipeline(node, steps)
 	case 1: // as clients that share a request
-		var clients sync.WaitGroup
 		for _, s := range steps {
 			clients.Go(func() { _ = h.do(node, s) })
 		}
-		clients.Wait()
+	case 2: // with a client that may join its attempt
+		clients.Go(func() {
+			time.Sleep(w.upTo(time.Millisecond)) // fake time
+			_ = h.do(node, h.randomSteps(used, longest)...)
+		})
+		fallthrough
 	default:
 		_ = h.do(node, steps...)
 	}

@@ -70,16 +70,18 @@ func (q *scheduler) add(j *job) bool {
 	return q.admit(j)
 }
 
-// joined returns a job that can start, and those that wait only for the jobs before them in the result.
-func (q *scheduler) joined(first *job) []*job {
+// joined appends to some running jobs those that wait only for the jobs before them in the result.
+func (q *scheduler) joined(jobs ...*job) []*job {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	jobs, limit, taken := []*job{first}, maxJoinedTxns, map[object.Slot]int{}
+	first, limit, taken := jobs[0], maxJoinedTxns, map[object.Slot]int{}
 	if first.reran {
 		limit = fewJoinedTxns
 	}
-	for _, slot := range first.slots {
-		taken[slot]++
+	for _, j := range jobs {
+		for _, slot := range j.slots {
+			taken[slot]++
+		}
 	}
 	for i := 0; i < len(jobs); i++ {
 		for _, slot := range jobs[i].slots {
@@ -154,12 +156,11 @@ func (s *Service) startJobs(first *job) {
 			s.endJobs([]*job{first}, errBusy)
 			return
 		}
-		jobs := s.scheduler.joined(first)
-		err := s.runTxns(jobs)
+		jobs, err := s.runTxns(s.scheduler.joined(first), true)
 		refused := errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrUnordered)
 		for i := 0; refused && i < len(jobs); i++ { // the cause may be a slot of another job
 			if j := jobs[i]; j.txn.Err == nil && hasFewerSlots(j, jobs) && !s.tooLate(j) {
-				own := s.runTxns(jobs[i : i+1])
+				_, own := s.runTxns(jobs[i:i+1], false)
 				j.txn.Err, j.ranAlone = cmp.Or(j.txn.Err, own), true
 			}
 		}

@@ -36,35 +36,39 @@ func slotsOfTxns(txns ...*transaction.Txn) (slots []object.Slot) {
 // errConflict means that an attempt has lost a lock, and has no effect.
 var errConflict = errors.New("a lock was revoked")
 
-// runTxns runs transactions as one, and repeats that while it loses locks.
-func (s *Service) runTxns(jobs []*job) error {
+// runTxns runs transactions as one, and repeats that while it loses locks. If open is set, later jobs may join the
+// first attempt. It returns all jobs.
+func (s *Service) runTxns(jobs []*job, open bool) ([]*job, error) {
 	for try, began := 0, time.Now(); time.Since(began) < s.timeout(); try++ {
 		a, err := s.newAttempt(jobs)
 		if err == nil {
+			a.open = open && try == 0
 			err = a.run()
-			jobs[0].reran = a.aborts > 0
+			jobs, jobs[0].reran = a.jobs, a.aborts > 0
 		}
 		if s.leavesUnordered(err) {
-			return coordinator.ErrUnordered
+			return jobs, coordinator.ErrUnordered
 		}
 		if !errors.Is(err, errConflict) {
-			return err
+			return jobs, err
 		}
 		s.Peers.Sleep(s.backoff(try + 1))
 	}
-	return errBusy
+	return jobs, errBusy
 }
 
 // attempt is one try of some transactions: it locks their slots, runs their functions here, and commits.
 type attempt struct {
 	s      *Service
 	id     requestID
-	view   *view              // when it began
+	view   *view // when it began
+	jobs   []*job
+	open   bool               // later jobs may join: see joinWaiting
 	txns   []*transaction.Txn // those that have not aborted
 	quorum ring.Quorum
 	by     uint64 // the client, if there is only one
 
-	parts  []*part // in the order of their groups, except for those that were added
+	parts  []*part // in the order of their groups, except for those that were added to locked ones
 	partOf map[object.Slot]*part
 	keys   map[object.Key]*part
 
@@ -93,16 +97,7 @@ type part struct {
 
 func (s *Service) newAttempt(jobs []*job) (a *attempt, err error) {
 	a = &attempt{s: s, view: s.view.Load(), partOf: map[object.Slot]*part{}, keys: map[object.Key]*part{}}
-	writes := false
-	for _, j := range jobs {
-		if j.txn.Err == nil {
-			a.txns, writes = append(a.txns, j.txn), writes || !j.txn.ReadOnly
-		}
-	}
-	if len(jobs) == 1 {
-		a.by = jobs[0].txn.By
-	}
-	a.quorum = s.quorumOf(jobs[0].txn.Quorum, writes)
+	a.setJobs(jobs)
 	a.id, err = s.newID()
 	return a, err
 }
@@ -199,7 +194,7 @@ func (a *attempt) execute() (err error) {
 // assignKeys adds the transactions' keys to their parts. Slots that are not yet locked get new parts.
 func (a *attempt) assignKeys() {
 	others := slices.DeleteFunc(slotsOfTxns(a.txns...), func(slot object.Slot) bool { return a.partOf[slot] != nil })
-	a.added = a.added || (len(a.parts) > 0 && len(others) > 0)
+	a.added = a.added || (!a.firstRun.IsZero() && len(others) > 0)
 	for slots := range a.s.view.Load().split(others) {
 		p := &part{slots: slots}
 		for _, slot := range slots {

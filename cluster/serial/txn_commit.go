@@ -18,33 +18,41 @@ func (a *attempt) request(o op, p *part) request {
 	return request{op: o, slots: p.slots, txn: a.id, token: p.token, quorum: a.quorum, by: a.by}
 }
 
-// lock locks all parts and reads their keys. It tries all at once. To avoid deadlock, it waits for a part only while it
-// holds no later one.
+// lock locks all parts and reads their keys. It tries all at once, and then waits for the first that is busy.
 func (a *attempt) lock() error {
 	if a.added {
 		return a.lockAdded()
 	}
-	for {
+	for slices.ContainsFunc(a.parts, (*part).unread) {
 		if len(a.parts) > 1 {
 			if err := a.lockParts(opTryLock, a.parts); err != nil {
 				return err
 			}
 		}
-		first := slices.IndexFunc(a.parts, (*part).unread)
-		if first < 0 {
-			return nil
+		if first := slices.IndexFunc(a.parts, (*part).unread); first >= 0 {
+			if err := a.waitFor(first); err != nil {
+				return err
+			}
 		}
-		if first > 0 && a.view != a.s.view.Load() { // the groups may have another order now
-			return errConflict
-		}
-		a.unlock(a.parts[first+1:])
-		if err := a.lockParts(opLock, a.parts[first:first+1]); err != nil {
-			return err
-		}
+		a.joinWaiting()
 	}
+	return nil
 }
 
-func (p *part) unread() bool { return !p.read }
+// waitFor locks part i. To avoid deadlock, it does so only while the attempt holds no lock in that or a later group.
+func (a *attempt) waitFor(i int) error {
+	of := &a.view.table.Groups().Of
+	notEarlier := func(p *part) bool { return of[p.slots[0]] >= of[a.parts[i].slots[0]] }
+	regrouped := i > 0 && a.view != a.s.view.Load() // the groups may have another order now
+	if regrouped || (slices.ContainsFunc(a.parts[:i], notEarlier) && !mutant.Breaks("waits-out-of-order")) {
+		return errConflict
+	}
+	a.unlock(a.parts[i+1:])
+	return a.lockParts(opLock, a.parts[i:i+1])
+}
+
+func (p *part) unread() bool   { return !p.read }
+func (p *part) unlocked() bool { return p.token == lockToken{} }
 
 func (a *attempt) lockParts(how op, parts []*part) (err error) {
 	var requests []request
@@ -108,7 +116,7 @@ func (a *attempt) readGrant(p *part, d *delivery) error {
 // unlock releases the locks of some parts. Leaders revoke those that it does not reach.
 func (a *attempt) unlock(parts []*part) {
 	for _, p := range parts {
-		if p.token != (lockToken{}) {
+		if !p.unlocked() {
 			a.s.notify(a.request(opUnlock, p))
 		}
 		p.token, p.read = lockToken{}, false
