@@ -21,6 +21,12 @@ type sharedConfig struct {
 	node *Node
 }
 
+// IsPublic implements command.Config.
+func (sharedConfig) IsPublic(name string) bool {
+	d, known := config.Lookup(name)
+	return known && !d.Secret
+}
+
 // Set implements CONFIG SET.
 func (s sharedConfig) Set(pairs ...string) error {
 	if err := s.Live.Set(pairs...); err != nil {

@@ -32,7 +32,7 @@ func configSpec() command.Spec {
 				Name: "set", Arity: -4, Flags: flags, Tips: everywhere, Group: "server", Since: "2.0.0",
 				Usage:      "(<directive> <value>) ...",
 				Complexity: "O(N) when N is the number of configuration parameters provided",
-				Summary:    "Changes directives, all of them or none.", MayWait: configSet,
+				Summary:    "Changes directives, all of them or none.", MayWait: configSet, Secrets: configSecrets,
 			},
 			command.HelpSpec("5.0.0", "server", 0),
 		},
@@ -78,6 +78,11 @@ func configSet(r *command.Request) {
 		}
 	}
 	r.OK()
+}
+
+// configSecrets also redacts the value of an unknown directive, which may be a misspelled requirepass.
+func configSecrets(h *command.Handler, args [][]byte) func(int) bool {
+	return func(i int) bool { return i > 2 && i%2 == 1 && !h.Config.IsPublic(string(args[i-1])) }
 }
 
 func configRewrite(r *command.Request) {

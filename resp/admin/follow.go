@@ -26,7 +26,7 @@ func followSpec() command.Spec {
 		Summary: "A container for commands about a Redis that the cluster follows.",
 		Subcommands: []command.Spec{
 			sub(command.Spec{
-				Name: "start", Arity: -4, Complexity: "O(1)", WaitsLong: true,
+				Name: "start", Arity: -4, Complexity: "O(1)", WaitsLong: true, Secrets: command.SecretsFrom(4),
 				Usage: "<host> <port> [AUTH <password>|AUTH2 (<username> <password>)] [TLS] [INSECURE] " +
 					"[CACERT <pem>] [CERT (<pem> <key>)] [REPLACE] [FORCE]",
 				Summary: "Makes the cluster copy a running Redis and apply all its changes.", MayWait: followStart,

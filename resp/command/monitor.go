@@ -46,14 +46,14 @@ const (
 func (h *Handler) MonitorLine(db uint8, from string, args [][]byte) []byte {
 	now := h.Now()
 	line := fmt.Appendf(make([]byte, 0, 128), "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, from)
-	hide := h.table.secrets(args)
+	secret := h.SecretsOf(args)
 	for i, arg := range args {
 		if len(line) > LongestLine {
 			line = fmt.Appendf(line, ` "... (%d more arguments)"`, len(args)-i)
 			break
 		}
 		line = append(line, ' ', '"')
-		if hide != nil && hide(i) {
+		if secret(i) {
 			line = append(line, "(redacted)"...)
 		} else {
 			line = appendShown(line, arg[:min(len(arg), LongestShown)])

@@ -156,6 +156,8 @@ type Config interface {
 	Get(patterns ...string) []string
 	// Set takes alternating names and values, and changes all of them or none.
 	Set(pairs ...string) error
+	// IsPublic reports whether a directive exists, and its value is no secret.
+	IsPublic(name string) bool
 	// Rewrite writes the configuration to its file.
 	Rewrite() error
 }

@@ -70,10 +70,10 @@ func (h *Handler) slowArgs(args [][]byte) [][]byte {
 		kept = args[:slowMaxArgs-1]
 	}
 	out := make([][]byte, 0, len(kept)+1)
-	hide := h.table.secrets(args)
+	secret := h.SecretsOf(args)
 	for i, arg := range kept {
 		switch {
-		case hide != nil && hide(i):
+		case secret(i):
 			out = append(out, []byte("(redacted)"))
 		case len(arg) > slowMaxBytes:
 			out = append(out,
@@ -86,45 +86,6 @@ func (h *Handler) slowArgs(args [][]byte) [][]byte {
 		out = append(out, fmt.Appendf(nil, "... (%d more arguments)", len(args)-slowMaxArgs+1))
 	}
 	return out
-}
-
-// secrets says which arguments of a command may be passwords; nil for a command that has none.
-func (t *Table) secrets(args [][]byte) func(i int) bool {
-	spec := t.Find(args)
-	if spec == nil {
-		return nil
-	}
-	switch spec.fullName {
-	case "auth":
-		return func(i int) bool { return i > 0 }
-	case "follow|start":
-		return func(i int) bool { return i > 3 }
-	case "acl|setuser":
-		return func(i int) bool { return i > 1 }
-	case "hello":
-		return func(i int) bool {
-			return i > 2 && (EqualFold(args[i-1], "auth") || (i > 3 && EqualFold(args[i-2], "auth")))
-		}
-	case "migrate":
-		return func(i int) bool {
-			return i > 6 &&
-				(EqualFold(args[i-1], "auth") || EqualFold(args[i-1], "auth2") || EqualFold(args[i-2], "auth2"))
-		}
-	case "config|set":
-		return func(i int) bool {
-			name := bytes.ToLower(args[i-min(i, 1)])
-			return i > 2 && i%2 == 1 && (bytes.Contains(name, []byte("pass")) || bytes.Contains(name, []byte("auth")) ||
-				bytes.Contains(name, []byte("secret")))
-		}
-	case "quorum":
-		for from := 1; from+1 < len(args); from++ {
-			if string(args[from]) == "--" {
-				hide := t.secrets(args[from+1:])
-				return func(i int) bool { return hide != nil && i > from && hide(i-from-1) }
-			}
-		}
-	}
-	return nil
 }
 
 // latest returns up to count entries, newest first, or all if count is negative.

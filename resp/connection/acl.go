@@ -52,7 +52,7 @@ func ACLSpec() command.Spec {
 				Complexity: "O(N). Where N is the number of configured users.",
 				Summary:    "Writes the users of the cluster to this node's aclfile.", MayWait: aclSave}),
 			sub(command.Spec{Name: "setuser", Arity: -3, Flags: command.Admin, Tips: everywhere,
-				Usage:      "<username> [<rule> ...]",
+				Usage: "<username> [<rule> ...]", Secrets: command.SecretsFrom(2),
 				Complexity: "O(N). Where N is the number of rules provided.",
 				Summary:    "Creates a user, or changes its rules, on all nodes.", MayWait: aclSetUser}),
 			sub(command.Spec{Name: "users", Arity: 2, Flags: command.Admin,

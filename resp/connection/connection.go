@@ -27,7 +27,7 @@ func Specs() []command.Spec {
 		row(command.Spec{
 			Name: "auth", Usage: "[<username>] <password>",
 			Arity: -2, Flags: early, Since: "1.0.0",
-			Summary: "Authenticates the connection.", Local: auth,
+			Summary: "Authenticates the connection.", Local: auth, Secrets: command.SecretsFrom(1),
 		}),
 		row(command.Spec{
 			Name: "echo", Usage: "<message>",
@@ -38,6 +38,7 @@ func Specs() []command.Spec {
 			Name: "hello", Usage: "[<protover> [AUTH <username> <password>] [SETNAME <clientname>]]",
 			Arity: -1, Flags: early, Since: "6.0.0",
 			Summary: "Performs the handshake and sets the protocol version.", Local: hello,
+			Secrets: command.SecretsAfter(2, map[string]int{"auth": 2}),
 		}),
 		row(command.Spec{
 			Name: "ping", Usage: "[<message>]",

@@ -3,6 +3,7 @@ package connection
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -18,8 +19,20 @@ func QuorumSpec() command.Spec {
 		Since: command.Kindred, Complexity: "O(1)",
 		Summary: "Shows or sets how many replicas answer reads and confirm writes, for the connection or for one " +
 			"command.",
-		Inner: quorumInner,
+		Inner: quorumInner, Secrets: quorumSecrets,
 	}
+}
+
+func quorumSecrets(h *command.Handler, args [][]byte) func(int) bool {
+	inner := 1 + slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
+	if inner == 0 || inner == len(args) {
+		return func(int) bool { return false }
+	}
+	if spec := h.Table().Find(args[inner:]); spec != nil && spec.Inner != nil { // which is refused
+		return command.SecretsFrom(inner)(h, args)
+	}
+	secret := h.SecretsOf(args[inner:])
+	return func(i int) bool { return i >= inner && secret(i-inner) }
 }
 
 // QUORUM [R n] [W n] [REGIONS n] [SLOPPY | STRICT | SERIAL] [RESET] [-- command [arg ...]]

@@ -34,6 +34,7 @@ func migrateSpec() command.Spec {
 		Complexity: "O(N) with the size of the values",
 		Summary:    "Sends keys to a Redis, and deletes them here unless COPY is given.",
 		MayWait:    migrate, WaitsLong: true,
+		Secrets: command.SecretsAfter(6, map[string]int{"auth": 1, "auth2": 2}),
 	}
 }
 

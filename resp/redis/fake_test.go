@@ -468,6 +468,8 @@ func (f *fakeConfig) Set(pairs ...string) error {
 	return nil
 }
 
+func (f *fakeConfig) IsPublic(name string) bool { return name == "maxmemory" }
+
 func (f *fakeConfig) Rewrite() error {
 	return errors.New("ERR The server is running without a config file")
 }

@@ -224,6 +224,13 @@ func TestSecretsAreNotLogged(t *testing.T) {
 	c.want("OK", "AUTH", password)
 	c.want("OK", "SET", "k", "v")
 	c.want("OK", "CONFIG", "SET", "requirepass", password+"-new")
+	for _, name := range []string{"masteruser", "PrimaryUser", "hash-seed", "requirepss"} {
+		c.do("CONFIG", "SET", name, password)
+	}
+	c.want("OK", "CONFIG", "SET", "maxclients", "4321")
+	if got := c.do("SLOWLOG", "GET", "1"); !strings.Contains(got, "4321") {
+		t.Errorf("a public value is redacted: %s", got)
+	}
 	// As in Redis, an authenticated client may read the password. No client may read the cluster secret.
 	c.config("requirepass", password+"-new")
 	c.config("secret", "")
