@@ -20,9 +20,9 @@ func TestMutants(t *testing.T) {
 			"accept-ignores-promise", "accept-not-synced", "leads-without-majority",
 			"applies-before-majority", "acceptor-applies-at-once", "replies-before-majority", "skips-predecessor",
 			"takes-own-entry", "trusts-own-store", "expiry-not-written", "retry-ignores-result",
-			"no-joint-quorum", "votes-in-other-view", "bootstrap-without-registers",
+			"no-joint-quorum", "votes-in-other-view",
 			"commit-without-lock", "intent-does-not-block", "takeover-drops-intent", "aborts-without-asking",
-			"split-drops-entry", "sends-before-own-vote", "serial-passes-gate", "ignores-other-intents",
+			"sends-before-own-vote", "serial-passes-gate", "ignores-other-intents",
 			"term-outlives-partner", "leads-one-register", "found-keys-not-validated",
 		}},
 		{"Scenarios$", "--- FAIL", []string{
@@ -31,7 +31,7 @@ func TestMutants(t *testing.T) {
 			"ignores-floor", "drops-missing-changes", "replies-before-stores", "leaders-share-actor",
 			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",
 			"abandons-within-epoch", "acknowledges-abandoned", "gate-times-out", "intent-blocks-after-vote",
-			"joins-after-read", "waits-out-of-order",
+			"joins-after-read", "waits-out-of-order", "bootstrap-without-registers", "split-drops-entry",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

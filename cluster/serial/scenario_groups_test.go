@@ -38,6 +38,15 @@ func (s script) regroup() {
 	})
 }
 
+// regroupedEntry has committed changes that only the store of a failed leader has applied.
+func regroupedEntry(s script) {
+	s.want(0, s.command(0, setA, step{swap, neighbour, "y"}), statusOK)
+	s.isolate(0)
+	s.regroup()
+	s.wantReply(1, step{get, neighbour, ""}, "y")
+	s.wantReply(1, getA, "x")
+}
+
 // regroupedRetry has a proposal that only its leader has accepted, and that is then chosen for one slot of two.
 func regroupedRetry(s script) {
 	s.want(0, s.command(0, setA, step{swap, neighbour, "y"}), statusOK)

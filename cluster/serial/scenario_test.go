@@ -21,6 +21,8 @@ func TestScenarios(t *testing.T) {
 		"a read ends a minority's proposal":                readEndsProposal,
 		"a deposed leader answers no read":                 deposedLeaderIsSilent,
 		"a promise survives a crash":                       promiseSurvivesCrash,
+		"a promise survives a lost store":                  promiseSurvivesLoss,
+		"a ring change keeps what only registers have":     regroupedEntry,
 		"a retry without changes is final":                 idleRetryIsFinal,
 		"an aborted transaction cannot go on":              abortIsFinal,
 		"a deposed home slot reports no outcome":           deposedHomeIsSilent,
@@ -174,6 +176,17 @@ func promiseSurvivesCrash(s script) {
 	promised := ask(voteRequest{phase: phasePrepare, ballot: high})
 	s.restart(s.nodes[2], func() {})
 	accepted := ask(voteRequest{phase: phaseAccept, ballot: low, entry: &entry{ballot: low}})
+	if !promised || accepted {
+		s.t.Errorf("promised: %t; accepted a lower ballot: %t", promised, accepted)
+	}
+}
+
+func promiseSurvivesLoss(s script) {
+	low, high := ballot{counter: 1}, ballot{counter: 2}
+	prepare := voteRequest{phase: phasePrepare, ballot: high}
+	promised := s.acceptor(0)(prepare) && s.acceptor(2)(prepare)
+	s.loseStore(s.nodes[2], three)
+	accepted := s.acceptor(2)(voteRequest{phase: phaseAccept, ballot: low, entry: &entry{ballot: low}})
 	if !promised || accepted {
 		s.t.Errorf("promised: %t; accepted a lower ballot: %t", promised, accepted)
 	}
