@@ -34,29 +34,37 @@ func (m *Manager) releaseLoop() {
 			if idle {
 				collect = debug.FreeOSMemory
 			}
-			defragment(m.ctx, m.store, collect)
+			residue := defragment(m.ctx, m.store, collect)
 			now = readStats()
-			c = release{allocated: now.allocated, residue: now.gaps}
+			c = release{allocated: now.allocated, residue: min(residue, now.gaps)}
 		}
 		m.wasted.Store(max(0, c.residue-now.usualGaps()-busyGaps))
 		allocated[i] = now.allocated
 	}
 }
 
-// defragment runs passes while they close gaps, in half of the time. Each allocates up to the collector's headroom.
-func defragment(ctx context.Context, store Store, collect func()) {
+// defragment runs passes while they close gaps, in half of the time. Each allocates up to the collector's headroom. It
+// returns the gaps after the last one.
+func defragment(ctx context.Context, store Store, collect func()) (residue int64) {
 	collect()
-	for before := readStats(); before.gaps > before.usualGaps(); {
-		began := time.Now()
+	after := readStats()
+	for after.gaps > after.usualGaps() {
+		before, began := after, time.Now()
 		if moved := store.Defragment(max(MinHeadroom/2, before.live/12)); moved > 0 {
 			collect()
 		}
-		after := readStats()
-		if throttle.Sleep(ctx, time.Since(began)) != nil || before.gaps-after.gaps < after.usualGaps()/2 {
-			return
+		after = readStats()
+		if throttle.Sleep(ctx, time.Since(began)) != nil || !mayHaveClosedGaps(before, after) {
+			break
 		}
-		before = after
 	}
+	return after.gaps
+}
+
+// mayHaveClosedGaps reports whether a pass may have been useful. Data that was freed meanwhile has left new gaps.
+func mayHaveClosedGaps(before, after stats) bool {
+	freed := max(0, before.live-after.live)
+	return before.gaps+freed-after.gaps >= after.usualGaps()/2
 }
 
 func (f stats) usualGaps() int64 { return max(minGaps, f.live/32) }

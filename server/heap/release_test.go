@@ -49,3 +49,22 @@ func TestWhenMemoryIsReturned(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionsDoNotHideTheProgressOfAPass(t *testing.T) {
+	before := stats{live: 40 << 20, gaps: 20 << 20}
+	for _, c := range []struct {
+		name       string
+		live, gaps int64 // MiB
+		want       bool
+	}{
+		{"gaps were closed", 40, 15, true},
+		{"none could be", 40, 20, false},
+		{"deletions left more than were closed", 25, 30, true},
+		{"deletions, and none could be closed", 25, 35, false},
+		{"writes, and none could be closed", 50, 20, false},
+	} {
+		if got := mayHaveClosedGaps(before, stats{live: c.live << 20, gaps: c.gaps << 20}); got != c.want {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+}
