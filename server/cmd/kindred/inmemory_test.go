@@ -161,7 +161,8 @@ func TestAFullCacheOfSmallKeys(t *testing.T) {
 				"--maxmemory", "8mb", "--maxmemory-policy", policy, "--auto-remove", "no")
 			nodes[2].kill()
 			c, written := nodes[0].client(), 0
-			for ; c.info("repair_tombstones") <= written/7 && !t.Failed(); written += 100 {
+			// The removal is urgent once tombstones take a tenth of the memory.
+			for ; c.info("repair_tombstones") <= written/6 && !t.Failed(); written += 100 {
 				c.forKeys(write, written, 100)
 			}
 			c.want("OK", "CONFIG", "SET", "auto-remove", "safe")
