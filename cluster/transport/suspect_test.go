@@ -33,13 +33,13 @@ func TestSuspect(t *testing.T) {
 			}
 			return silence
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		if got := silence(0); got != 0 {
 			t.Errorf("nothing waits, and b is silent for %v", got)
 		}
 		holds.Store(true)
 		a.Call("b", 7, nil, time.Minute, func(transport.Reply) {})
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond) // fake time
 		if got := silence(60 * time.Millisecond); got != 0 {
 			t.Errorf("suspected too early: %v", got)
 		}
@@ -53,14 +53,14 @@ func TestSuspect(t *testing.T) {
 		if _, got := a.Reach("b"); got != 0 {
 			t.Errorf("b has answered, and is silent for %v", got)
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // fake time
 		if got := silence(20 * time.Millisecond); got != 0 {
 			t.Errorf("b answered 10 ms ago, and is silent for %v", got)
 		}
 		// A probe's reply clears the suspicion too. Only one probe is in flight at a time.
 		holds.Store(false)
 		a.Probe("b")
-		time.Sleep(15 * time.Millisecond)
+		time.Sleep(15 * time.Millisecond) // fake time
 		if got := silence(20 * time.Millisecond); got != 0 {
 			t.Errorf("b answered a probe 15 ms ago, and is silent for %v", got)
 		}
@@ -92,11 +92,11 @@ func TestHeartbeatsDoNotClearASuspicion(t *testing.T) {
 			})
 		})
 		a.Call("b", 7, nil, time.Second, func(transport.Reply) {})
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond) // fake time
 		a.Suspect("b", time.Millisecond)
 		for _, responds := range []bool{false, true} {
 			serves.Store(responds)
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // fake time
 			if up, silence := a.Reach("b"); !up || (silence == 0) != responds {
 				t.Errorf("b responds: %t, is up: %t, and is silent for %v", responds, up, silence)
 			}
@@ -112,9 +112,9 @@ func TestLateExceedsNearlyAllLatencies(t *testing.T) {
 			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
 				for _, r := range batch {
 					if calls++; calls%5 == 0 {
-						time.Sleep(3 * time.Millisecond)
+						time.Sleep(3 * time.Millisecond) // fake time
 					} else {
-						time.Sleep(time.Millisecond)
+						time.Sleep(time.Millisecond) // fake time
 					}
 					r.Respond(0)
 				}
@@ -137,9 +137,9 @@ func TestOfflineNodeDisconnects(t *testing.T) {
 		b.SetPeers([]transport.Peer{peerOf("a")})
 		for _, up := range []bool{false, true} {
 			offline.Store(!up)
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // fake time
 			for range 100 {
-				time.Sleep(100 * time.Millisecond)
+				time.Sleep(100 * time.Millisecond) // fake time
 				if a.Up("b") != up || b.Up("a") != up {
 					t.Fatalf("connected: %t and %t, want %t", a.Up("b"), b.Up("a"), up)
 				}

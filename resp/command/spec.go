@@ -66,7 +66,7 @@ type Spec struct {
 	Group, Since, Summary, Complexity string
 	// Usage is the syntax of the arguments, for HELP and COMMAND DOCS: see package connection.
 	Usage string
-	// Secrets is set if arguments may be passwords or keys.
+	// Secrets is set if arguments may be passwords or private keys.
 	Secrets Secrets
 	// Deprecated names the replacement of a deprecated command, and is otherwise empty.
 	Deprecated string
