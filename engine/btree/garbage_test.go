@@ -105,3 +105,14 @@ func TestExpectedEntriesOfAnySizesAreDense(t *testing.T) {
 		}
 	}
 }
+
+func TestASmallFirstEntryReservesNoSlotsForTheLargeOnes(t *testing.T) {
+	tree, sizes := New(), []int{30, 30, 5000}
+	tree.Expect(5100)
+	for i, size := range sizes {
+		tree.Set(fmt.Sprintf("%010d", i), make([]byte, size))
+	}
+	if slots := cap(tree.root.page.Load().slots); slots > 16 {
+		t.Errorf("%d entries have %d slots", len(sizes), slots)
+	}
+}

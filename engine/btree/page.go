@@ -182,11 +182,13 @@ func (p *page) fits(size int) bool {
 	return len(p.slots) == 0 || (len(p.slots) < maxEntries && p.live+size <= maxBytes)
 }
 
-// reserve gives an empty page room for as many of some bytes as it can hold, in entries of about a size.
-func (p *page) reserve(bytes, size int) {
+// reserve gives an empty page a buffer for as many of some bytes as it can hold, in entries of about a size. It returns
+// how many entries that is.
+func (p *page) reserve(bytes, size int) (entries int) {
 	if bytes = min(bytes, maxBytes/size*size, maxEntries*(size+1)); bytes > cap(p.data) {
-		p.slots, p.data, p.wide = make([]slot, 0, min(bytes/size, maxEntries)), mem.Uninitialized(bytes), false
+		p.data, p.wide = mem.Uninitialized(bytes), false
 	}
+	return min(bytes/size, maxEntries)
 }
 
 // insert adds an entry at index i.

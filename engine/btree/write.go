@@ -37,7 +37,7 @@ func (t *Tree) set(key string, value []byte, way *position) {
 		if p.fits(size) {
 			t.grown -= p.size()
 			if len(p.slots) == 0 && t.expected >= 2*size {
-				p.reserve(t.expected, size)
+				p.reserve(t.expected, size) // but no slots: the next entries may be much larger than this one
 			}
 			t.expected -= size + 1
 			p.insert(i, key, value)
@@ -178,7 +178,8 @@ func (t *Tree) splitLeaf(path []level, p *page, i int, key string, size int) {
 	old, empty := *p, &page{}
 	if sequential && p.live <= maxBytes {
 		room := int(min(int64(n), t.Len()/spareShare))
-		empty.reserve(max(p.live*room/n, t.expected), p.live/n)
+		entries := empty.reserve(max(p.live*room/n, t.expected), p.live/n)
+		empty.slots = make([]slot, 0, entries)
 	}
 	if (at == 0 || at == n) && cap(old.data)-len(old.data) > max(old.live/2, minTrimmed) { // reserved in vain
 		old.slots = slices.Clone(old.slots)
