@@ -139,37 +139,42 @@ func (f *File) Commit(t *Tree) {
 		f.old = append(f.old, f.current)
 	}
 	f.forgetUnpinned()
-	for _, o := range t.replaced {
+	if t.grown != 0 {
+		f.account(t.grown)
+	}
+	if t.nodes != nil {
+		f.commitNodes(t.nodes)
+	}
+	f.pool.Dirtied.Entries.Add(t.writes)
+	t.grown, t.writes, t.expected, t.nodes = 0, 0, 0, nil
+	f.current = t
+}
+
+func (f *File) commitNodes(c *nodeChanges) {
+	for _, o := range c.replaced {
 		f.retire(o)
 	}
-	for _, id := range t.freed {
+	for _, id := range c.freed {
 		if uint64(id) <= f.lastStored.Load() {
 			f.freed = append(f.freed, id)
 		}
 	}
-	if t.grown != 0 {
-		f.account(t.grown)
+	if c.tailed != nil || c.untailed != 0 {
+		f.commitTails(c)
 	}
-	if t.tailed != nil || t.untailed != 0 {
-		f.commitTails(t)
-	}
-	f.pool.Dirtied.Entries.Add(t.writes)
-	t.grown, t.writes, t.expected, t.freed, t.replaced, t.shedding = 0, 0, 0, nil, nil, nil
-	f.current = t
 }
 
 // commitTails evicts the leaves with tails of a version while the cache is full, because no checkpoint holds back a
 // writer that loads them faster than the sweep evicts.
-func (f *File) commitTails(t *Tree) {
-	f.pool.Dirtied.Leaves.Add(t.untailed)
+func (f *File) commitTails(c *nodeChanges) {
+	f.pool.Dirtied.Leaves.Add(c.untailed)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, n := range t.tailed {
+	for _, n := range c.tailed {
 		if !f.pool.Admit() {
 			f.shrink(n)
 		}
 	}
-	t.tailed, t.untailed = nil, 0
 }
 
 // retire leaves a node that was copied to older versions, with its page or a placeholder that reads it.

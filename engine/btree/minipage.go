@@ -166,6 +166,6 @@ func (t *Tree) replaceMiniPage(key string, old original, next *page, added int64
 	}
 	*at = t.newNode(leaf.id, next)
 	old.tailed = *at
-	t.replaced = append(t.replaced, old)
+	t.changes().replace(old)
 	(*at).used.Store(true)
 }

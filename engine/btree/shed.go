@@ -8,30 +8,25 @@ import "slices"
 // shedLeaves is how many leaves with tails a version collects before it sheds them.
 const shedLeaves = 256
 
-// shedding is the state of a version that has shed leaves since its last commit.
-type shedding struct {
-	originals map[*node]*node // by copy
-	passed    int             // how many of Tree.replaced
-}
-
 // shed replaces the changed leaves that have a tail, and their originals, with mini-pages.
 func (t *Tree) shed() {
-	if t.shedding == nil {
-		t.shedding = &shedding{originals: map[*node]*node{}}
+	c := t.changes()
+	if c.shed == nil {
+		c.shed = map[*node]*node{}
 	}
-	for s := t.shedding; s.passed < len(t.replaced); s.passed++ {
-		if o := &t.replaced[s.passed]; o.tailed != nil && !o.page.mini() {
-			s.originals[o.tailed], o.page = o.node, o.page.asMini()
+	for ; c.passed < len(c.replaced); c.passed++ {
+		if o := &c.replaced[c.passed]; o.tailed != nil && !o.page.mini() {
+			c.shed[o.tailed], o.page = o.node, o.page.asMini()
 		}
 	}
-	for _, n := range t.tailed {
+	for _, n := range c.tailed {
 		if p := n.page.Load(); p.tail != nil && !p.mini() {
 			mini := p.asMini()
 			n.page.Store(mini)
 			t.grown += mini.size() - p.size()
 		}
 	}
-	t.tailed = nil
+	c.tailed = nil
 }
 
 func (p *page) asMini() *page {
@@ -41,10 +36,10 @@ func (p *page) asMini() *page {
 // loadEvicted is File.load, except that a leaf that was shed is rebuilt from its original. Another version may have
 // overwritten the row since this one was forked.
 func (t *Tree) loadEvicted(n *node, mini *page, only *string) *page {
-	if t.shedding == nil || t.shedding.originals[n] == nil {
+	if t.nodes == nil || t.nodes.shed[n] == nil {
 		return t.file.load(n, mini, only)
 	}
-	p, err := decodePage(append(appendPage(nil, t.load(t.shedding.originals[n])), mini.tail.unsaved...))
+	p, err := decodePage(append(appendPage(nil, t.load(t.nodes.shed[n])), mini.tail.unsaved...))
 	if err != nil {
 		return t.file.unreadable(n.id, err)
 	}

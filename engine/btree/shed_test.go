@@ -13,7 +13,7 @@ func TestScatteredChangesOfAForkTakeLessThanPages(t *testing.T) {
 		fork.Set(coldKey(i), []byte("changed"))
 	}
 	_, held := measure(fork.root)
-	for _, o := range fork.replaced {
+	for _, o := range fork.nodes.replaced {
 		held += o.page.size()
 	}
 	if held -= 2 * shedLeaves * maxBytes; held > changes*limit {

@@ -112,7 +112,7 @@ func (t *Tree) dropTail(p *page) {
 	if p.tail != nil {
 		t.grown -= int64(p.tail.size())
 		p.tail = nil
-		t.untailed += p.size()
+		t.changes().untailed += p.size()
 	}
 }
 

@@ -62,14 +62,32 @@ type Tree struct {
 	expected int // see Expect
 
 	// What File.Commit has yet to account for.
-	grown    int64
-	writes   int64
+	grown  int64
+	writes int64
+	nodes  *nodeChanges // nil after writes in place, so that a store's many small trees do not carry it
+}
+
+// nodeChanges is what a version has done to nodes since its last commit.
+type nodeChanges struct {
 	freed    []PageID
 	replaced []original
 	tailed   []*node // leaves with a tail, whose entries were brought into memory
 	untailed int64   // the size of the leaves that have lost their tail
-	shedding *shedding
+
+	shed   map[*node]*node // the originals of the leaves that were shed, by copy
+	passed int             // how many of replaced have been considered for that
 }
+
+func (t *Tree) changes() *nodeChanges {
+	if t.nodes == nil {
+		t.nodes = &nodeChanges{}
+	}
+	return t.nodes
+}
+
+func (c *nodeChanges) free(id PageID)     { c.freed = append(c.freed, id) }
+func (c *nodeChanges) replace(o original) { c.replaced = append(c.replaced, o) }
+func (c *nodeChanges) addTailed(n *node)  { c.tailed = append(c.tailed, n) }
 
 // original is a node that was copied, with the content that it had.
 type original struct {

@@ -94,7 +94,7 @@ func addCount(path []level, n int64) {
 // ownPath makes the pages from the root to a key's leaf writable, and returns where the key is or belongs. It searches
 // unless the way is given.
 func (t *Tree) ownPath(path []level, key string, way *position) (_ []level, leaf *page, i int, found bool) {
-	if len(t.tailed) >= shedLeaves {
+	if t.nodes != nil && len(t.nodes.tailed) >= shedLeaves {
 		t.shed()
 	}
 	p := t.own(&t.root)
@@ -123,7 +123,7 @@ func (t *Tree) own(at **node) *page {
 		if resident := n.page.Load(); resident != p { // only its mini-page was in memory, and the cache is full
 			n.page.Store(p)
 			t.grown += p.size() - resident.size()
-			t.tailed = append(t.tailed, n)
+			t.changes().addTailed(n)
 		}
 		return p
 	}
@@ -140,9 +140,10 @@ func (t *Tree) own(at **node) *page {
 	}
 	*at = t.newNode(n.id, out)
 	if out.tail != nil {
-		old.tailed, t.tailed = *at, append(t.tailed, *at)
+		old.tailed = *at
+		t.changes().addTailed(*at)
 	}
-	t.replaced = append(t.replaced, old)
+	t.changes().replace(old)
 	return out
 }
 
@@ -258,7 +259,7 @@ func (t *Tree) unlink(path []level) {
 	gone := parent.children[parent.at].node
 	t.dropTail(gone.page.Load())
 	t.grown -= gone.page.Load().size()
-	t.freed = append(t.freed, gone.id)
+	t.changes().free(gone.id)
 	if len(parent.children) == 1 { // never the root
 		t.unlink(path[:len(path)-1])
 		return
@@ -274,7 +275,7 @@ func (t *Tree) unlink(path []level) {
 		t.root = root.children[0].node
 		root = t.own(&t.root)
 		t.dropTail(root)
-		t.freed = append(t.freed, t.root.id)
+		t.changes().free(t.root.id)
 		t.root.id = rootID
 	}
 }
