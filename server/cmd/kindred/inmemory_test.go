@@ -161,13 +161,15 @@ func TestAFullCacheOfSmallKeys(t *testing.T) {
 				"--maxmemory", "8mb", "--maxmemory-policy", policy, "--auto-remove", "no")
 			nodes[2].kill()
 			c, written := nodes[0].client(), 0
-			// The removal is urgent once tombstones take a tenth of the memory.
+			// The removal is urgent while tombstones take a tenth of the memory, and more than is free.
 			for ; c.info("repair_tombstones") <= written/6 && !t.Failed(); written += 100 {
 				c.forKeys(write, written, 100)
 			}
 			c.want("OK", "CONFIG", "SET", "auto-remove", "safe")
 			nodes[1].client().want("OK", "CONFIG", "SET", "auto-remove", "safe")
 			await(t, "the node is removed in less than a minute", func() bool {
+				c.forKeys(write, written, 5) // fills the memory that the load's buffers leave
+				written += 5
 				return regexp.MustCompile(`down_for=\d+s`).MatchString(nodes[0].log.String() + nodes[1].log.String())
 			})
 			if left := c.number("DBSIZE"); left < written/2 {
