@@ -188,9 +188,9 @@ func TestSilentCut(t *testing.T) {
 				if r := a.request("b", nil, time.Hour); !errors.Is(r.Err, transport.ErrNotSent) {
 					t.Errorf("call while down: %v", r.Err)
 				}
-				time.Sleep(time.Minute)
+				time.Sleep(time.Minute) // fake time
 				n.HealAll()
-				time.Sleep(2500 * time.Millisecond)
+				time.Sleep(2500 * time.Millisecond) // fake time
 				if r := a.request("b", nil, time.Second); r.Err != nil || a.eventList() != "[+b -b +b]" {
 					t.Errorf("after the heal: %v %s\n%s", r.Err, a.eventList(), &a.log)
 				}
@@ -272,7 +272,7 @@ func TestQueueLimit(t *testing.T) {
 			}
 		}
 		n.HealAll()
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // fake time
 		n.Cut("b", "a", memnet.Silent)
 		for range 21 {
 			call(1)
@@ -355,7 +355,7 @@ func TestDelay(t *testing.T) {
 		})
 		a := start(t, n, "a", nil)
 		a.SetPeers([]transport.Peer{peerOf("b")})
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // fake time
 		if !a.Up("b") {
 			t.Fatalf("b is not up:\n%s", &a.log)
 		}
@@ -370,13 +370,13 @@ func TestDelay(t *testing.T) {
 		check("after a slow handshake", 10*time.Millisecond, 311*time.Millisecond)
 
 		n.SetDelay("b", "a", time.Millisecond)
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // fake time
 		send()
 		check("after fast beats", 10*time.Millisecond, 12*time.Millisecond)
 
 		n.Cut("a", "b", memnet.Silent)
 		send()
-		time.Sleep(700 * time.Millisecond)
+		time.Sleep(700 * time.Millisecond) // fake time
 		n.HealAll()
 		check("held back", 700*time.Millisecond, 712*time.Millisecond)
 	})
@@ -427,7 +427,7 @@ func TestSetPeers(t *testing.T) {
 		// b moves to another host.
 		b.Close()
 		start(t, n, "c", func(o *transport.Options) { o.ID = "b" })
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		a.SetPeers([]transport.Peer{{ID: "b", Address: "c:1"}})
 		synctest.Wait()
 		if r := a.request("b", []byte("moved"), 0); r.Err != nil {
@@ -448,7 +448,7 @@ func TestRetry(t *testing.T) {
 		n := memnet.New()
 		a, b := connected(t, n, func(o *transport.Options) { o.RetryMax = time.Hour }, nil)
 		b.Close()
-		time.Sleep(10 * time.Hour)
+		time.Sleep(10 * time.Hour) // fake time
 		b = start(t, n, "b", nil)
 		synctest.Wait()
 		if a.Up("b") {
@@ -460,7 +460,7 @@ func TestRetry(t *testing.T) {
 			t.Fatal("not up after a kick")
 		}
 		b.Close()
-		time.Sleep(10 * time.Hour)
+		time.Sleep(10 * time.Hour) // fake time
 		b = start(t, n, "b", nil)
 		b.SetPeers([]transport.Peer{peerOf("a")})
 		synctest.Wait()
@@ -474,11 +474,11 @@ func TestFailuresAreLoggedSparingly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := start(t, memnet.New(), "a", nil)
 		a.SetPeers([]transport.Peer{peerOf("b")})
-		time.Sleep(100 * time.Second)
+		time.Sleep(100 * time.Second) // fake time
 		if lines := strings.Count(a.log.String(), "no connection with peer"); lines < 5 || lines > 10 {
 			t.Errorf("%d lines about 100 seconds of failed attempts:\n%s", lines, &a.log)
 		}
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // fake time
 		if lines := strings.Count(a.log.String(), "no connection with peer"); lines < 30 || lines > 70 {
 			t.Errorf("%d lines about an hour of failed attempts", lines)
 		}
