@@ -293,6 +293,7 @@ func (n *Node) connect(o *Options) (err error) {
 	}
 	o.Transport.Events = transport.Events{
 		Up: n.peerUp, Closing: func(id string) { n.handover.Down(ring.NodeID(id)) }, Down: n.peerDown,
+		Connecting:       n.databases.Learn,
 		Silent:           n.peerSilent,
 		DuplicateRefused: n.guard.ReportDuplicate,
 		Duplicate:        n.guard.RefusedAsDuplicate,

@@ -92,12 +92,15 @@ func (e *Swapper) askClaimant(ctx context.Context, a, b uint8) error {
 
 // spread gives the newest mapping to the nodes that the claimant does not reach. They may still serve clients.
 func (e *Swapper) spread() {
-	p := e.poll(binary.BigEndian.AppendUint64([]byte{msgPromise}, 0)) // no node promises version 0
+	p := e.poll(query())
 	if p.holders < p.nodes {
 		e.poll(appendDatabases([]byte{msgLearn}, p.newest))
 		e.poll(appendDatabases([]byte{msgRelay}, p.newest))
 	}
 }
+
+// query returns a message that only asks for the mapping: no node promises version 0.
+func query() []byte { return binary.BigEndian.AppendUint64([]byte{msgPromise}, 0) }
 
 // coordinate runs a swap, after any that this node is already coordinating.
 func (e *Swapper) coordinate(a, b uint8) error {
@@ -266,6 +269,19 @@ func (e *Swapper) accept(d membership.Databases) []byte {
 		}
 	}
 	return appendDatabases(binary.BigEndian.AppendUint64([]byte{response}, e.promised), e.peers.Members.Databases())
+}
+
+// Learn takes the mapping of a node before commands can use a new connection to it. They would otherwise have a quorum
+// again, but still miss a swap.
+func (e *Swapper) Learn(version uint8, call func(kind uint8, payload []byte) transport.Reply) {
+	if version < transport.Version20 || !e.peers.Started() {
+		return
+	}
+	var p pollResult
+	r := call(peers.KindDatabases, query())
+	if r.Status == coordinator.StatusOK && p.add(r.Payload, r.Err) == nil && p.newest.Version > 0 {
+		e.peers.Members.TakeDatabases(p.newest)
+	}
 }
 
 // Announce sends the mapping to a node that has just connected, unless no databases were ever swapped.

@@ -21,6 +21,8 @@ const (
 // Events holds callbacks for connection events. For one peer, Up and Down are called one at a time and alternate,
 // starting with Up. Callbacks must not block or call Close.
 type Events struct {
+	// Connecting, if set, may exchange requests over a new connection before others can use it. It may block.
+	Connecting func(version uint8, call func(kind uint8, payload []byte) Reply)
 	// Up is called when the outgoing connection to the peer is authenticated and accepts calls.
 	Up func(id string)
 	// Closing is called when that connection has ended, before calls or [Transport.Up] reveal it.

@@ -140,6 +140,12 @@ func (p *peer) use(conn *outgoing) route {
 		close(written)
 	}()
 	conn.startHeartbeats()
+	served := make(chan struct{})
+	go func() {
+		conn.serve()
+		close(served)
+	}()
+	p.prepare(conn, served)
 	logger := p.transport.options.Logger.With("peer", p.id, "address", conn.conn.RemoteAddr().String())
 	logger.Info("peer is up")
 	if conn.route != direct {
@@ -151,7 +157,7 @@ func (p *peer) use(conn *outgoing) route {
 	p.setConn(conn)
 	p.transport.options.Events.Up(p.id)
 
-	conn.serve()
+	<-served
 	<-written
 
 	p.transport.options.Events.Closing(p.id)
@@ -162,6 +168,26 @@ func (p *peer) use(conn *outgoing) route {
 	conn.fail()
 	cancel()
 	return <-next
+}
+
+// prepare fires Events.Connecting. ended is closed when the connection breaks.
+func (p *peer) prepare(conn *outgoing, ended <-chan struct{}) {
+	options := &p.transport.options
+	if options.Events.Connecting == nil {
+		return
+	}
+	options.Events.Connecting(conn.version, func(kind uint8, payload []byte) Reply {
+		replies := make(chan Reply, 1)
+		if err := conn.send(kind, 0, payload, nil, options.RequestTimeout, func(r Reply) { replies <- r }); err != nil {
+			return Reply{Err: err}
+		}
+		select {
+		case r := <-replies:
+			return r
+		case <-ended:
+			return Reply{Err: ErrLost}
+		}
+	})
 }
 
 func (p *peer) setConn(conn *outgoing) {
