@@ -21,13 +21,6 @@ import (
 // Execute runs each command at the coordinator of its slot. It returns true when all are done; otherwise done is called
 // once, later, from another goroutine.
 func (n *Node) Execute(batch []*Command, done func()) bool {
-	if wait := n.peers.Resuming(); wait > 0 {
-		return delay(wait, func() bool { return n.execute(batch, done) }, done)
-	}
-	return n.execute(batch, done)
-}
-
-func (n *Node) execute(batch []*Command, done func()) bool {
 	if n.regions.Routes() {
 		return n.executeRouted(batch, done)
 	}
@@ -52,7 +45,7 @@ func (n *Node) executeHere(batch []*Command, done func()) bool {
 func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	table := n.coordinator.StandaloneRing()
 	if n.draining() {
-		return delay(drainPoll, func() bool { return n.executeOrdinary(batch, done) }, done)
+		return delay(func() bool { return n.executeOrdinary(batch, done) }, done)
 	}
 	if table != nil {
 		return n.coordinator.ExecuteStandalone(table, batch, nil, done)

@@ -23,13 +23,6 @@ var ErrMissedKeys = transaction.ErrMissedKeys
 // later, from another goroutine.
 func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
 	s.Router = (*txnRouter)(n)
-	if wait := n.peers.Resuming(); wait > 0 {
-		return delay(wait, func() bool { return n.runTxn(ctx, s, done) }, done)
-	}
-	return n.runTxn(ctx, s, done)
-}
-
-func (n *Node) runTxn(ctx context.Context, s *Txn, done func()) bool {
 	if n.regions.Routes() {
 		return n.runRoutedTxn(ctx, s, done)
 	}
@@ -86,7 +79,7 @@ func (n *Node) runLockedTxn(ctx context.Context, s *Txn, done func()) bool {
 		return false
 	}
 	if n.draining() {
-		return delay(drainPoll, func() bool { return n.runLockedTxn(ctx, s, done) }, done)
+		return delay(func() bool { return n.runLockedTxn(ctx, s, done) }, done)
 	}
 	return n.txns.Start(ctx, s, done)
 }
@@ -117,6 +110,8 @@ func (n *Node) newTxnRunner() *transaction.Runner {
 		Timeout:           func() time.Duration { return n.peers.Settings().Timeout },
 		HedgeDelay:        func() time.Duration { return n.peers.Settings().HedgeDelay },
 		CheckUnresponsive: n.peers.CheckUnresponsive,
+		Down:              n.peers.Down,
+		AwaitReconnection: n.peers.AwaitReconnection,
 		CoordinatorOf: func(slot object.Slot) (ring.NodeID, bool) {
 			table := n.peers.Ring()
 			id, _ := n.router.CoordinatorOf(table, &Command{Slot: slot, Mode: Write}, nil,

@@ -41,6 +41,9 @@ func (l *prepare) adopt(item *prepareItem) error {
 	}
 	need := int(command.Quorum.Or(l.settings.Quorum).Within(len(primaries)).W)
 	late := item.pending // stores that may hold it after another prepare
+	if c.Peers.Reconnecting() {
+		late = item.unanswered
+	}
 	for _, id := range item.free {
 		if holders >= need {
 			break

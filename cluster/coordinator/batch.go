@@ -52,8 +52,8 @@ type batch struct {
 	viewStale bool
 	// unconfirmed is set if a follower read was not confirmed.
 	unconfirmed bool
-	// lagging is set if a command has ended with ErrLagging.
-	lagging bool
+	// anyMoved is set if an op is.
+	anyMoved bool
 
 	up           []peerState // cached at first use
 	requests     pool[readRequest]
@@ -123,7 +123,7 @@ func (b *batch) release() {
 	b.anyLate.Store(false)
 	b.nearExpiry.Store(false)
 	b.done, b.txn, b.writes, b.reading, b.viewStale, b.open = nil, nil, false, false, false, 0
-	b.atomic, b.unconfirmed, b.refreshes, b.gated, b.lagging = false, false, false, false, false
+	b.atomic, b.unconfirmed, b.refreshes, b.gated, b.anyMoved = false, false, false, false, false
 	b.hintRequests, b.begun, b.lateAt, b.arrival, b.logEntry = nil, time.Time{}, time.Time{}, 0, batchLogRef{}
 	b.requests.recycle((*readRequest).clear)
 	b.deliveries.recycle((*delivery).clear)

@@ -38,6 +38,9 @@ func (noPeers) Speaks(string, uint8) bool          { return false }
 func (noPeers) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (noPeers) SpeaksV20(string) bool              { return false }
 func (noPeers) Late(string) time.Duration          { return 0 }
+func (noPeers) Reconnecting() bool                 { return false }
+func (noPeers) JustLost(string) bool               { return false }
+func (noPeers) Process(string) uint64              { return 0 }
 func (noPeers) Hold()                              {}
 func (noPeers) Release()                           {}
 func (noPeers) Call(_ string, _ uint8, _ []byte, _ time.Duration, done func(transport.Reply)) {

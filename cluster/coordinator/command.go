@@ -41,6 +41,8 @@ const (
 	Patches
 	// Isolated marks a read that must see all or nothing of an ordered transaction, even if its nodes fail.
 	Isolated
+	// Blind marks a part of a transaction that reads only in order to supersede what it finds, as MSET does.
+	Blind
 )
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.

@@ -50,6 +50,11 @@ type Peers interface {
 	// Reach reports whether the node is connected, and how long it had been unresponsive when it was last suspected.
 	// silence is 0 if the node has been heard from since.
 	Reach(id string) (up bool, silence time.Duration)
+	// Reconnecting reports whether missing connections may be about to return, and JustLost whether the node's may.
+	Reconnecting() bool
+	JustLost(id string) bool
+	// Process identifies the node's process at its latest connection.
+	Process(id string) uint64
 	// Suspect marks the node as unresponsive if it has left calls unanswered for at least the given time.
 	Suspect(id string, after time.Duration)
 	// CheckRoute has a peer reconnected if the link to it has failed.

@@ -28,6 +28,8 @@ var (
 	ErrClosed = errors.New("the node is shutting down")
 	// ErrLagging says that nothing was done because this node is catching up on a large key. Another node is tried.
 	ErrLagging = fmt.Errorf("%w: a replica is catching up on the key", ErrClusterDown)
+	// ErrReconnecting is the ErrClusterDown of a node whose connections may be about to return. The command is retried.
+	ErrReconnecting = fmt.Errorf("%w", ErrClusterDown)
 	// ErrNoRoom says that nothing was done because the coordinator's disk is nearly full. It matches ErrClusterDown and
 	// is sent to peers as that, so that another node is tried.
 	ErrNoRoom error = noRoom{}

@@ -254,16 +254,20 @@ func (b *batch) replaceLate() (hintRequests []*hintRequest) {
 		if d.answered || d.replaced {
 			continue
 		}
-		d.replaced = true
 		b.c.Peers.Suspect(string(d.peer), b.hedgeAfter(d.peer))
-		for i, item := range d.items {
-			if i+1 < len(d.items) && d.items[i+1].op == item.op {
-				continue
-			}
-			if !item.op.finished() && item.op.table.Version() == d.ring {
-				hintRequests = item.op.replace(hintRequests, []ring.NodeID{d.peer})
-			}
+		hintRequests = d.replace(hintRequests)
+	}
+	return hintRequests
+}
+
+// replace sends the changes of a delivery's open commands to the next fallbacks, unless it has before. mu must be held.
+func (d *delivery) replace(hintRequests []*hintRequest) []*hintRequest {
+	for i, item := range d.items {
+		lastOfOp := i+1 == len(d.items) || d.items[i+1].op != item.op
+		if !d.replaced && lastOfOp && !item.op.finished() && item.op.table.Version() == d.ring {
+			hintRequests = item.op.replace(hintRequests, []ring.NodeID{d.peer})
 		}
 	}
+	d.replaced = true
 	return hintRequests
 }

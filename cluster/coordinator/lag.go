@@ -206,15 +206,3 @@ func (o *op) replaceable() bool {
 		return id != o.b.c.Self && peer.up && !peer.slow
 	})
 }
-
-// refuseBehindLagging refuses the commands that would overtake one which goes to another node.
-func (b *batch) refuseBehindLagging() {
-	var moved object.SlotSet
-	for i := range b.ops {
-		if o := &b.ops[i]; o.read.lagging && o.finished() {
-			moved.Add(o.Slot)
-		} else if !o.finished() && moved.Has(o.Slot) {
-			o.fail(ErrLagging)
-		}
-	}
-}

@@ -36,6 +36,7 @@ type op struct {
 	reqID   dedup.RequestID // the command's request id, which is needed for longer
 	state   opState
 	writes  bool // the op is counted in Coordinator.writing
+	moved   bool // it has failed, and will be sent again
 	replied int  // the length of command.Reply before the run
 	placement
 	tally        ring.Tally // among primaries: of the read while planned, of the write while replicating
@@ -81,6 +82,7 @@ type readProgress struct {
 	consults  bool     // other replicas are asked; a ring change does not alter this
 	degraded  bool     // fewer than R primaries are reachable, so hints must make up for them
 	lagging   bool     // the store misses changes that it cannot get now, and another primary can take over
+	lost      bool     // the connection to a replica has ended
 	answered  bool     // the coordinator of a follower read has answered, or was given up on
 	unapplied bool     // the local store has yet to apply a change that it has voted for
 	votes     uint32   // see Votes.Version

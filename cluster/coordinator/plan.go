@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
@@ -41,7 +42,9 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	case need > 1:
 		up := b.reachable(o.primaries)
 		o.read.degraded = up < int(o.choice.R)
-		if up < need && up+b.reachable(o.fallbacks) < need {
+		if up < need && b.mayRegain(o.primaries, need) {
+			o.move(ErrReconnecting)
+		} else if up < need && up+b.reachable(o.fallbacks) < need {
 			o.refuse()
 		}
 	}
@@ -84,8 +87,30 @@ func (o *op) counts(primaries []ring.NodeID) bool {
 
 // refuse ends a command before anything was done, so that another node may be asked.
 func (o *op) refuse() {
+	if !o.b.refreshes && o.b.c.Peers.Reconnecting() {
+		o.move(ErrReconnecting)
+		return
+	}
 	o.b.c.Stats.ClusterDown.Add(1)
 	o.fail(ErrClusterDown)
+}
+
+// move ends a command that the router will send again. The later commands of its slot must then follow it.
+func (o *op) move(err error) {
+	o.fail(err)
+	o.moved, o.b.anyMoved = true, true
+}
+
+// moveFollowers moves the commands that come after a moved one of their slot.
+func (b *batch) moveFollowers() {
+	var moved object.SlotSet
+	for i := range b.ops {
+		if o := &b.ops[i]; o.moved {
+			moved.Add(o.Slot)
+		} else if !o.finished() && moved.Has(o.Slot) {
+			o.move(ErrLagging)
+		}
+	}
 }
 
 // runAsFallback prepares an op for a node that is not a primary of the slot: it runs on hints owed to all primaries.
@@ -191,6 +216,17 @@ func (b *batch) reachable(nodes []ring.NodeID) int {
 		}
 	}
 	return n
+}
+
+// mayRegain reports whether enough primaries may be about to reconnect. Waiting for them is better than a quorum of
+// fallbacks, whose writes a read could miss.
+func (b *batch) mayRegain(primaries []ring.NodeID, need int) bool {
+	for _, id := range primaries {
+		if up, _ := b.c.Peers.Reach(string(id)); up || id == b.c.Self || b.c.Peers.JustLost(string(id)) {
+			need--
+		}
+	}
+	return need <= 0
 }
 
 // isUp reports whether a node was reachable when the batch first checked.

@@ -56,6 +56,9 @@ func (i *prepareItem) Run(access *engine.Access) {
 	i.response, i.reply = i.c.replica.promise(i.Keys, i.command.RequestID, access.Now())
 }
 
+// isAlone reports whether there are other stores, and none of them has voted.
+func (i *prepareItem) isAlone() bool { return i.unanswered > 0 && len(i.held)+len(i.free) == 0 }
+
 // adopted is a task that records an adopted effect, so that the local store reports it to later prepares.
 type adopted struct{ *prepareItem }
 
@@ -315,7 +318,7 @@ func (l *prepare) settle() {
 		item.rolledBack = item.rolledBack || item.response == dedup.RolledBack
 		err := error(nil)
 		switch {
-		case item.inDoubt && len(item.held) == 0:
+		case item.inDoubt && len(item.held) == 0, item.isAlone() && l.c.Peers.Reconnecting():
 			err = errPrepareAgain
 		case item.response == dedup.Held || len(item.held) > 0:
 			command.tookEffect = true

@@ -323,9 +323,8 @@ func (o *op) readFailed() {
 	switch {
 	case o.read.rule != readRequired:
 	case o.read.lagging:
-		o.b.lagging = true
-		o.fail(ErrLagging)
-	case o.read.degraded:
+		o.move(ErrLagging)
+	case o.read.degraded, o.read.lost && !o.b.refreshes:
 		o.refuse()
 	default:
 		o.missed()
@@ -334,8 +333,8 @@ func (o *op) readFailed() {
 
 // noteReadError records why a replica gave no answer. If it was unreachable, an awaited read must succeed elsewhere.
 func (o *op) noteReadError(err error) {
-	unreachable := errors.Is(err, transport.ErrTimeout) || errors.Is(err, transport.ErrLost) ||
-		errors.Is(err, transport.ErrNotSent)
+	o.read.lost = o.read.lost || isDisconnection(err)
+	unreachable := errors.Is(err, transport.ErrTimeout) || isDisconnection(err)
 	lagging := errors.Is(err, ErrLagging) && o.replaceable()
 	full := errors.Is(err, engine.ErrDiskFull) && o.b.txn == nil // waiting is useless, so even a slow node is better
 	o.read.lagging = o.read.lagging || lagging || full

@@ -23,6 +23,7 @@ type delivery struct {
 	items   []deliveryItem
 	// answered is set after the response or an error; replaced once a fallback was asked in place of the peer.
 	answered, replaced bool
+	lostProcess        uint64 // the peer's process when the request was first lost, or 0
 }
 
 type deliveryItem struct {
@@ -273,6 +274,11 @@ func (b *batch) newDelivery(peer ring.NodeID, version uint64) *delivery {
 // received handles a replica's response, or the error in its place, for all changes of the delivery.
 func (d *delivery) received(r *wire.Reader, err error) {
 	b := d.b
+	if isDisconnection(err) {
+		if postponed := d.resendLater(err); postponed {
+			return
+		}
+	}
 	b.mu.Lock()
 	d.answered = true
 	last, short := false, false

@@ -26,8 +26,7 @@ func (b *batch) run() {
 func (b *batch) merged() {
 	for _, m := range b.merges {
 		if m.Err != nil && !m.op.finished() {
-			m.op.fail(errorOf(m.Err))
-			m.op.read.lagging, b.lagging = true, true
+			m.op.move(errorOf(m.Err))
 		}
 	}
 	clear(b.tasks)
@@ -42,8 +41,8 @@ func (b *batch) runCommands() {
 		b.runTxn()
 		return
 	}
-	if b.lagging {
-		b.refuseBehindLagging()
+	if b.anyMoved {
+		b.moveFollowers()
 	}
 	b.viewStale = b.viewStale || (b.view != nil && b.votedMeanwhile())
 	if b.unconfirmed || b.viewStale {

@@ -3,7 +3,6 @@ package keyspace
 import (
 	"sync"
 
-	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -117,7 +116,7 @@ func (k *Keyspace) scope(scope Scope, slot object.Slot, choice ring.Quorum) (tar
 			to = target{k.peers.FallbackOf(table, slot), true}
 		}
 		if to.id == "" {
-			return nil, coordinator.ErrClusterDown
+			return nil, k.peers.Down()
 		}
 		out.add(to, slot)
 	default:

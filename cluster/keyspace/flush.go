@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -32,8 +33,10 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 			return err
 		}
 	}
-	up, _, quorum := k.peers.ReachableMembers()
-	if up < int(quorum.W) && !k.coveredWithout(nil) { // without keys of its own, no delete would fail
+	if err := k.awaitPeers(time.Now()); err != nil {
+		return err
+	}
+	if k.isCutOff() {
 		return k.peers.Down()
 	}
 	k.flushing() // once, rather than per key
@@ -43,7 +46,16 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 	return k.withFailover(func() error { return k.flushPrimaries(ctx, db) })
 }
 
+// isCutOff reports whether too few nodes are reachable for a flush. Without keys of its own, no delete would fail.
+func (k *Keyspace) isCutOff() bool {
+	up, _, quorum := k.peers.ReachableMembers()
+	return up < int(quorum.W) && !k.coveredWithout(nil)
+}
+
 func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {
+	if k.isCutOff() { // since the previous attempt
+		return k.peers.Down()
+	}
 	// Use a strict quorum: a fallback could delete only its hints, yet OK would mean that every key is gone.
 	requested, err := k.scope(Whole, 0, ring.Quorum{Strict: ring.Strict})
 	if err != nil {
@@ -116,8 +128,8 @@ func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int, re
 	return cmp.Or(failed, lost)
 }
 
-// flushNode has a node delete its keys page by page. A nodeError means that the node was lost and deletes no more, so
-// that the flush can succeed without it.
+// flushNode has a node delete its keys page by page. A nodeError means that the node was lost, or has lost others, and
+// deletes no more. The flush can then begin again.
 func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 	timeout := k.peers.Settings().Timeout
 	if !k.peers.SpeaksOnlyBelow(string(id), transport.VersionKeyspace) {
@@ -129,7 +141,7 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 		case errors.Is(err, transport.ErrLost) && q.lease > 0:
 			k.peers.Sleep(q.lease + timeout - time.Since(sent)) // a delete may be on its way to a serial key's leader
 			return nodeError{id, err}
-		case errors.Is(err, transport.ErrNotSent):
+		case errors.Is(err, transport.ErrNotSent), id == k.peers.Self && lacksQuorum(err):
 			return nodeError{id, err}
 		case err != nil && q.lease > 0 && id != k.peers.Self:
 			return refusal{fmt.Errorf("node %.8s: %w", id, err), id}
@@ -142,6 +154,10 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 		}
 	}
 	return transport.ErrTimeout
+}
+
+func lacksQuorum(err error) bool {
+	return errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrNoQuorum)
 }
 
 // requestFlush returns the cursor of the next page, and a time by which the lease had begun.

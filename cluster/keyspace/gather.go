@@ -135,21 +135,36 @@ func (e nodeError) Unwrap() error { return e.err }
 // maxFailovers bounds the repeats of an operation while links flap.
 const maxFailovers = 3
 
-// withFailover repeats an operation if a node has failed it and the assignment has changed.
+// withFailover repeats an operation if it has failed for lack of a node, and the assignment has changed.
 func (k *Keyspace) withFailover(run func() error) error {
-	for failovers := 0; ; failovers++ {
+	for failovers, began := 0, time.Now(); ; failovers++ {
 		generation := k.peers.Generation()
 		err := run()
-		if _, ofNode := errors.AsType[nodeError](err); !ofNode || failovers == maxFailovers {
+		_, ofNode := errors.AsType[nodeError](err)
+		if (!ofNode && !errors.Is(err, coordinator.ErrReconnecting)) || failovers == maxFailovers {
 			return err
 		}
 		if k.peers.Generation() == generation { // a request can fail just before its node counts as lost
 			k.peers.Sleep(k.peers.Settings().HedgeDelay)
 		}
-		if k.peers.Generation() == generation {
+		if k.peers.Generation() == generation || k.awaitPeers(began) != nil {
 			return err
 		}
 	}
+}
+
+// awaitPeers lets nodes reconnect if several are missing, since an operation might read too few replicas without them.
+// It fails if the operation's database has been swapped meanwhile.
+func (k *Keyspace) awaitPeers(began time.Time) error {
+	for waiting := time.Now(); k.peers.Reconnecting(); {
+		if up, all, _ := k.peers.ReachableMembers(); up >= all-1 || !k.peers.AwaitReconnection(waiting) {
+			break
+		}
+	}
+	if k.peers.MissedSwap(began) {
+		return coordinator.ErrClusterDown
+	}
+	return nil
 }
 
 // Local serves a read from this node's store.

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -24,6 +25,9 @@ type foundKey struct {
 // Scan returns one page of a scan. Each reader scans its slots from the cursor and stops after about Count keys. The
 // page ends at the lowest position at which a reader stopped.
 func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err error) {
+	if err := k.awaitPeers(time.Now()); err != nil {
+		return ScanResult{}, err
+	}
 	begin := fromClientCursor(r.Cursor)
 	for from := begin; from < peers.EndOfKeys; {
 		var keys []string

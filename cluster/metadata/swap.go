@@ -263,6 +263,7 @@ func (e *Swapper) accept(d membership.Databases) []byte {
 	defer e.mu.Unlock()
 	response := no
 	if e.promised == d.Version {
+		e.accepted.Store(d.Version)
 		e.peers.Members.TakeDatabases(d)
 		if e.peers.Members.Databases().Version == d.Version {
 			response = yes

@@ -13,8 +13,9 @@ type Swapper struct {
 	peers *peers.Peers
 	hooks SwapHooks
 
-	mapping atomic.Pointer[Databases]
-	lock    chan struct{} // held while this node coordinates a swap
+	mapping  atomic.Pointer[Databases]
+	accepted atomic.Uint64 // the version of the latest swap in which this node has taken part
+	lock     chan struct{} // held while this node coordinates a swap
 
 	mu       sync.Mutex // guards promised, and serializes promise and accept
 	promised uint64
@@ -41,6 +42,9 @@ func (e *Swapper) Install(d membership.Databases) {
 	after := mappingOf(d.Stored)
 	before := e.mapping.Swap(after)
 	if !after.same(before) {
+		if d.Version != e.accepted.Load() {
+			e.peers.NoteMissedSwap()
+		}
 		e.hooks.Changed()
 	}
 	e.peers.Go(func() {

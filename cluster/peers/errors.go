@@ -25,6 +25,8 @@ func (p *Peers) Down() error {
 		return ErrRemoved
 	case started && !p.HasMember():
 		return noClusterError("this node has not found its cluster yet: " + p.joinStatus())
+	case started && p.Reconnecting():
+		return coordinator.ErrReconnecting
 	}
 	return coordinator.ErrClusterDown
 }

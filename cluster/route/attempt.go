@@ -135,7 +135,7 @@ const retryRoundTrips = 4
 // out, and another primary is left. mu must be held.
 func (g *dispatch) isTooSlowToRetry(e *routed) bool {
 	peers := g.router.peers
-	return len(e.tried) == 1 && !g.begun.IsZero() && retryRoundTrips*time.Since(g.begun) > peers.Settings().Timeout &&
+	return len(e.tried) == 1 && g.timed && retryRoundTrips*time.Since(g.begun) > peers.Settings().Timeout &&
 		peers.PrimaryOf(peers.Ring(), e.command.Slot, e.tried) != ""
 }
 
@@ -202,11 +202,20 @@ func (e *routed) copyCommand() *coordinator.Command {
 
 func (g *dispatch) finish() {
 	g.router.coordinator.InFlight.End(g.phase)
-	if !g.begun.IsZero() {
+	if g.timed {
 		if stopped := g.timer.Stop(); !stopped {
 			g.irregular.Store(true)
 		}
 	}
+	if again := g.retriable(); len(again) > 0 {
+		go g.retry(again)
+	} else {
+		g.complete()
+	}
+}
+
+// complete tells the caller of start that all commands have their outcomes.
+func (g *dispatch) complete() {
 	if g.state.CompareAndSwap(dispatchStarting, dispatchFinished) {
 		return // Execute has not returned yet, and will return true
 	}

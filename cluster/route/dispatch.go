@@ -44,7 +44,9 @@ type dispatch struct {
 	extended         bool          // the delay was extended once for large commands
 	sendingFor       time.Duration // how long sending them took
 	delay            time.Duration
-	begun            time.Time // zero if the timer is not used
+	timed            bool // the timer is used
+	begun            time.Time
+	firstBegun       time.Time // of the first dispatch, if this one is a retry
 }
 
 const (
@@ -63,6 +65,7 @@ type routed struct {
 	full            bool            // a node refused it because its disk is full
 	late            bool            // a node missed the start deadline, or rolled the command back
 	overtaken       bool            // a later write of its keys has its reply, so it is not sent again
+	stranded        bool            // it has failed because no node was left to try
 	hasLaterAttempt bool            // the reply came from an attempt other than the latest
 	closing         bool            // the stores were asked to reject the later attempts
 	replied         bool            // the command has its reply; another attempt may still be running
@@ -94,7 +97,7 @@ type attempt struct {
 
 func (g *dispatch) start(table *ring.Table) bool {
 	g.mu.Lock()
-	g.open = len(g.all)
+	g.open, g.begun = len(g.all), time.Now()
 	attempts := g.route(table, g.all)
 	hedged := false
 	for _, a := range attempts {
@@ -103,12 +106,12 @@ func (g *dispatch) start(table *ring.Table) bool {
 			a.commands[i].Mode |= a.mode
 		}
 		for _, e := range a.items {
-			e.local = a.peer == g.router.peers.Self
+			e.local, e.command.RequestID = a.peer == g.router.peers.Self, e.reqID
 		}
 	}
 	g.delay = g.hedgeDelay(attempts)
 	if hedged && g.delay > 0 {
-		g.begun = time.Now()
+		g.timed = true
 		g.needsCoordinator = slices.ContainsFunc(attempts, func(a *attempt) bool { return !g.isReplaceable(table, a) })
 		for _, a := range attempts {
 			g.assignIDs(table, a)
@@ -217,7 +220,7 @@ func (g *dispatch) assignIDsToReads(items []*routed) {
 	for _, e := range slices.Backward(items) {
 		if c := e.command; e.reqID.IsSet() && g.shared(c) {
 			written.Add(c.Slot)
-		} else if onlyReads(c) && written.Has(c.Slot) {
+		} else if onlyReads(c) && written.Has(c.Slot) && !e.reqID.IsSet() {
 			c.RequestID = g.router.coordinator.NewRequestID()
 			e.reqID = c.RequestID
 		}
@@ -248,14 +251,8 @@ func (g *dispatch) route(table *ring.Table, items []*routed) []*attempt {
 	for _, e := range items {
 		peer, fallback := g.router.CoordinatorOf(table, e.command, e.tried, g.maxSilence)
 		if peer == "" || e.overtaken || (fallback && (g.readsLate(table, e) || (e.begun() && e.reqID.IsSet()))) {
-			switch {
-			case e.pending != 0:
-			case e.inDoubt:
-				g.settle(e, coordinator.ErrNoQuorum)
-			case e.full:
-				g.settle(e, coordinator.ErrNoRoom)
-			default:
-				g.settle(e, g.router.peers.Down())
+			if e.pending == 0 {
+				g.strand(e)
 			}
 			continue
 		}

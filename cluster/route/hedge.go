@@ -72,7 +72,7 @@ func (g *dispatch) awaited(e *routed) bool {
 func (g *dispatch) release(e *routed) {
 	switch {
 	case e.settled || !e.replied:
-	case !g.begun.IsZero() && mayRunTwice(e.command) && g.awaited(e):
+	case g.timed && mayRunTwice(e.command) && g.awaited(e):
 		g.timer.Reset(g.delay)
 	case e.hasLaterAttempt && !mutant.LeavesAttempts:
 		g.close(e)

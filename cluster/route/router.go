@@ -2,7 +2,8 @@
 // next one if that is slow or lost.
 //
 // Start reading at Router.Execute. dispatch.go and attempt.go track a batch that involves other nodes, hedge.go decides
-// when to try the next node, and handover.go moves slots between coordinators when nodes come and go.
+// when to try the next node, and retry.go when to start over. handover.go moves slots between coordinators when nodes
+// come and go.
 package route
 
 import (
@@ -86,11 +87,11 @@ func (r *Router) executeHere(batch []*coordinator.Command, phase uint32, done fu
 }
 
 // dispatchRest routes the unconfirmed follower reads, the writes that were rolled back, and the commands for which this
-// node is too far behind. It reports whether the batch is done.
+// node is too far behind or has yet to reconnect. It reports whether the batch is done.
 func (r *Router) dispatchRest(batch []*coordinator.Command, phase uint32, done func()) bool {
 	var rest []*coordinator.Command
 	for _, c := range batch {
-		if c.Err != nil && (c.FollowerRead || errors.Is(c.Err, coordinator.ErrLagging) || errors.Is(c.Err, errLate)) {
+		if c.Err != nil && (c.FollowerRead || mustMove(c.Err)) {
 			c.Err, c.RequestID, rest = nil, c.RequestID.Next(), append(rest, c)
 		}
 		c.FollowerRead = false
@@ -101,6 +102,11 @@ func (r *Router) dispatchRest(batch []*coordinator.Command, phase uint32, done f
 	}
 	r.backoff.Store(followerReadBackoff)
 	return r.dispatch(r.peers.Ring(), rest, r.MaxSilence(rest), phase, done)
+}
+
+func mustMove(err error) bool {
+	return errors.Is(err, coordinator.ErrLagging) || errors.Is(err, coordinator.ErrReconnecting) ||
+		errors.Is(err, errLate)
 }
 
 // dispatch is Execute for commands that other nodes may have to run.

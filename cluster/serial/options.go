@@ -77,7 +77,8 @@ type Peers interface {
 	IsSlow(ring.NodeID) bool
 	IsBootstrapping(ring.NodeID) bool
 	Reach(id string) (up bool, silence time.Duration)
-	StableFor() time.Duration
+	Reconnecting() bool
+	MissedSwap(began time.Time) bool
 	Late(id string) time.Duration
 	Probe(id string)
 	Suspect(id string, after time.Duration)

@@ -76,9 +76,6 @@ func (s *Service) countConnected(nodes []ring.NodeID) (n int) {
 // cutOff reports whether this node is connected to no majority of a group's primaries.
 func (s *Service) cutOff(g *group) bool { return s.countConnected(g.Primaries) < g.majority() }
 
-// mayReconnect reports whether missing connections may be about to return, as after a reset or a pause of this node.
-func (s *Service) mayReconnect() bool { return s.Peers.StableFor() < majorityTicks*s.tick() }
-
 // mayReachQuorum reports whether voters and those others that may still answer are a quorum.
 func (s *Service) mayReachQuorum(g *group, voters []voter, others []ring.NodeID, due time.Time) bool {
 	all := append(make([]voter, 0, 8), voters...)

@@ -119,7 +119,7 @@ func (d *delivery) next() {
 		d.regroup()
 		return
 	}
-	if (d.attempts > 0 && time.Since(d.began) >= d.timeout()) || s.stopping() {
+	if (d.attempts > 0 && d.isOutdated()) || s.stopping() {
 		d.fail(d.err)
 		return
 	}
@@ -164,6 +164,11 @@ func (d *delivery) timeout() time.Duration {
 	return d.s.timeout()
 }
 
+// isOutdated reports whether the request must not be sent again.
+func (d *delivery) isOutdated() bool {
+	return time.Since(d.began) >= d.timeout() || (d.readsKeys() && d.s.Peers.MissedSwap(d.began))
+}
+
 // hopeless reports whether to stop after all primaries were tried. Nodes that are only unresponsive may be busy, or
 // this one has been, so they are worth waiting for.
 func (d *delivery) hopeless() bool {
@@ -171,7 +176,7 @@ func (d *delivery) hopeless() bool {
 	if !s.ordinary || !d.readsKeys() {
 		return time.Since(d.began) > majorityTicks*s.tick() && s.cutOff(d.group)
 	}
-	return !d.hopeful && (len(d.tried) > 0 || s.cutOff(d.group)) && !s.mayReconnect()
+	return !d.hopeful && (len(d.tried) > 0 || s.cutOff(d.group)) && !s.Peers.Reconnecting()
 }
 
 func (d *delivery) attempt() {

@@ -299,7 +299,8 @@ func (p *process) Speaks(string, uint8) bool          { return true }
 func (p *process) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (p *process) AllSpeak(uint8) bool                { return true }
 func (p *process) IsBootstrapping(ring.NodeID) bool   { return false }
-func (p *process) StableFor() time.Duration           { return time.Hour }
+func (p *process) MissedSwap(time.Time) bool          { return false }
+func (p *process) Reconnecting() bool                 { return false }
 func (p *process) Late(string) time.Duration          { return 0 }
 func (p *process) IsSlow(ring.NodeID) bool            { return false }
 func (p *process) Probe(string)                       {}

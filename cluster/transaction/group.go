@@ -97,7 +97,7 @@ func (c *groups) take(s *Txn) (members []*waiting) {
 	}
 	fits := func(w *waiting) bool {
 		if len(members) == maxGroupSize || w.txn.Quorum != s.Quorum || w.txn.By != s.By ||
-			(s.ReadOnly && !w.txn.ReadOnly) {
+			(s.ReadOnly && !w.txn.ReadOnly) || (s.Blind && !w.txn.Blind) {
 			return false
 		}
 		for _, key := range w.txn.Keys {

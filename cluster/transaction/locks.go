@@ -65,7 +65,7 @@ func (l *locks) request(ctx context.Context, keys []object.Key) (granted bool, e
 		owner, first := l.r.CoordinatorOf(key.Slot())
 		l.txn.AtFirstPrimary = l.txn.AtFirstPrimary && first
 		if owner == "" {
-			return false, coordinator.ErrClusterDown
+			return false, l.r.Down()
 		}
 		if of[owner] == nil {
 			l.held = append(l.held, heldLock{owner, l.id})

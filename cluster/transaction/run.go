@@ -142,5 +142,8 @@ func (u *run) newCommand() *coordinator.Command {
 	if !u.txn.ReadOnly {
 		c.Mode |= coordinator.Write
 	}
+	if u.txn.Blind {
+		c.Mode |= coordinator.Blind
+	}
 	return c
 }

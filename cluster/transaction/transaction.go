@@ -107,6 +107,10 @@ type Options struct {
 	// CheckUnresponsive is called after each HedgeDelay while a node has not answered: see peers.Peers.
 	CheckUnresponsive func(id ring.NodeID, checks int) bool
 	HedgeDelay        func() time.Duration
+	// Down returns the error for keys without a coordinator.
+	Down func() error
+	// AwaitReconnection delays a retry after coordinator.ErrReconnecting, and reports whether to make it.
+	AwaitReconnection func(began time.Time) bool
 	// Timeout returns the request timeout.
 	Timeout func() time.Duration
 	// Now is the wall clock, from which wait-die timestamps are taken.
@@ -209,7 +213,7 @@ func (r *Runner) WithLocks(ctx context.Context, keys []object.Key, f func()) err
 func (r *Runner) whileLocked(
 	ctx context.Context, id coordinator.LockID, s *Txn, deadline time.Time, run func(*locks) error,
 ) error {
-	l := &locks{r: r, id: id, txn: s, deadline: deadline}
+	l, began := &locks{r: r, id: id, txn: s, deadline: deadline}, deadline.Add(-r.Timeout())
 	for try := 1; time.Now().Before(deadline); try++ {
 		phase, writing := r.InFlight.Begin(), r.Coordinator.InFlight.Begin()
 		granted, err := l.acquire(ctx)
@@ -219,6 +223,9 @@ func (r *Runner) whileLocked(
 		l.release()
 		r.InFlight.End(phase)
 		r.Coordinator.InFlight.End(writing)
+		if errors.Is(err, coordinator.ErrReconnecting) && r.AwaitReconnection(began) {
+			continue
+		}
 		if !errors.Is(err, errLocksExpired) && (err != nil || granted) {
 			return err
 		}

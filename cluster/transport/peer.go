@@ -16,6 +16,7 @@ type peer struct {
 	id        string
 	address   atomic.Pointer[string]
 	conn      atomic.Pointer[outgoing] // nil while down
+	changed   atomic.Int64             // when conn last did, like Transport.lastChange
 	process   atomic.Uint64            // see Transport.Process
 	roundTrip atomic.Int64             // the moving average as a time.Duration, 0 before the first reply
 	deviation atomic.Int64             // the moving average of its deviation
@@ -191,7 +192,9 @@ func (p *peer) prepare(conn *outgoing, ended <-chan struct{}) {
 }
 
 func (p *peer) setConn(conn *outgoing) {
-	p.transport.lastChange.Store(int64(time.Since(p.transport.begun)))
+	now := int64(time.Since(p.transport.begun))
+	p.transport.lastChange.Store(now)
+	p.changed.Store(now)
 	p.conn.Store(conn)
 }
 

@@ -89,6 +89,15 @@ func (t *Transport) StableFor() time.Duration {
 	return time.Since(t.begun) - time.Duration(t.lastChange.Load())
 }
 
+// DownFor returns for how long a peer has been disconnected, or this node has run if it has never been connected.
+func (t *Transport) DownFor(id string) (lasted time.Duration, down bool) {
+	p := (*t.peers.Load())[id]
+	if p == nil || p.conn.Load() != nil {
+		return 0, false
+	}
+	return time.Since(t.begun) - time.Duration(p.changed.Load()), true
+}
+
 // progressWindow is how recently a part must have been sent for a message to count as making progress.
 const progressWindow = 500 * time.Millisecond
 

@@ -25,7 +25,6 @@ type Transport struct {
 	walls            *wallClocks
 	peers            atomic.Pointer[map[string]*peer] // copy-on-write
 	relay            relay
-	pauses           pauseDetector
 	budget           *budget
 	begun            time.Time
 	identity         tls.Certificate
@@ -75,7 +74,6 @@ func New(options Options) (*Transport, error) {
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.peers.Store(&map[string]*peer{})
 	t.work.Go(t.accept)
-	t.work.Go(t.watchPauses)
 	return t, nil
 }
 

@@ -6,11 +6,11 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 )
 
-// New commands are delayed while the node reconnects after a pause, and while it drains as the last of a cluster.
+// New commands are delayed while the node drains as the last of a cluster.
 
-// delay calls execute after a while, and then done if it has finished. It returns false, for its caller to return.
-func delay(by time.Duration, execute func() (finished bool), done func()) bool {
-	time.AfterFunc(by, func() {
+// delay calls execute after drainPoll, and then done if it has finished. It returns false, for its caller to return.
+func delay(execute func() (finished bool), done func()) bool {
+	time.AfterFunc(drainPoll, func() {
 		if finished := execute(); finished {
 			done()
 		}
@@ -20,7 +20,6 @@ func delay(by time.Duration, execute func() (finished bool), done func()) bool {
 
 // awaitKeyspace is the delay for the commands on all keys, which may block.
 func (n *Node) awaitKeyspace() *keyspace.Keyspace {
-	time.Sleep(n.peers.Resuming())
 	for n.draining() {
 		time.Sleep(drainPoll)
 	}

@@ -1,0 +1,90 @@
+package clustertest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/internal/testkit"
+)
+
+// resets leave one node, or each, without connections until it has dialed again.
+var resets = []suddenFault{
+	{"reset of a node", true, func(c *Cluster, node, _ int) { c.resetLinks(c.Nodes[node]) }},
+	{"reset of all", true, func(c *Cluster, _, _ int) { c.resetLinks(c.Nodes...) }},
+}
+
+func (c *Cluster) resetLinks(of ...*Node) {
+	for _, node := range of {
+		for _, other := range c.Nodes {
+			c.Net.CutBoth(node.Host, other.Host, memnet.Reset)
+		}
+	}
+	c.Net.HealAll()
+	(&clients{Cluster: c}).slowLinks(roundTrip / 2)
+}
+
+// resetLayouts order their writes. Otherwise an INCR that a reset interrupts gets NOQUORUM.
+var resetLayouts = []string{"three", "five", "strict", "W=3", "N=5", "serial"}
+
+func TestWorkloadsDoNotNoticeResets(t *testing.T) {
+	for i := range *comparisons {
+		seed := testkit.Seed + i
+		for _, fault := range resets {
+			load{workloads, 4}.test(t, resetLayouts[i%uint64(len(resetLayouts))], fault, seed)
+		}
+	}
+}
+
+// Retried commands keep their order, and take effect once.
+func TestPipelinesDoNotNoticeResets(t *testing.T) {
+	for i := range *comparisons {
+		layout := resetLayouts[i%uint64(len(resetLayouts))]
+		withLayout(t, fmt.Sprint(layout, "/", testkit.Seed+i), tolerantLayouts[layout], func(c *comparison) {
+			tenants := []*tenant{c.newTenant(0), c.newTenant(1), c.newTenant(2)}
+			for j := 0; j < 8 && !c.t.Failed(); j++ {
+				c.interrupt(tenants, resets[j%len(resets)])
+			}
+		})
+	}
+}
+
+// A command names its database by the mapping that its node had. That node may have missed a swap.
+func TestRetriesUseNoSwappedDatabase(t *testing.T) {
+	for _, line := range []string{"get k", "set k 3", "incr k", "mset k 3 j 3", "del k j", "keys j*", "flushdb"} {
+		withLayout(t, line, tolerantLayouts["three"], func(c *comparison) {
+			c.repeat(0, 0, "set k 1;set j 1;select 1;set k 2")
+			c.Net.Partition(memnet.Reset, []string{c.Nodes[2].Host}, []string{c.Nodes[0].Host, c.Nodes[1].Host})
+			time.Sleep(5 * roundTrip) // fake time
+			c.wantWords(c.t, 0, "SWAPDB 0 1", "OK")
+			var healing sync.WaitGroup
+			defer healing.Wait()
+			healing.Go(c.heal)
+
+			if got, _ := c.repeat(2, 0, line); !strings.HasPrefix(got, "(error) CLUSTERDOWN") {
+				c.t.Errorf("%s: %s", line, got)
+			}
+			if got, _ := c.repeat(0, 0, "select 1;mget k j"); got != "OK 1 1" {
+				c.t.Errorf("after %s, the other database has %s", line, got)
+			}
+		})
+	}
+}
+
+// Without a quorum, only the first commands wait for one.
+func TestOutagesEndTheWaitForReconnection(t *testing.T) {
+	withLayout(t, "three", tolerantLayouts["three"], func(c *comparison) {
+		c.Crash(0)
+		c.Crash(1)
+		time.Sleep(roundTrip) // fake time
+		for i, line := range []string{"get k", "get k", "set k v", "mset k v j v", "mget k j"} {
+			got, rounds := c.repeat(2, 0, line)
+			if !strings.HasPrefix(got, "(error) CLUSTERDOWN") || (rounds > 0) != (i == 0) || rounds > 200 {
+				c.t.Errorf("%s: %s after %d round trips", line, got, rounds)
+			}
+		}
+	})
+}
