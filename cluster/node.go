@@ -356,7 +356,7 @@ func (n *Node) Close() error {
 
 func (n *Node) peerUp(id string) {
 	peer := ring.NodeID(id)
-	n.guard.RequestLineage(peer) // must be the first request on the connection
+	n.guard.RequestLineage(peer) // must precede all requests for data
 	n.handover.Up(peer)
 	n.coordinator.PeerFound(id)
 	n.coordinator.SendSuperseded(peer)

@@ -88,3 +88,49 @@ func TestOutagesEndTheWaitForReconnection(t *testing.T) {
 		}
 	})
 }
+
+// At R=1 a fallback may answer from its hints, but not while the primaries are about to return.
+func TestAResetHidesNoKeyFromReadsOfOneReplica(t *testing.T) {
+	withLayout(t, "five", func(c *Config) { c.Settings.Quorum.R = 1 }, func(c *comparison) {
+		fallback := c.preferred("k")[4]
+		c.repeat(fallback, 0, "set k v")
+		time.Sleep(2 * time.Second) // fake time
+		c.resetLinks(c.Nodes[fallback])
+		if got, _ := c.repeat(fallback, 0, "get k"); got != "v" {
+			c.t.Errorf("GET: %s", got)
+		}
+	})
+}
+
+// The others take over the slot of a node that has lost its connections, and could grant the same lock.
+func TestAResetAcknowledgesNoUnorderedLock(t *testing.T) {
+	withLayout(t, "unordered", tolerantLayouts["unordered"], func(c *comparison) {
+		first := c.preferred("k")[0]
+		time.Sleep(2 * time.Second) // fake time
+		var resetting sync.WaitGroup
+		defer resetting.Wait()
+		resetting.Go(func() {
+			time.Sleep(roundTrip * 5 / 4) // fake time, until the changes are on their way
+			c.resetLinks(c.Nodes[first])
+		})
+		if got, _ := c.repeat(first, 0, "set {k}a 1;set k me nx"); strings.HasSuffix(got, "OK") {
+			c.t.Errorf("the replies are %s", got)
+		}
+	})
+}
+
+// The only reply that says that nothing was done is CLUSTERDOWN.
+func TestAFlushThatIsCutOffMidwayIsInDoubt(t *testing.T) {
+	withLayout(t, "three", tolerantLayouts["three"], func(c *comparison) {
+		c.repeat(0, 100, "<set k# v;>")
+		var cutting sync.WaitGroup
+		defer cutting.Wait()
+		cutting.Go(func() {
+			time.Sleep(roundTrip * 3 / 4) // fake time, until the others have begun
+			c.Net.Partition(memnet.Reset, []string{c.Nodes[0].Host}, []string{c.Nodes[1].Host, c.Nodes[2].Host})
+		})
+		if got, _ := c.repeat(0, 0, "flushdb"); !strings.HasPrefix(got, "(error) NOQUORUM") {
+			c.t.Errorf("FLUSHDB: %s", got)
+		}
+	})
+}

@@ -40,6 +40,8 @@ func (noPeers) SpeaksV20(string) bool              { return false }
 func (noPeers) Late(string) time.Duration          { return 0 }
 func (noPeers) Reconnecting() bool                 { return false }
 func (noPeers) JustLost(string) bool               { return false }
+func (noPeers) Resuming() bool                     { return false }
+func (noPeers) MissedSwap(time.Time) bool          { return false }
 func (noPeers) Process(string) uint64              { return 0 }
 func (noPeers) Hold()                              {}
 func (noPeers) Release()                           {}

@@ -53,6 +53,10 @@ type Peers interface {
 	// Reconnecting reports whether missing connections may be about to return, and JustLost whether the node's may.
 	Reconnecting() bool
 	JustLost(id string) bool
+	// Resuming reports whether this process was just paused, so that connections may have ended unnoticed.
+	Resuming() bool
+	// MissedSwap reports whether a command that began at a time may name its database by an outdated mapping.
+	MissedSwap(began time.Time) bool
 	// Process identifies the node's process at its latest connection.
 	Process(id string) uint64
 	// Suspect marks the node as unresponsive if it has left calls unanswered for at least the given time.
@@ -314,7 +318,7 @@ func (c *Coordinator) begin(commands []*Command, txn engine.Func, planned bool, 
 	if txn != nil {
 		b.beginTxn(commands, txn)
 	}
-	b.maybeStale = c.Slow(c.Self) || c.mayBeStale()
+	b.maybeStale = c.Slow(c.Self) || c.mayBeStale() || c.Peers.Resuming()
 	reads := false
 	for i, command := range commands {
 		o := &b.ops[i]

@@ -39,7 +39,7 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	case o.finished():
 	case o.writes && o.future != nil && !o.pendingReachable():
 		o.refuse()
-	case need > 1:
+	case need > 1 || o.FallbackFor != nil:
 		up := b.reachable(o.primaries)
 		o.read.degraded = up < int(o.choice.R)
 		if up < need && b.mayRegain(o.primaries, need) {

@@ -323,6 +323,8 @@ func (l *prepare) settle() {
 		case item.response == dedup.Held || len(item.held) > 0:
 			command.tookEffect = true
 			err = l.adopt(item)
+		case command.request == nil && l.c.Peers.MissedSwap(l.until.Add(-l.settings.Timeout)):
+			err = ErrNoQuorum
 		case command.tookEffect:
 			err = errPrepareAgain // the local store may have part of the effect
 		case item.later || item.response == dedup.Later || late[command.Slot]:

@@ -324,7 +324,9 @@ func (o *op) readFailed() {
 	case o.read.rule != readRequired:
 	case o.read.lagging:
 		o.move(ErrLagging)
-	case o.read.degraded, o.read.lost && !o.b.refreshes:
+	case o.read.lost && !o.b.refreshes && o.b.c.Peers.Reconnecting():
+		o.move(ErrReconnecting)
+	case o.read.degraded:
 		o.refuse()
 	default:
 		o.missed()

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -28,7 +27,7 @@ func (d *delivery) resendLater(err error) bool {
 	b.mu.Lock()
 	first := d.lostProcess == 0
 	d.lostProcess = cmp.Or(d.lostProcess, b.c.Peers.Process(string(d.peer)))
-	if !b.c.Peers.Reconnecting() || !d.mayResend() || !slices.ContainsFunc(d.items, d.isAwaited) {
+	if !b.c.Peers.Reconnecting() || !d.mayResend() || !d.isAwaited() {
 		b.mu.Unlock()
 		return false
 	}
@@ -42,15 +41,25 @@ func (d *delivery) resendLater(err error) bool {
 	return true
 }
 
-// isAwaited reports whether the replica's response may still give a command its quorum. mu must be held.
-func (d *delivery) isAwaited(item deliveryItem) bool {
-	o := item.op
-	return !o.finished() && !o.dedup.superseded && o.table.Version() == d.ring && o.command.Mode&(Read|Blind) != Read
+// isAwaited reports whether the replica's response may still give commands their quorum, and all of them are blind. mu
+// must be held.
+func (d *delivery) isAwaited() (awaited bool) {
+	for _, item := range d.items {
+		switch o := item.op; {
+		case o.finished() || o.dedup.superseded || o.table.Version() != d.ring:
+		case o.command.Mode&(Read|Blind) == Read:
+			return false
+		default:
+			awaited = true
+		}
+	}
+	return awaited
 }
 
-// mayResend reports whether the delivery is recent enough, and would reach the same process. mu must be held.
+// mayResend reports whether the delivery is still valid, and would reach the same process. mu must be held.
 func (d *delivery) mayResend() bool {
-	return d.b.mayReplace() && d.b.c.Peers.Process(string(d.peer)) == d.lostProcess
+	peers := d.b.c.Peers
+	return d.b.mayReplace() && !peers.MissedSwap(d.b.begun) && peers.Process(string(d.peer)) == d.lostProcess
 }
 
 func (d *delivery) resend(err error) {

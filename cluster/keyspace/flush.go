@@ -43,7 +43,15 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 	id := rand.Uint64()
 	k.store.LogMessage(FlushMarker{ID: id, DB: db}.Encode())
 	defer k.store.LogMessage(FlushMarker{ID: id, DB: db, End: true}.Encode())
-	return k.withFailover(func() error { return k.flushPrimaries(ctx, db) })
+	attempts := 0
+	err := k.withFailover(func() error {
+		attempts++
+		return k.flushPrimaries(ctx, db)
+	})
+	if attempts > 1 && errors.Is(err, coordinator.ErrClusterDown) { // an earlier one may have deleted keys
+		return coordinator.ErrNoQuorum
+	}
+	return err
 }
 
 // isCutOff reports whether too few nodes are reachable for a flush. Without keys of its own, no delete would fail.

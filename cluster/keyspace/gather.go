@@ -147,7 +147,7 @@ func (k *Keyspace) withFailover(run func() error) error {
 		if k.peers.Generation() == generation { // a request can fail just before its node counts as lost
 			k.peers.Sleep(k.peers.Settings().HedgeDelay)
 		}
-		if k.peers.Generation() == generation || k.awaitPeers(began) != nil {
+		if k.awaitPeers(began) != nil || k.peers.Generation() == generation {
 			return err
 		}
 	}

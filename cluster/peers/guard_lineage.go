@@ -16,7 +16,7 @@ import (
 
 // A store restored from an old copy of its disk responds as if it were complete, and resurrects keys deleted since
 // then, whose tombstones have been reaped. It cannot detect this itself, but its peers can. Each node polls the others
-// for their stores' lineage, and includes what they last reported; this is also the first request on a new connection.
+// for their stores' lineage, and includes what they last reported; this also precedes all data on a new connection.
 // A node that once reported a later lineage than its store has stops. Its store is quarantined at the next start, and
 // the node bootstraps as if it had lost it.
 //

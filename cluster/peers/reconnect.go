@@ -10,7 +10,8 @@ const minRetryDelay = 5 * time.Millisecond
 
 // reconnectTime returns how long reconnecting is expected to take at most.
 func (p *Peers) reconnectTime() time.Duration {
-	return max(10*p.Settings().HedgeDelay, 200*time.Millisecond)
+	settings := p.Settings()
+	return min(max(10*settings.HedgeDelay, 200*time.Millisecond), settings.Timeout/4)
 }
 
 // Reconnecting reports whether a peer has connected or disconnected so recently that missing ones may be about to
@@ -32,8 +33,11 @@ func (p *Peers) JustLost(id string) bool {
 // making. Each delay doubles the command's age, but none outlasts Reconnecting.
 func (p *Peers) AwaitReconnection(began time.Time) (retry bool) {
 	delay := min(max(time.Since(began), minRetryDelay), p.reconnectTime()-p.StableFor())
-	limit := began.Add(p.Settings().Timeout / 2)
-	return time.Until(limit) > delay && p.Sleep(delay) && time.Now().Before(limit) && !p.MissedSwap(began)
+	timeout := p.Settings().Timeout
+	if time.Since(began) >= timeout || !p.Sleep(delay) {
+		return false
+	}
+	return time.Since(began) < 2*timeout && !p.MissedSwap(began) // this process may have been paused
 }
 
 // NoteMissedSwap is called when this node learns of a SWAPDB in which it has not taken part.

@@ -65,7 +65,7 @@ type routed struct {
 	full            bool            // a node refused it because its disk is full
 	late            bool            // a node missed the start deadline, or rolled the command back
 	overtaken       bool            // a later write of its keys has its reply, so it is not sent again
-	stranded        bool            // it has failed because no node was left to try
+	stranded        bool            // it has failed because no node was left, and could be sent again
 	hasLaterAttempt bool            // the reply came from an attempt other than the latest
 	closing         bool            // the stores were asked to reject the later attempts
 	replied         bool            // the command has its reply; another attempt may still be running

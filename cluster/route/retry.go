@@ -14,7 +14,7 @@ import (
 // strand fails a command for which no node is left to try. mu must be held.
 func (g *dispatch) strand(e *routed) {
 	g.irregular.Store(true)
-	e.stranded = !e.overtaken
+	e.stranded = !e.overtaken && (!e.inDoubt || e.reqID.IsSet() || onlyReads(e.command))
 	switch {
 	case e.inDoubt:
 		g.settle(e, coordinator.ErrNoQuorum)

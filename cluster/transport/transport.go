@@ -25,6 +25,7 @@ type Transport struct {
 	walls            *wallClocks
 	peers            atomic.Pointer[map[string]*peer] // copy-on-write
 	relay            relay
+	pauses           pauseDetector
 	budget           *budget
 	begun            time.Time
 	identity         tls.Certificate
@@ -74,6 +75,7 @@ func New(options Options) (*Transport, error) {
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.peers.Store(&map[string]*peer{})
 	t.work.Go(t.accept)
+	t.work.Go(t.watchPauses)
 	return t, nil
 }
 
