@@ -160,6 +160,21 @@ func TestMessagesAmongFaults(t *testing.T) {
 	}
 }
 
+func TestAMessageWhoseReplyIsLostArrivesOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := listen(t)
+		defer c.Close()
+		c.Net.SetDelay(c.Nodes[1].Host, c.Nodes[0].Host, 2*roundTrip)
+		time.AfterFunc(roundTrip, func() { c.resetLinks(c.Nodes[1]) })
+		c.publish(0)
+		time.Sleep(15 * time.Second) // fake time, for any retry
+		synctest.Wait()
+		if got := c.listeners[1].got; got != 1 {
+			t.Errorf("%d messages", got)
+		}
+	})
+}
+
 func TestPipelinedMessagesShareRoundTrips(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *clients

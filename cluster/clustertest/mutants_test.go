@@ -22,7 +22,7 @@ var scenarios = map[string]string{
 	"repairs-in-doubt":            "TestReadRepairSkipsInDoubtWrites$/leaderless",
 	"skips-hints-of-earlier-runs": "TestScripts/hints_restart$",
 	"forgets-batch-log":           "TestTransactionIsAtomicWhenItsNodeDies$",
-	"publishes-again":             "TestMessagesAmongFaults$",
+	"publishes-again":             "TestAMessageWhoseReplyIsLostArrivesOnce$",
 	"reorders-long":               "TestMessagesAmongFaults$",
 	"subscribes-early":            "TestMessagesAmongFaults$",
 	"reads-before-own-votes":      "TestReadsFollowOrderedWrites$",
