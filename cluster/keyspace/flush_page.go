@@ -60,6 +60,7 @@ func (k *Keyspace) ServeFlush(payload []byte, sent time.Time) ([]byte, error) {
 	if k.peers.NeedsBootstrap() {
 		return nil, peers.ErrBootstrapping
 	}
+	k.awaitPeers()
 	q, err := decodeFlushRequest(payload)
 	if err == nil && q.from == 0 {
 		k.serial.CatchUp(q.slots)

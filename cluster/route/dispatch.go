@@ -306,11 +306,13 @@ func (g *dispatch) routeAgain(items []*routed) []*attempt {
 	return attempts
 }
 
-// readsLate reports whether a command is a read for which a reachable primary is merely slow. Such a read must not go
-// to a fallback, which has only hints and with R=1 would report the key as missing. mu must be held.
+// readsLate reports whether a command is a read for which a primary is merely slow, or may be about to reconnect. It
+// must not go to a fallback, which has only hints and with R=1 would report the key as missing. mu must be held.
 func (g *dispatch) readsLate(table *ring.Table, e *routed) bool {
-	return e.command.Mode&coordinator.Write == 0 && (e.pending != 0 || e.inDoubt) &&
-		g.router.peers.PrimaryOf(table, e.command.Slot, nil) != ""
+	view, slot := g.router.peers, e.command.Slot
+	justLost := func(id ring.NodeID) bool { return view.JustLost(string(id)) }
+	slow := (e.pending != 0 || e.inDoubt) && view.PrimaryOf(table, slot, nil) != ""
+	return onlyReads(e.command) && (slow || slices.ContainsFunc(table.Primaries(slot), justLost))
 }
 
 // settle completes a command with an error, or with nil if it has its reply.
