@@ -33,7 +33,7 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 			return err
 		}
 	}
-	if err := k.awaitStart(time.Now()); err != nil {
+	if err := k.awaitPeers(time.Now()); err != nil {
 		return err
 	}
 	if k.isCutOff() {

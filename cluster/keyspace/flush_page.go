@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -60,7 +61,6 @@ func (k *Keyspace) ServeFlush(payload []byte, sent time.Time) ([]byte, error) {
 	if k.peers.NeedsBootstrap() {
 		return nil, peers.ErrBootstrapping
 	}
-	k.awaitPeers()
 	q, err := decodeFlushRequest(payload)
 	if err == nil && q.from == 0 {
 		k.serial.CatchUp(q.slots)
@@ -87,7 +87,7 @@ func (k *Keyspace) flushPage(q flushRequest, sent time.Time) (next uint64, err e
 			batch[i].Before = sent.Add(q.lease)
 		}
 	}
-	k.ExecuteHere(batch)
+	k.executeWhileReconnecting(batch, sent)
 	for _, c := range batch {
 		if errors.Is(c.Err, coordinator.ErrLate) {
 			next = q.from
@@ -100,6 +100,20 @@ func (k *Keyspace) flushPage(q flushRequest, sent time.Time) (next uint64, err e
 		k.awaitReplicas(k.peers.Context())
 	}
 	return next, k.peers.Context().Err()
+}
+
+// executeWhileReconnecting is ExecuteHere, repeated for the commands that were refused while peers may yet return.
+func (k *Keyspace) executeWhileReconnecting(batch []*coordinator.Command, began time.Time) {
+	reconnecting := func(c *coordinator.Command) bool { return errors.Is(c.Err, coordinator.ErrReconnecting) }
+	ran := func(c *coordinator.Command) bool { return !errors.Is(c.Err, coordinator.ErrClusterDown) }
+	k.ExecuteHere(batch)
+	for slices.ContainsFunc(batch, reconnecting) && k.peers.AwaitReconnection(began) {
+		batch = slices.DeleteFunc(slices.Clone(batch), ran)
+		for _, c := range batch {
+			c.Err = nil
+		}
+		k.ExecuteHere(batch)
+	}
 }
 
 // keysToFlush returns the keys of a page. It leaves most of the lease for deleting them.

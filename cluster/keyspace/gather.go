@@ -147,24 +147,20 @@ func (k *Keyspace) withFailover(run func() error) error {
 		if k.peers.Generation() == generation { // a request can fail just before its node counts as lost
 			k.peers.Sleep(k.peers.Settings().HedgeDelay)
 		}
-		if k.awaitStart(began) != nil || k.peers.Generation() == generation {
+		if k.awaitPeers(began) != nil || k.peers.Generation() == generation {
 			return err
 		}
 	}
 }
 
-// awaitPeers lets nodes reconnect if several are missing. Without them an operation might find too few replicas.
-func (k *Keyspace) awaitPeers() {
-	for began := time.Now(); k.peers.Reconnecting(); {
-		if up, all, _ := k.peers.ReachableMembers(); up >= all-1 || !k.peers.AwaitReconnection(began) {
-			return
+// awaitPeers lets nodes reconnect if several are missing, since an operation might read too few replicas without them.
+// It fails if the databases have been swapped since the operation began.
+func (k *Keyspace) awaitPeers(began time.Time) error {
+	for waiting := time.Now(); k.peers.Reconnecting(); {
+		if up, all, _ := k.peers.ReachableMembers(); up >= all-1 || !k.peers.AwaitReconnection(waiting) {
+			break
 		}
 	}
-}
-
-// awaitStart is awaitPeers for a command of this node. It fails if the databases have been swapped since it began.
-func (k *Keyspace) awaitStart(began time.Time) error {
-	k.awaitPeers()
 	if k.peers.MissedSwap(began) {
 		return coordinator.ErrClusterDown
 	}

@@ -25,7 +25,7 @@ type foundKey struct {
 // Scan returns one page of a scan. Each reader scans its slots from the cursor and stops after about Count keys. The
 // page ends at the lowest position at which a reader stopped.
 func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err error) {
-	if err := k.awaitStart(time.Now()); err != nil {
+	if err := k.awaitPeers(time.Now()); err != nil {
 		return ScanResult{}, err
 	}
 	begin := fromClientCursor(r.Cursor)
