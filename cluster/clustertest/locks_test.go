@@ -46,8 +46,8 @@ func locksWhileANodeDies(t *testing.T, defaults Config) {
 	}
 }
 
-// deaths returns how often the third node crashes. A broken rule loses a lock in only some crashes, so there are more
-// when latency is high and commands are few.
+// deaths returns how often the third node crashes. Only some crashes interrupt a command at a critical step, so a soak
+// run has more when latency is high and commands are few. handover_test.go forces such steps.
 func deaths(apart time.Duration) int {
 	if !testkit.Soak || apart == time.Millisecond {
 		return 4

@@ -32,10 +32,10 @@ var scenarios = map[string]string{
 	"validates-pending-writes":    "TestValidatedReadWaitsForALocalLock$",
 	"reads-unvalidated-versions":  "TestValidatedReadsAreLinearizable$",
 	"keeps-caches":                "TestCachesAmongFaults$",
-	"runs-with-lost-locks":        "TestLocksWhileANodeDiesAndComesBack$/leaderless",
-	"coordinates-at-once":         "TestLocksWhileANodeDiesAndComesBack$/leaderless",
+	"runs-with-lost-locks":        "TestLocksOfALostCoordinatorAreRequestedAgain$",
+	"coordinates-at-once":         "TestReturningCoordinatorWaitsForAllNodes$",
 	"confirms-while-locked":       "TestFollowerReadsSeeWholeTransactions$",
-	"takes-over-at-once":          "TestLocksWhileANodeDiesAndComesBack$/leaderless",
+	"takes-over-at-once":          "TestNewCoordinatorWaitsForEarlierTransactions$",
 }
 
 // TestMutants enables each mutant in a separate process. Its scenario must fail with the mutant and pass without it.
