@@ -86,6 +86,14 @@ func (c *caching) get(node int, key string) {
 	k.read[key] = reply
 }
 
+// cached returns the value in the cache of a node's client, or "" if there is none.
+func (c *caching) cached(node int, key string) string {
+	k := c.caches[c.Nodes[node]]
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.read[key]
+}
+
 // Whatever happens to nodes and links, no client is left with a stale cached value.
 func TestCachesAmongFaults(t *testing.T) {
 	seeds := uint64(4)
@@ -156,6 +164,26 @@ func TestCachesAmongFaults(t *testing.T) {
 	}
 }
 
+// A node that is cut off hears of no writes, so its client must drop what it has cached.
+func TestCacheIsDroppedWhenItsNodeIsCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaching(t, 3, DefaultConfig().Settings.Quorum)
+		defer c.Close()
+		c.wantWords(t, 1, "SET key old", "OK")
+		time.Sleep(time.Second) // the invalidations of that write arrive
+		c.get(0, "key")
+		time.Sleep(time.Second) // nothing else invalidates the key
+		if got := c.cached(0, "key"); got != "old" {
+			t.Fatalf("the client has cached %q", got)
+		}
+		c.part(0, 1, 2)
+		c.wantWords(t, 1, "SET key new", "OK")
+		if got := c.cached(0, "key"); got != "" {
+			t.Errorf("the client still has %q", got)
+		}
+	})
+}
+
 // A client caches nothing whose invalidation it could miss. With W=1, that requires updates from every store.
 func TestNothingIsCachedWithoutInvalidation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -163,10 +191,7 @@ func TestNothingIsCachedWithoutInvalidation(t *testing.T) {
 		defer c.Close()
 		keeps := func() bool {
 			c.get(0, "key")
-			k := c.caches[c.Nodes[0]]
-			k.mu.Lock()
-			defer k.mu.Unlock()
-			return k.read["key"] != ""
+			return c.cached(0, "key") != ""
 		}
 		if !keeps() {
 			t.Error("nothing is kept while all is well")

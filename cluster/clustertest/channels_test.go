@@ -75,11 +75,17 @@ func (c *listening) subscribe(node int) {
 // post publishes the next number at a node and calls done with the receiver count. One message in eight is long and
 // takes a different path.
 func (c *listening) post(node int, done func(int64)) {
-	c.published++
-	payload := strconv.AppendInt(nil, int64(c.published), 10)
-	if c.published%8 == 0 {
-		payload = append(payload, bytes.Repeat([]byte(" "), 2*transport.MaxShort)...)
+	padding := 0
+	if (c.published+1)%8 == 0 {
+		padding = 2 * transport.MaxShort
 	}
+	c.postPadded(node, padding, done)
+}
+
+// postPadded is like post, with so many spaces after the number.
+func (c *listening) postPadded(node, padding int, done func(int64)) {
+	c.published++
+	payload := []byte(itoa(c.published) + strings.Repeat(" ", padding))
 	n, all := c.Nodes[node].Channels().Publish(pubsub.Message{
 		Kind: pubsub.Channel, Channel: []byte("news"), Payload: payload,
 	}, done)
@@ -93,6 +99,18 @@ func (c *listening) publish(node int) int64 {
 	counted := make(chan int64, 1)
 	c.post(node, func(n int64) { counted <- n })
 	return <-counted
+}
+
+// wantHeard checks how many messages a node's subscriber has received.
+func (c *listening) wantHeard(t *testing.T, node, want int) {
+	t.Helper()
+	synctest.Wait()
+	l := c.listeners[node]
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.got != want {
+		t.Errorf("the subscriber of node %d has heard %d messages, want %d", node, l.got, want)
+	}
 }
 
 // loseNothing publishes in a healthy cluster: each subscriber receives every message once SUBSCRIBE has returned.
@@ -168,10 +186,43 @@ func TestAMessageWhoseReplyIsLostArrivesOnce(t *testing.T) {
 		time.AfterFunc(roundTrip, func() { c.resetLinks(c.Nodes[1]) })
 		c.publish(0)
 		time.Sleep(15 * time.Second) // fake time, for any retry
-		synctest.Wait()
-		if got := c.listeners[1].got; got != 1 {
-			t.Errorf("%d messages", got)
+		c.wantHeard(t, 1, 1)
+	})
+}
+
+// A message over 1 MiB waits a round trip for the receiver to reserve memory. A short one must not pass it meanwhile.
+func TestShortMessageFollowsALongOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := listen(t)
+		defer c.Close()
+		c.Net.SetDelay(c.Nodes[0].Host, c.Nodes[1].Host, hop)
+		c.postPadded(0, 2<<20, nil)
+		time.Sleep(hop + hop/2) // a short message would have arrived
+		c.wantHeard(t, 1, 0)
+		c.post(0, nil)
+		time.Sleep(time.Second) // both arrive, and the listener checks their order
+		c.wantHeard(t, 1, 2)
+	})
+}
+
+// Once SUBSCRIBE has returned, even a distant node that has filtered the channel out sends its messages.
+func TestMessageRightAfterSubscribeArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := listen(t)
+		defer c.Close()
+		c.Net.SetDelay(c.Nodes[1].Host, c.Nodes[0].Host, hop)
+		c.Nodes[1].Channels().Unsubscribe(&c.listeners[1].Subscriber, pubsub.Channel, "news")
+		c.publish(0)
+		time.Sleep(10 * hop) // until node 0 follows the subscriptions of node 1
+		began := time.Now()
+		if n := c.publish(0); n != 2 || time.Since(began) >= hop {
+			t.Fatalf("node 1 is not filtered out: %d receivers after %s", n, time.Since(began))
 		}
+		c.subscribe(1)
+		if n := c.publish(0); n != 3 {
+			t.Errorf("%d receivers, want 3", n)
+		}
+		c.wantHeard(t, 1, 1)
 	})
 }
 
