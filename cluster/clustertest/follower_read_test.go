@@ -118,6 +118,27 @@ func TestFollowerReadsCountAtTheCoordinator(t *testing.T) {
 	})
 }
 
+// An MSET has reached two primaries of one key. A follower and the coordinator of the other key agree on its old value,
+// and only the lock shows that it is being written.
+func TestFollowerReadWaitsForALock(t *testing.T) {
+	withCoordinators(t, 5, func(t *testing.T, c *clients) {
+		near, far := c.keyOn(0, 1, 2, 3, 4), c.keyOn(2, 3, 4, 0, 1)
+		for _, node := range c.Nodes[2:] {
+			c.Net.SetDelay(c.Nodes[0].Host, node.Host, 50*hop)
+		}
+		write := c.begin(0, "MSET "+near+" 1 "+far+" 1")
+		c.awaitStep("replicated in part", func() bool { return c.holds(1, near) == "1" })
+		if c.holds(2, far) != "-" || c.holds(4, far) != "-" {
+			t.Fatal("the other key has arrived too")
+		}
+		c.wantWords(t, 1, "GET "+near, "1")
+		c.wantWords(t, 4, "GET "+far, "1")
+		if got := <-write; got != "OK" {
+			t.Errorf("MSET: %s", got)
+		}
+	})
+}
+
 // A client that has seen one key of an MSET also sees the other, whichever replicas it reads from. This needs keys with
 // different primaries.
 func TestFollowerReadsSeeWholeTransactions(t *testing.T) {

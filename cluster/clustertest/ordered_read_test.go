@@ -42,7 +42,7 @@ func TestReadsFollowSerialWrites(t *testing.T) { readsFollowWrites(t, "SERIAL") 
 
 func readsFollowWrites(t *testing.T, quorum string) {
 	lasts := 15 * time.Second
-	if testkit.Soak { // as for the mutants, which need a rare race
+	if testkit.Soak {
 		lasts *= 3
 	}
 	for _, keys := range [][]string{{"a"}, {"{a}1", "{a}2"}, {"a", "b", "c"}} {
@@ -66,6 +66,44 @@ func readsFollowWrites(t *testing.T, quorum string) {
 				t.Errorf("keys %q: the reads have seen only %d transactions", keys, seen.Load())
 			}
 		})
+	}
+}
+
+// A transaction has committed, and the leader of its second key is cut off before it learns that. Of the other two
+// replicas, only node 0 has voted for the intent. A read of that key must wait for it, whichever of the two runs it.
+func TestReadWaitsForAVote(t *testing.T) {
+	for _, quorum := range []string{"SLOPPY", "SERIAL"} {
+		for reader, name := range []string{"own", "peer"} {
+			t.Run(quorum+"/"+name, func(t *testing.T) {
+				onOrderedCluster(t, 3, func(t *testing.T, c *clients) { c.readAfterOneVote(t, quorum, reader) })
+			})
+		}
+	}
+}
+
+func (c *clients) readAfterOneVote(t *testing.T, quorum string, reader int) {
+	const leader = 2
+	home, other := c.keyOn(0, 1, leader), c.keyOn(leader, reader, 1-reader)
+	swap := func(value string) <-chan string {
+		return c.begin(0, "QUORUM "+quorum+";MULTI;GETSET "+home+" "+value+";GETSET "+other+" "+value+";EXEC")
+	}
+	time.Sleep(5 * time.Second) // the nodes are past their startup
+	<-swap("old")
+	time.Sleep(time.Second) // all replicas apply it
+	c.Net.Cut(c.Nodes[leader].Host, c.Nodes[1].Host, memnet.Silent)
+	write := swap("new")
+	c.awaitStep("committed", func() bool { return c.holds(0, home) == "new" })
+	c.cutAllBut(leader, leader)
+	c.wantWords(t, 0, "GET "+home, "new")
+	for node := range c.Nodes {
+		if got := c.holds(node, other); got != "old" {
+			t.Fatalf("the second key is %s at node %d", got, node)
+		}
+	}
+	c.wantWords(t, reader, "GET "+other, "new")
+	c.Net.HealAll()
+	if got := <-write; got != "OK OK QUEUED QUEUED old old" {
+		t.Errorf("the transaction: %s", got)
 	}
 }
 
@@ -178,9 +216,11 @@ func TestNoWritePassesARaisedFence(t *testing.T) {
 
 // keyOn returns a key with a preference list.
 func (c *clients) keyOn(nodes ...int) string {
-	for i := 0; ; i++ {
+	for i := range 100_000 {
 		if key := itoa(i); slices.Equal(c.preferred(key), nodes) {
 			return key
 		}
 	}
+	c.t.Fatalf("no key has the preference list %v", nodes)
+	return ""
 }

@@ -122,6 +122,25 @@ func TestValidatedReadWaitsForALocalLock(t *testing.T) {
 	})
 }
 
+// B and then C are written while their confirmations are in flight, and only the write of C reaches the reader's store.
+func TestValidatedReadIsRepeatedAfterALocalChange(t *testing.T) {
+	withCoordinators(t, 3, func(t *testing.T, c *clients) {
+		named := c.spreadKeys()
+		c.Net.SetDelay(c.Nodes[1].Host, c.Nodes[0].Host, 50*hop)
+		read := c.begin(0, named("mget B C"))
+		time.Sleep(10 * hop) // the write of B arrives that much later than its confirmation
+		c.wantWords(t, 1, named("set B 1"), "OK")
+		c.wantWords(t, 2, named("set C 1"), "OK")
+		wantPending(t, read)
+		if first, second := c.holds(0, named("B")), c.holds(0, named("C")); first != "-" || second != "1" {
+			t.Fatalf("the reader's store has %s and %s", first, second)
+		}
+		if got := <-read; got != "1 1" {
+			t.Errorf("MGET: %s", got)
+		}
+	})
+}
+
 // A coordinator may lack the writes of a transaction that has just released its locks, and the other primaries may
 // have been asked before those arrived.
 func TestValidatedReadIsRepeatedAfterAnUnlock(t *testing.T) {
