@@ -10,9 +10,11 @@ import (
 	"testing"
 )
 
-// scenarios maps mutants to the tests that catch them, for rules that the simulation would rarely exercise.
+// scenarios maps mutants to the tests that catch them, for rules that the simulation would rarely exercise. Each
+// must force the order of events that exposes its mutant. A randomized workload does not, even with a fixed seed,
+// because goroutine schedules vary.
 var scenarios = map[string]string{
-	"drops-uncovered":             "TestScripts/former_primaries$",
+	"drops-uncovered":             "TestScripts$/former_primaries$",
 	"accepts-other-rings":         "TestOldRingIsNoQuorum$",
 	"prepares-without-responses":  "TestUnresponsiveStoresMayHoldTheEffect$/leaderless",
 	"omits-piggybacked-ids":       "TestWriteOnTopOfAnUnsharedChangeCarriesItsID$",
@@ -20,7 +22,7 @@ var scenarios = map[string]string{
 	"reads-unshared":              "TestReadWaitsForAnUnsharedChange$",
 	"leaves-attempts":             "TestLaterAttemptsAreAbandoned$/leaderless",
 	"repairs-in-doubt":            "TestReadRepairSkipsInDoubtWrites$/leaderless",
-	"skips-hints-of-earlier-runs": "TestScripts/hints_restart$",
+	"skips-hints-of-earlier-runs": "TestScripts$/hints_restart$",
 	"forgets-batch-log":           "TestTransactionIsAtomicWhenItsNodeDies$",
 	"publishes-again":             "TestAMessageWhoseReplyIsLostArrivesOnce$",
 	"reorders-long":               "TestShortMessageFollowsALongOne$",
@@ -46,7 +48,7 @@ func TestMutants(t *testing.T) {
 	}
 	run := func(scenario, broken string) error {
 		cmd := exec.Command(exe, "-test.count=1", "-test.failfast", "-test.run="+scenario)
-		cmd.Env = append(os.Environ(), "KINDRED_MUTANT="+broken, "KINDRED_SOAK=1") // some mutants need many rounds
+		cmd.Env = append(os.Environ(), "KINDRED_MUTANT="+broken)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%w\n%.4000s", err, out)
 		}
