@@ -208,31 +208,6 @@ func (t *tree) write(entries []byte) bool {
 	return ok
 }
 
-// Entries is a sorted map to write to: a tree, or the selected tree of a batch. It copies keys and values.
-type Entries interface {
-	Set(key string, value []byte)
-	Delete(key string)
-}
-
-func applyEntries(to Entries, entries []byte) bool {
-	r := wire.NewReader(entries)
-	for r.Len() > 0 {
-		applyEntry(to, &r)
-	}
-	return !r.Failed()
-}
-
-func applyEntry(to Entries, r *wire.Reader) {
-	switch op, key := r.Byte(), mem.AsString(r.Bytes()); op {
-	case opSet:
-		to.Set(key, r.Bytes())
-	case opDelete:
-		to.Delete(key)
-	default:
-		r.Fail()
-	}
-}
-
 func (d *dataset) applyLifecycle(op byte, t *tree) {
 	orphans := d.partition(t.slot()).orphans
 	delete(orphans, t.id)

@@ -115,13 +115,6 @@ func (b *Batch) put(key *Key, value []byte, before Flags, leaf uint64) (nameEnd 
 	return len(ops)
 }
 
-func appendSet(b []byte, key string, value []byte) []byte {
-	b = mem.AppendString(binary.AppendUvarint(append(b, opSet), uint64(len(key))), key)
-	return mem.Append(binary.AppendUvarint(b, uint64(len(value))), value)
-}
-
-func appendDelete(b []byte, key string) []byte { return wire.AppendBytes(append(b, opDelete), key) }
-
 func (b *Batch) treeOp(op byte, slot object.Slot, id TreeID) {
 	b.latches |= b.db.latchOf(slot)
 	b.ops = binary.BigEndian.AppendUint64(append(b.ops, op, byte(slot>>8), byte(slot)), uint64(id))
