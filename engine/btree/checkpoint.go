@@ -2,7 +2,6 @@ package btree
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 )
 
@@ -11,6 +10,8 @@ import (
 type Checkpoint struct {
 	// Readers are the pinned versions that have pages which the checkpoint overwrites.
 	Readers []*Tree
+	// Stamp is saved with the version, and means nothing to this package.
+	Stamp uint64
 
 	retired []*node
 	tree    *Tree
@@ -69,7 +70,7 @@ func (c *Checkpoint) Write(write, extend func(id PageID, row []byte)) {
 		}
 		row = row[:0]
 		if n.id == rootID {
-			row = binary.LittleEndian.AppendUint64(row, c.tree.file.lastStored.Load())
+			row = rootHeader{c.tree.file.lastStored.Load(), c.Stamp}.appendTo(row)
 		}
 		row = appendPage(row, p)
 		write(n.id, row)
@@ -100,6 +101,9 @@ func (f *File) EndCheckpoint(c *Checkpoint, saved bool) {
 	c.tree.Unpin()
 	f.forgetUnpinned()
 }
+
+// Stamp returns the first Checkpoint.Stamp that the file has read with its root, or 0.
+func (f *File) Stamp() uint64 { return f.stamp.Load() }
 
 // LastStored returns an id above which no page is on disk. It may read the root, needs no lock, and works after Drop.
 func (f *File) LastStored() PageID {

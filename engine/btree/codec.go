@@ -11,6 +11,29 @@ import (
 // ErrCorrupt means that a stored page is malformed or missing.
 var ErrCorrupt = errors.New("corrupt page")
 
+// rootHeader precedes the page in a root's row. Each field takes 8 bytes, but stamp only if lastID has the bit stamped.
+type rootHeader struct{ lastID, stamp uint64 }
+
+const stamped = 1 << 63
+
+func (h rootHeader) appendTo(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, h.lastID|stamped), h.stamp)
+}
+
+// cutRootHeader splits a root's row. If that is too short, the page is empty, which decodePage refuses.
+func cutRootHeader(row []byte) (h rootHeader, page []byte) {
+	if len(row) < 8 {
+		return h, nil
+	}
+	switch first := binary.LittleEndian.Uint64(row); {
+	case first&stamped == 0:
+		return rootHeader{lastID: first}, row[8:]
+	case len(row) >= 16:
+		return rootHeader{first &^ stamped, binary.LittleEndian.Uint64(row[8:])}, row[16:]
+	}
+	return h, nil
+}
+
 // appendPage appends the stored form of a page: the numbers of entries and of children (one byte each), the id and the
 // count of each child (8 bytes each), and the entries in key order.
 func appendPage(b []byte, p *page) []byte {

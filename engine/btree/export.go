@@ -39,7 +39,7 @@ func Import(read func(PageID) ([]byte, error), fail func(error)) *Tree {
 	pool := &Pool{Fail: fail, Admit: func() bool { return true }}
 	pool.Read = func(buf []byte, _ uint64, id PageID) ([]byte, error) {
 		if id == rootID {
-			buf = append(buf, make([]byte, 8)...) // File.lastID
+			buf = rootHeader{}.appendTo(buf)
 		}
 		b, err := read(id)
 		return append(buf, b...), err

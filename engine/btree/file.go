@@ -37,7 +37,7 @@ func (p *Pool) slow() bool  { return p.Slow != nil && p.Slow() }
 type Changes struct {
 	// Leaves and Inner are bytes that cannot be evicted until they are saved.
 	Leaves, Inner atomic.Int64
-	// Tails is how often a tail was begun, or its leaf read again. Recovery has to repeat these reads.
+	// Tails is how often a tail was begun, or its leaf read again. Recovery may have to repeat these reads.
 	Tails atomic.Int64
 	// Entries is how many were set or deleted.
 	Entries atomic.Int64
@@ -64,6 +64,7 @@ type File struct {
 
 	// lastID is the latest id given to a page, and no page above lastStored is on disk. The root's row records it.
 	lastID, lastStored atomic.Uint64
+	stamp              atomic.Uint64 // see Stamp
 	rootRead           atomic.Bool
 
 	taken   uint64   // the version of the latest checkpoint

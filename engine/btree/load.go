@@ -2,7 +2,6 @@ package btree
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -97,12 +96,13 @@ func (f *File) read(buf []byte, from Source, id PageID, unsaved []byte) (*page, 
 		return &page{}, nil
 	case b == nil:
 		return nil, ErrCorrupt
-	case id == rootID && len(b) >= 8:
-		last := binary.LittleEndian.Uint64(b)
-		f.lastStored.CompareAndSwap(0, last)
-		f.lastID.CompareAndSwap(0, last)
+	case id == rootID:
+		var h rootHeader
+		h, b = cutRootHeader(b)
+		f.lastStored.CompareAndSwap(0, h.lastID)
+		f.lastID.CompareAndSwap(0, h.lastID)
+		f.stamp.CompareAndSwap(0, h.stamp)
 		f.rootRead.Store(true)
-		b = b[8:]
 	}
 	return decodePage(append(b, unsaved...))
 }

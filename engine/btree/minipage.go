@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// miniPage stands in for an evicted leaf, and is immutable. It has the leaf's tail and size. Its data is a
+// miniPage stands in for an evicted leaf, and only Redo changes one. It has the leaf's tail and size. Its data is a
 // filter of the leaf's keys, followed by the entries that were asked for, encoded as changes.
 //
 // Members and fields are ordered by hash, so the popular ones of a large collection are spread over all its leaves.
@@ -146,6 +146,7 @@ func (t *Tree) changeMiniPage(c change) bool {
 	cached := appendOthers(buf[1][:0], p.cached(), c.key)
 	next := newMiniPage(p.filter(), cached, live, tail{unsaved, stored + len(unsaved)})
 	next.filter().add(c.key)
+	t.resized = added != 0
 	t.replaceMiniPage(c.key, original{node: leaf.node, page: p}, next, added)
 	return true
 }

@@ -1,6 +1,7 @@
 package btree
 
 import (
+	"math"
 	"strings"
 
 	"github.com/kindredkv/kindred/internal/mem"
@@ -17,7 +18,10 @@ type Lookup struct {
 
 // Prefetch loads what lookups will read into the CPU cache. A descent is a chain of cache misses, and perhaps of reads
 // from disk; taking each link for all lookups in turn lets them overlap.
-func Prefetch(all []Lookup) {
+func Prefetch(all []Lookup) { prefetchLevels(all, math.MaxInt) }
+
+// prefetchLevels is Prefetch for so many levels, counted from the root.
+func prefetchLevels(all []Lookup, levels int) {
 	var roots []*Lookup
 	for i := range all {
 		l := &all[i]
@@ -28,7 +32,7 @@ func Prefetch(all []Lookup) {
 	if len(roots) > 0 {
 		readAll(roots)
 	}
-	for more := true; more; {
+	for more := true; more && levels > 1; levels-- {
 		more = false
 		for i := range all {
 			all[i].descend()

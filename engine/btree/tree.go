@@ -59,7 +59,8 @@ type Tree struct {
 	exclusive        bool // no other version is in use
 	changesMiniPages bool // memory is short; another fork might outlive the rows that they need
 
-	expected int // see Expect
+	resized  bool // see Resized
+	expected int  // see Expect
 
 	// What File.Commit has yet to account for.
 	grown  int64

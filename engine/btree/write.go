@@ -21,8 +21,11 @@ func (t *Tree) Expect(bytes int) { t.expected = bytes }
 // Set adds an entry or replaces its value. Both are copied.
 func (t *Tree) Set(key string, value []byte) { t.set(key, value, nil) }
 
+// Resized reports whether the latest Set or Delete has changed the number of entries.
+func (t *Tree) Resized() bool { return t.resized }
+
 func (t *Tree) set(key string, value []byte, way *position) {
-	t.writes++
+	t.writes, t.resized = t.writes+1, true
 	if t.changesMiniPages && way == nil && t.changeMiniPage(change{tailSet, key, value}) {
 		return
 	}
@@ -33,6 +36,7 @@ func (t *Tree) set(key string, value []byte, way *position) {
 		if found {
 			p.remove(i)
 			addCount(path, -1)
+			t.resized = false
 		}
 		if p.fits(size) {
 			t.grown -= p.size()
@@ -63,6 +67,7 @@ func (t *Tree) delete(key string, way *position) {
 	}
 	var buf [usualDepth]level
 	path, p, i, found := t.ownPath(buf[:0], key, way)
+	t.resized = found
 	if !found {
 		return
 	}

@@ -12,8 +12,9 @@ import (
 // format is the store format that this version writes. Package legacy converts formats 1 to 5. Format 6 differs only in
 // the registers of serial keys and the packing of small collections, whose readers know both. Up to format 7, leaves of
 // trees have no tails. Up to format 8, trees do not move between slots, and pending entries have no index. Up to
-// format 9, records have no pages. Up to format 10, the log has no patches.
-const format = 11 // peers read records and pages too: see transport.VersionPages
+// format 9, records have no pages. Up to format 10, the log has no patches. Up to format 11, its changes of entries
+// have no marks, and the roots of trees no stamps.
+const format = 12 // peers read records and pages too: see transport.VersionPages
 
 // formatFile holds the format number and its checksum.
 //

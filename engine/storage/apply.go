@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
@@ -15,7 +16,7 @@ var ErrCleared = fmt.Errorf("the store was cleared: %w", disk.ErrClosed)
 
 var errMalformed = fmt.Errorf("%w: malformed log entry", disk.ErrCorrupt)
 
-// Commit logs and applies the batch, and resets it. Readers see all its changes at once. Call DB.Flush before
+// Commit applies and logs the batch, and resets it. Readers see all its changes at once. Call DB.Flush before
 // acknowledging them, and DB.Throttle now and then.
 func (b *Batch) Commit() error {
 	if len(b.ops) == 0 {
@@ -27,41 +28,52 @@ func (b *Batch) Commit() error {
 	}
 	db := b.db
 	d := db.lock(b.latches)
-	err := b.log(d, b.patched(d, 0))
-	if err == nil {
-		if len(b.hashes) > 1 {
-			db.multiKey.Add(1)
-		}
-		err = db.apply(b.ops, b.spans, db.sequence.Add(1))
+	if err := b.check(d); err != nil {
+		d.unlock(b.latches)
+		return err
 	}
+	if len(b.hashes) > 1 {
+		db.multiKey.Add(1)
+	}
+	b.makePatches(d)
+	err := db.apply(b.ops, b.spans, db.sequence.Add(1))
+	b.log(b.patched(0)) // with the marks of apply; nobody sees the changes before the latches are released
 	d.unlock(b.latches)
 	return err
 }
 
-// log appends the batch to the log, unless it cannot be committed to d. patched is logged instead if it is not nil.
-func (b *Batch) log(d *dataset, patched []byte) error {
-	entry := b.ops
-	if patched != nil {
-		entry = patched
-	}
+// check returns why the batch cannot be committed to d, or nil.
+func (b *Batch) check(d *dataset) error {
 	switch {
 	case b.bound != nil && b.bound != d:
 		return ErrCleared
 	case b.db.Failed():
 		return disk.ErrFailed
+	}
+	return nil
+}
+
+func (b *Batch) log(entry []byte) {
+	switch {
 	case b.db.log == nil:
 	case b.Unforced:
 		b.db.log.AppendUnforced(entry)
 	default:
 		b.db.log.Append(entry)
 	}
-	return nil
 }
 
 // Clear durably removes all records and trees. No records may be committed meanwhile.
 func (db *DB) Clear() error {
-	b := Batch{db: db, ops: []byte{opClear}, latches: db.allLatches()}
-	if err := b.Commit(); err != nil {
+	b, d := db.NewBatch(), db.lock(db.allLatches())
+	err := b.check(d)
+	if err == nil {
+		b.log([]byte{opClear}) // first, since the new dataset has its own latches
+		db.sequence.Add(1)
+		d.applyClear()
+	}
+	d.unlock(db.allLatches())
+	if err != nil {
 		return err
 	}
 	signal(db.checkpoints.due)
@@ -191,21 +203,36 @@ func (d *dataset) applyEntries(r *wire.Reader, prepared *span) bool {
 	}
 	t := d.changeTree(slot, id)
 	if q := d.db.replay; q != nil {
-		return q.addRedo(t, entries)
+		return q.addRedo(t, entries, q.end-disk.Position(r.Len()))
 	}
 	if prepared != nil && prepared.fork != nil && t.IsCurrent(prepared.base) {
-		t.Commit(prepared.fork)
+		d.commitTree(t, prepared.fork)
 		return true
 	}
-	return t.write(entries)
-}
-
-func (t *tree) write(entries []byte) bool {
 	version := t.Writable()
 	version.Expect(len(entries))
-	ok := applyEntries(version, entries)
-	t.Commit(version)
+	ok := applyAndMark(version, entries)
+	d.commitTree(t, version)
 	return ok
+}
+
+var errAheadOfLog = fmt.Errorf("%w: a tree has changes that the log has lost", disk.ErrCorrupt)
+
+// commitTree makes a version with new changes current. Recovery would skip them if they were logged before the tree's
+// stamp, which takes a log whose synced end was cut off.
+func (d *dataset) commitTree(t *tree, version *btree.Tree) {
+	t.Commit(version)
+	if log := d.db.log; log != nil && t.savedAt() > log.End() {
+		d.db.Fail(errAheadOfLog)
+	}
+}
+
+// write applies changes that are already logged.
+func (t *tree) write(entries []byte) {
+	version := t.Writable()
+	version.Expect(len(entries))
+	applyEntries(version, entries)
+	t.Commit(version)
 }
 
 func (d *dataset) applyLifecycle(op byte, t *tree) {

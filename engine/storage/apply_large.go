@@ -43,9 +43,15 @@ func (b *Batch) commitLarge() error {
 	db.multiKey.Add(1)
 	d.unlock(db.allLatches())
 
-	if err := b.log(d, nil); err != nil {
+	if err := b.check(d); err != nil {
 		return err
 	}
+	for _, s := range b.spans {
+		if s.fork != nil { // its base may not be current when its turn comes
+			unmarkAll(b.ops[s.start:s.end])
+		}
+	}
+	b.log(b.ops)
 	var start offset
 	for _, end := range append(b.chunks, b.end()) {
 		d.lock(b.latches)

@@ -13,7 +13,7 @@ import (
 // their length as a uvarint. Except for opPatch and the effect on summaries, all are idempotent.
 const (
 	opPut     = 1 + iota // group (2), old flags (1), leaf change (8), db (1), name, record; an empty one deletes
-	opEntries            // slot (2), tree (8), length (8), and that many bytes of opSet and opDelete
+	opEntries            // slot (2), tree (8), length (8), and that many bytes of changes: see entries.go
 	opSet                // key, value
 	opDelete             // key
 	opCreate             // slot (2), tree (8)
@@ -24,6 +24,10 @@ const (
 	opClear
 	opMove  // slot (2), tree (8), new slot (2)
 	opPatch // an opPut with the length (4) and bytes of a patch instead of the record; only in the log
+
+	opAdded    // an opSet that has added its entry
+	opReplaced // an opSet that has replaced it
+	opRemoved  // an opDelete that has found it
 )
 
 // Batch is a list of changes that are committed atomically, in the encoding of the log. It is not safe for concurrent
@@ -39,7 +43,7 @@ type Batch struct {
 	chunks  []offset // their ends: see apply_large.go
 	spans   []span   // one for each opEntries
 	updates []update // see patch.go
-	patches []byte   // the result of patched
+	patches []byte   // theirs, followed by the result of patched
 	bound   *dataset // see Bind
 }
 

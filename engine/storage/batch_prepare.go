@@ -27,7 +27,7 @@ func (b *Batch) Prepare() {
 		} else {
 			s.base.Pin()
 			s.fork = s.base.Fork()
-			applyEntries(s.fork, entries)
+			applyAndMark(s.fork, entries)
 		}
 	}
 	db := b.db

@@ -3,6 +3,7 @@ package storage
 import (
 	"encoding/binary"
 
+	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -29,12 +30,84 @@ func applyEntries(to Entries, entries []byte) bool {
 }
 
 func applyEntry(to Entries, r *wire.Reader) {
-	switch op, key := r.Byte(), mem.AsString(r.Bytes()); op {
-	case opSet:
-		to.Set(key, r.Bytes())
-	case opDelete:
-		to.Delete(key)
+	if c := readChange(r); !r.Failed() {
+		c.applyTo(to)
+	}
+}
+
+// change is one operation on an entry. A batch has only opSet and opDelete. Once a tree has applied them, they are
+// marked with their effect, so that recovery can count the entries of a leaf without reading it.
+type change struct {
+	op    byte
+	key   string
+	value []byte
+}
+
+func readChange(r *wire.Reader) (c change) {
+	switch c.op, c.key = r.Byte(), mem.AsString(r.Bytes()); c.op {
+	case opSet, opAdded, opReplaced:
+		c.value = r.Bytes()
+	case opDelete, opRemoved:
 	default:
 		r.Fail()
+	}
+	return c
+}
+
+func (c change) applyTo(to Entries) {
+	if unmarked(c.op) == opSet {
+		to.Set(c.key, c.value)
+	} else {
+		to.Delete(c.key)
+	}
+}
+
+// added returns the effect on the number of entries, or false if the change is not marked.
+func (c change) added() (n int64, known bool) {
+	switch c.op {
+	case opAdded:
+		return 1, true
+	case opRemoved:
+		return -1, true
+	}
+	return 0, c.op == opReplaced
+}
+
+func unmarked(op byte) byte {
+	if op == opDelete || op == opRemoved {
+		return opDelete
+	}
+	return opSet
+}
+
+// mark marks the operation that a tree has just applied.
+func mark(op *byte, t *btree.Tree) {
+	switch sets := unmarked(*op) == opSet; {
+	case sets && t.Resized():
+		*op = opAdded
+	case sets:
+		*op = opReplaced
+	case t.Resized():
+		*op = opRemoved
+	default:
+		*op = opDelete
+	}
+}
+
+// applyAndMark is applyEntries for changes that are yet to be logged.
+func applyAndMark(t *btree.Tree, entries []byte) bool {
+	r := wire.NewReader(entries)
+	for r.Len() > 0 {
+		op := &entries[len(entries)-r.Len()]
+		applyEntry(t, &r)
+		mark(op, t)
+	}
+	return !r.Failed()
+}
+
+func unmarkAll(entries []byte) {
+	for r := wire.NewReader(entries); r.Len() > 0; readChange(&r) {
+		op := &entries[len(entries)-r.Len()]
+		*op = unmarked(*op)
 	}
 }

@@ -78,10 +78,10 @@ func (l *Latched) Commit() {
 	if len(b.hashes) > 1 {
 		b.db.multiKey.Add(1)
 	}
-	patched := b.patched(l.d, l.applied)
+	b.makePatches(l.d)
 	err := b.db.apply(b.ops[l.applied:], b.spans, l.sequence)
-	if patched != nil {
-		b.ops = append(b.ops[:l.applied], patched...)
+	if len(b.patches) > 0 {
+		b.ops = append(b.ops[:l.applied], b.patched(l.applied)...)
 	}
 	l.markApplied()
 	if err != nil {
@@ -103,19 +103,23 @@ func (l *Latched) BeginTree(slot object.Slot, id TreeID, cursor *btree.Cursor) {
 
 // Set writes an entry of the selected tree at once.
 func (l *Latched) Set(key string, value []byte) {
+	at := l.batch.Len()
 	l.batch.Set(key, value)
 	l.cursor.Set(key, value)
+	mark(&l.batch.ops[at], l.cursor.Tree)
 }
 
 // Delete removes an entry of the selected tree at once.
 func (l *Latched) Delete(key string) {
+	at := l.batch.Len()
 	l.batch.Delete(key)
 	l.cursor.Delete(key)
+	mark(&l.batch.ops[at], l.cursor.Tree)
 }
 
 // EndTree ends the changes of a tree. Its record must be committed next, and need no other latch.
 func (l *Latched) EndTree() {
-	l.tree.Commit(l.cursor.Tree)
+	l.d.commitTree(l.tree, l.cursor.Tree)
 	l.tree, l.cursor = nil, nil
 	l.markApplied()
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
@@ -80,6 +81,7 @@ func read(t *testing.T, from Scanner) (c content, f fingerprint) {
 		add("", r.Value)
 		if r.Tree != nil {
 			r.Tree.Ascend("", add)
+			checkRanks(t, r.Tree)
 		}
 		return true
 	})
@@ -87,6 +89,21 @@ func read(t *testing.T, from Scanner) (c content, f fingerprint) {
 		t.Error(err)
 	}
 	return c, f
+}
+
+// checkRanks checks the counts in a tree's inner pages.
+func checkRanks(t *testing.T, tree *btree.Tree) {
+	var rank int64
+	tree.Ascend("", func(entry string, _ []byte) bool {
+		if rank%16 == 0 && tree.Rank(entry) != rank {
+			return false
+		}
+		rank++
+		return true
+	})
+	if rank != tree.Len() {
+		t.Errorf("a tree counts %d entries, and is wrong at rank %d", tree.Len(), rank)
+	}
 }
 
 // model makes random commits, and knows what the store must hold.
@@ -431,6 +448,8 @@ func FuzzApply(f *testing.F) {
 	b.MoveTree(1, 3, 2)
 	b.DropTree(3, 2)
 	b.RepairSummary(1, &Summary{})
+	f.Add(bytes.Clone(b.ops))
+	applyAndMark(btree.New(), b.ops[b.spans[0].start:b.spans[0].end])
 	f.Add(b.ops)
 	f.Add((&manifest{position: 9, orphans: []treeRef{{1, 2}}}).encode())
 	f.Fuzz(func(t *testing.T, ops []byte) {
@@ -440,7 +459,7 @@ func FuzzApply(f *testing.F) {
 			}
 		}
 		db := open(t, nil, 1)
-		if err := db.apply(ops, nil, 1); err != nil && !errors.Is(err, disk.ErrCorrupt) {
+		if err := db.apply(bytes.Clone(ops), nil, 1); err != nil && !errors.Is(err, disk.ErrCorrupt) {
 			t.Fatal(err)
 		}
 		read(t, db)

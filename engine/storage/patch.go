@@ -19,7 +19,7 @@ const minPatched = 256
 type update struct {
 	key                 Key
 	start, nameEnd, end int
-	value               []byte
+	value, patch        []byte // patch is nil if the value is logged
 }
 
 // Update is Put for a record that keeps much of its old content. A batch may have no other change of that record.
@@ -27,36 +27,39 @@ func (b *Batch) Update(key *Key, value []byte, before Flags, leaf uint64) {
 	start := len(b.ops)
 	nameEnd := b.put(key, value, before, leaf)
 	if end := len(b.ops); len(value) >= minPatched && b.db.log != nil {
-		b.updates = append(b.updates, update{*key, start, nameEnd, end, b.ops[end-len(value):]})
+		b.updates = append(b.updates, update{*key, start, nameEnd, end, b.ops[end-len(value):], nil})
 	}
 }
 
-// patched returns the operations from an offset on with patches for their updates, or nil if none has one. The caller
-// holds the latches, and has yet to apply them. The result is valid until the next call.
-func (b *Batch) patched(d *dataset, from int) []byte {
-	if len(b.updates) == 0 {
-		return nil
-	}
-	out := b.patches[:0]
+// makePatches gives updates their patches. The caller holds the latches, and has yet to apply the batch.
+func (b *Batch) makePatches(d *dataset) {
+	b.patches = b.patches[:0]
 	for i := range b.updates {
-		u := &b.updates[i]
-		old := d.logged(&u.key)
-		if len(old) == 0 {
-			continue
+		u, start := &b.updates[i], len(b.patches)
+		if old := d.logged(&u.key); len(old) > 0 {
+			b.patches, _ = wire.AppendPatch(b.patches, old, u.value)
 		}
-		head := append(append(append(out, b.ops[from:u.start]...), opPatch), b.ops[u.start+1:u.nameEnd]...)
-		with, short := wire.AppendPatch(append(head, 0, 0, 0, 0), old, u.value)
-		if out = with[:len(out)]; short {
-			binary.BigEndian.PutUint32(with[len(head):], uint32(len(with)-len(head)-4))
-			out, from = with, u.end
+		if len(b.patches) > start {
+			u.patch = b.patches[start:]
 			d.pool.Dirtied.Entries.Add(1) // it takes as long to replay
 		}
 	}
-	if b.patches = out; len(out) == 0 {
-		return nil
+}
+
+// patched returns the operations from an offset on, with those patches. It is valid until the batch changes.
+func (b *Batch) patched(from int) []byte {
+	out, start := b.patches, len(b.patches)
+	if start == 0 {
+		return b.ops[from:]
+	}
+	for i := range b.updates {
+		if u := &b.updates[i]; u.patch != nil {
+			out = append(append(append(out, b.ops[from:u.start]...), opPatch), b.ops[u.start+1:u.nameEnd]...)
+			out, from = append(binary.BigEndian.AppendUint32(out, uint32(len(u.patch))), u.patch...), u.end
+		}
 	}
 	b.patches = append(out, b.ops[from:]...)
-	return b.patches
+	return b.patches[start:]
 }
 
 // logged returns a record if recovery would replay the put that has made it, and otherwise nil.

@@ -65,17 +65,16 @@ func (db *DB) recover() error {
 	if err != nil {
 		return err
 	}
-	db.replay = &replayQueue{db: db}
+	db.replay = &replayQueue{db: db, end: m.position}
 	log, err := db.disk.OpenLog(m.position, db.replay.apply)
 	if err != nil {
 		return err
 	}
-	deferred, err := db.replay.redoLong()
-	if err != nil {
-		return err
-	}
-	if deferred {
+	if len(db.replay.trees) > 0 {
 		signal(db.checkpoints.due)
+	}
+	if err := db.replay.redoLong(); err != nil {
+		return err
 	}
 	db.log, db.replay = log, nil
 	if err := db.identify(); err != nil {

@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -10,7 +11,8 @@ import (
 // their reads from disk overlap. No other operation of the log depends on them.
 type replayQueue struct {
 	db   *DB
-	keys []Key // of puts; both refer to the log's buffer
+	end  disk.Position // of the entries that are being replayed
+	keys []Key         // of puts; both refer to the log's buffer
 	puts []queuedPut
 	last []byte // the result of a patch
 
@@ -31,6 +33,7 @@ type queuedPut struct {
 
 // apply replays entries of the log.
 func (q *replayQueue) apply(ops []byte) error {
+	q.end += disk.Position(len(ops))
 	if err := cmp.Or(q.db.apply(ops, nil, 1), q.flushPuts()); err != nil {
 		return err
 	}

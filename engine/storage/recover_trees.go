@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -23,41 +24,36 @@ const (
 func (q *replayQueue) redoLimit() int { return int(max(q.db.cacheBytes.Load()/redoShare, minRedo)) }
 
 // addRedo appends to the redo of a tree, and reports whether the entries are well formed.
-func (q *replayQueue) addRedo(t *tree, entries []byte) bool {
-	if t.redo == nil && len(entries) > 0 {
-		q.trees, t.redoChanges = append(q.trees, t), 0
+func (q *replayQueue) addRedo(t *tree, entries []byte, position disk.Position) bool {
+	switch {
+	case len(entries) == 0:
+		return true
+	case t.redo == nil:
+		q.trees, t.redo = append(q.trees, t), &redo{}
+	default:
+		q.redoSize -= t.redo.size()
 	}
-	if before := cap(t.redo); len(t.redo)+len(entries) > before {
-		t.redo = mem.Append(mem.Uninitialized(2*before+len(entries)), t.redo)
-		q.redoSize += cap(t.redo) - before
-	}
-	t.redo = append(t.redo, entries...)
-	return applyEntries(&t.redoChanges, entries)
+	ok := t.redo.add(entries, position)
+	q.redoSize += t.redo.size()
+	return ok
 }
 
-// entryCount is Entries that only counts the changes.
-type entryCount int
-
-func (n *entryCount) Set(string, []byte) { *n++ }
-func (n *entryCount) Delete(string)      { *n++ }
-
-// redoLong applies the redo of the trees that cannot defer it, and reports whether others have one.
-func (q *replayQueue) redoLong() (deferred bool, err error) {
+// redoLong applies the redo of the trees that cannot defer it.
+func (q *replayQueue) redoLong() error {
 	q.trees = slices.DeleteFunc(q.trees, func(t *tree) bool {
-		short := t.redo != nil && t.redoChanges <= maxDeferredChanges && len(t.redo) <= maxDeferredBytes
-		deferred = deferred || short
-		return short
+		return t.redo != nil && t.redo.changes <= maxDeferredChanges && len(t.redo.entries) <= maxDeferredBytes
 	})
-	return deferred, q.redoAll()
+	return q.redoAll()
 }
 
 // redoAll applies the redo of q.trees, in rounds that fit in memory.
 func (q *replayQueue) redoAll() error {
+	q.trees = slices.DeleteFunc(q.trees, func(t *tree) bool { return t.redo == nil })
 	slices.SortFunc(q.trees, compareTrees)
 	var round []redoPart
 	limit, taken := q.redoLimit()/redoBytes, 0
 	for _, t := range q.trees {
-		for rest := t.sortedRedo(); len(rest) > 0; {
+		for rest := t.redo.sorted(); len(rest) > 0; {
 			n := min(len(rest), limit-taken)
 			round, rest, taken = append(round, redoPart{t, rest[:n], n == len(rest)}), rest[n:], taken+n
 			if taken < limit {
@@ -79,21 +75,18 @@ func (q *replayQueue) redoRound(round []redoPart) error {
 	return q.spillIfFull()
 }
 
-// redoChange is a change of a redo. As Entries, it takes the prefix.
+// redoChange locates a change of a redo.
 type redoChange struct {
 	prefix uint64 // of the key
 	at     int
 }
 
-func (c *redoChange) Set(key string, _ []byte) { c.Delete(key) }
-func (c *redoChange) Delete(key string)        { c.prefix = mem.PrefixOf(key) }
-
-// sortedRedo lets the changes of a leaf follow each other. Only those of one entry depend on their order.
-func (t *tree) sortedRedo() []redoChange {
-	all := make([]redoChange, 0, t.redoChanges)
-	for in := wire.NewReader(t.redo); in.Len() > 0; {
-		all = append(all, redoChange{at: len(t.redo) - in.Len()})
-		applyEntry(&all[len(all)-1], &in)
+// sorted lets the changes of a leaf follow each other. Only those of one entry depend on their order.
+func (r *redo) sorted() []redoChange {
+	all := make([]redoChange, 0, r.changes)
+	for in := wire.NewReader(r.entries); in.Len() > 0; {
+		at := len(r.entries) - in.Len()
+		all = append(all, redoChange{mem.PrefixOf(readChange(&in).key), at})
 	}
 	mem.SortByPrefix(all, func(c redoChange) uint64 { return c.prefix },
 		func(a, b redoChange) int { return cmp.Compare(a.prefix, b.prefix) })
@@ -108,13 +101,19 @@ type redoPart struct {
 }
 
 func (p redoPart) apply() {
-	keys := lookups{all: make([]btree.Lookup, 0, min(len(p.changes), redoTogether))}
+	p.Current().Len() // reads the root, for savedAt
+	n := min(len(p.changes), redoTogether)
+	changes, keys := make([]change, 0, n), lookups{all: make([]btree.Lookup, 0, n)}
 	for some := range slices.Chunk(p.changes, redoTogether) {
-		keys.tree, keys.all = p.Current(), keys.all[:0]
-		p.writeTo(&keys, some)
-		btree.Prefetch(keys.all)
 		version := p.Writable()
-		p.writeTo(version, some)
+		changes = p.appendUnsaved(changes[:0], some)
+		if len(changes) > 0 && p.savedAt() != 0 { // the marks describe this very version
+			changes = redoWithoutLeaves(version.Redo(keys.of(version, changes)), changes)
+		}
+		btree.Prefetch(keys.of(version, changes))
+		for _, c := range changes {
+			c.applyTo(version)
+		}
 		p.Commit(version)
 	}
 	if p.last {
@@ -122,10 +121,35 @@ func (p redoPart) apply() {
 	}
 }
 
-func (p redoPart) writeTo(to Entries, changes []redoChange) {
-	for i, c := range changes {
-		mem.Prefetch(&p.redo[changes[min(i+8, len(changes)-1)].at])
-		in := wire.NewReader(p.redo[c.at:])
-		applyEntry(to, &in)
+// appendUnsaved appends those of some changes that the saved tree may lack.
+func (p redoPart) appendUnsaved(to []change, some []redoChange) []change {
+	entries, saved := p.redo.entries, p.redo.lengthAt(p.savedAt())
+	for i, c := range some {
+		mem.Prefetch(&entries[some[min(i+8, len(some)-1)].at])
+		if in := wire.NewReader(entries[c.at:]); c.at >= saved {
+			to = append(to, readChange(&in))
+		}
 	}
+	return to
+}
+
+// redoWithoutLeaves applies the changes that need no leaf, and returns the others.
+func redoWithoutLeaves(to btree.Redo, changes []change) []change {
+	rest, waiting := changes[:0], map[string]bool{}
+	for _, c := range changes {
+		added, known := c.added()
+		if done := known && !waiting[c.key] && to.Change(c.key, c.value, added); !done {
+			rest, waiting[c.key] = append(rest, c), true
+		}
+	}
+	return rest
+}
+
+// of replaces the lookups with those for some changes of a tree, and returns them.
+func (l *lookups) of(t *btree.Tree, changes []change) []btree.Lookup {
+	l.tree, l.all = t, l.all[:0]
+	for _, c := range changes {
+		c.applyTo(l)
+	}
+	return l.all
 }

@@ -85,6 +85,11 @@ func checkStore(c *client, store string) {
 		c.want("OK", "SELECT", "7")
 		c.want("[20 (nil) value-30]", "HMGET", "patched", "count", "f1", "f30")
 	}
+	if format >= 12 { // the log adds 300 members to a saved sorted set of 3,000, and removes 100
+		c.want("OK", "SELECT", "8")
+		c.want("3199", "ZRANK", "marked", "m2999")
+		c.want("[m1499 n1500 m1501]", "ZRANGE", "marked", "1599", "1601")
+	}
 	c.want("OK", "SELECT", "3")
 	c.want("x", "GET", "elsewhere")
 }
