@@ -43,13 +43,17 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 	id := rand.Uint64()
 	k.store.LogMessage(FlushMarker{ID: id, DB: db}.Encode())
 	defer k.store.LogMessage(FlushMarker{ID: id, DB: db, End: true}.Encode())
-	attempts := 0
+	begun := false
 	err := k.withFailover(func() error {
-		attempts++
-		return k.flushPrimaries(ctx, db)
+		requested, err := k.flushTargets()
+		if err != nil {
+			return err
+		}
+		begun = true
+		return k.flushPrimaries(ctx, requested, db)
 	})
-	if attempts > 1 && errors.Is(err, coordinator.ErrClusterDown) { // an earlier one may have deleted keys
-		return coordinator.ErrNoQuorum
+	if begun && errors.Is(err, coordinator.ErrClusterDown) { // that would say that no key was deleted
+		return fmt.Errorf("%w: %v", coordinator.ErrNoQuorum, err)
 	}
 	return err
 }
@@ -60,15 +64,16 @@ func (k *Keyspace) isCutOff() bool {
 	return up < int(quorum.W) && !k.coveredWithout(nil)
 }
 
-func (k *Keyspace) flushPrimaries(ctx context.Context, db int) error {
+// flushTargets returns the coordinators of all slots.
+func (k *Keyspace) flushTargets() (targets, error) {
 	if k.isCutOff() { // since the previous attempt
-		return k.peers.Down()
+		return nil, k.peers.Down()
 	}
 	// Use a strict quorum: a fallback could delete only its hints, yet OK would mean that every key is gone.
-	requested, err := k.scope(Whole, 0, ring.Quorum{Strict: ring.Strict})
-	if err != nil {
-		return err
-	}
+	return k.scope(Whole, 0, ring.Quorum{Strict: ring.Strict})
+}
+
+func (k *Keyspace) flushPrimaries(ctx context.Context, requested targets, db int) error {
 	refused := map[ring.NodeID]error{}
 	if err := k.flushNodes(ctx, requested, db, refused); err != nil {
 		return err
