@@ -193,17 +193,19 @@ func (f *fleet) startKvrocks(p program) (*system, error) {
 
 // restartTime measures the time to the first read after kill -9 under load.
 func (f *fleet) restartTime() contest {
-	keys := f.scale(10_000_000)
-	c := column{
-		table: fmt.Sprint(keys, " keys"), name: "seconds to the first reply", digits: 2, smaller: true, absolute: true,
-		aim: 3,
+	items := f.scale(10_000_000)
+	restart := func(name string, write writer, data crashLoad) round {
+		c := column{
+			table: "seconds to the first reply", name: fmt.Sprint(items, " ", name), digits: 2, smaller: true,
+			absolute: true, aim: 3,
+		}
+		measure := step{column: c, measure: func(s *system) (float64, error) {
+			took, err := f.crashAndStart(s, items, data)
+			return took.Seconds(), err
+		}}
+		return round{measure.after(func(s *system) error { return fill(s.port, items, write) })}
 	}
-	restart := step{column: c, measure: func(s *system) (float64, error) {
-		took, err := f.crashAndStart(s, keys)
-		return took.Seconds(), err
+	return contest{title: "Restart after a crash", once: true, contestants: f.singleNodes("", 0), rounds: []round{
+		restart("keys", writeKeys, crashOfKeys), restart("fields of one hash", writeRandomFields, crashOfFields),
 	}}
-	return contest{
-		title: "Restart after a crash", once: true, contestants: f.singleNodes("", 0),
-		rounds: []round{{restart.after(func(s *system) error { return fill(s.port, keys, writeKeys) })}},
-	}
 }

@@ -48,7 +48,7 @@ func (f *fleet) measureGrowth() (g growthResult, err error) {
 	g.keys = nodes[0].keys
 	g.resident, err = nodes[0].memory("VmRSS")
 	if err == nil {
-		g.start, err = f.crashAndStart(nodes[0].system, g.keys)
+		g.start, err = f.crashAndStart(nodes[0].system, g.keys, crashOfKeys)
 	}
 	return g, err
 }
@@ -103,10 +103,23 @@ func (f *fleet) keyRows(nodes [2]grown) (rows []row, _ error) {
 	return rows, nil
 }
 
+// crashLoad has the commands that write a random item, read one that is appended to them, and count all.
+type crashLoad struct {
+	write       []string
+	read, count []any
+}
+
+var (
+	crashOfKeys   = crashLoad{[]string{"SET", "key:__rand_int__", value}, []any{"GET"}, []any{"DBSIZE"}}
+	crashOfFields = crashLoad{
+		[]string{"HSET", "hash", "key:__rand_int__", value}, []any{"HGET", "hash"}, []any{"HLEN", "hash"},
+	}
+)
+
 // crashAndStart kills the node after a write load, and returns the time from restart to the first read. It fails if any
-// key is missing.
-func (f *fleet) crashAndStart(s *system, keys int) (time.Duration, error) {
-	writes := load{test: "set", pipeline: 16, requests: f.scale(1_000_000), clients: 50, random: keys}
+// item is missing.
+func (f *fleet) crashAndStart(s *system, items int, data crashLoad) (time.Duration, error) {
+	writes := load{command: data.write, pipeline: 16, requests: f.scale(1_000_000), clients: 50, random: items}
 	if _, err := writes.run(s, s.port, false); err != nil {
 		return 0, err
 	}
@@ -119,11 +132,11 @@ func (f *fleet) crashAndStart(s *system, keys int) (time.Duration, error) {
 	}
 	c, ctx := connect(s.port), context.Background()
 	defer c.Close()
-	read := c.Get(ctx, numbered(keys-1)).Err()
+	read := c.Do(ctx, append(data.read, numbered(items-1))...).Err()
 	took := time.Since(began)
-	found, err := c.DBSize(ctx).Result()
-	if err == nil && found != int64(keys) {
-		err = fmt.Errorf("%d of %d keys are there after a crash", found, keys)
+	found, err := c.Do(ctx, data.count...).Int()
+	if err == nil && found != items {
+		err = fmt.Errorf("%d of %d items are there after a crash", found, items)
 	}
 	return took, errors.Join(read, err)
 }
