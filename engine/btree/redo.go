@@ -7,6 +7,10 @@ import "math"
 type Redo struct {
 	tree   *Tree
 	levels int // of inner pages
+
+	// Consecutive changes of a leaf are collected, so that its tail is allocated once.
+	open    *page
+	pending []byte
 }
 
 // unreadLive is the size that a mini-page has for a leaf that it has not seen. Any other change then reads the leaf.
@@ -15,9 +19,9 @@ const unreadLive = math.MaxInt32 / 2
 // anyKey is the filter of such a leaf.
 var anyKey = filter{0xff}
 
-// Redo reads the inner pages for one or more lookups in t. The result is valid until t is changed by other means.
-func (t *Tree) Redo(all []Lookup) Redo {
-	r, key := Redo{tree: t}, &all[0].Key
+// Redo reads the inner pages for one or more lookups in t. Redo.Flush must precede any other use of t.
+func (t *Tree) Redo(all []Lookup) *Redo {
+	r, key := &Redo{tree: t}, &all[0].Key
 	for p := t.load(t.root); !p.leaf(); p = t.loadFor(p.children[p.childFor(*key)].node, key) {
 		r.levels++
 	}
@@ -27,7 +31,7 @@ func (t *Tree) Redo(all []Lookup) Redo {
 
 // Change sets an entry, or deletes it if added is -1. added is the exact effect on the number of entries. Change does
 // nothing and reports false if the leaf is in memory, or may need a split or a merge.
-func (r Redo) Change(key string, value []byte, added int64) bool {
+func (r *Redo) Change(key string, value []byte, added int64) bool {
 	t, c := r.tree, change{tailSet, key, value}
 	if added < 0 {
 		c.op = tailDelete
@@ -54,10 +58,24 @@ func (r Redo) Change(key string, value []byte, added int64) bool {
 	case mini.tail.length+c.size() > maxTail:
 		return false
 	}
-	t.extendTail(mini, c)
+	if mini != r.open {
+		r.Flush()
+	}
+	r.open, r.pending = mini, c.appendTo(r.pending)
+	mini.tail.length += c.size()
 	addCount(path, added)
 	t.writes++
 	return true
+}
+
+// Flush completes the changes so far.
+func (r *Redo) Flush() {
+	if p := r.open; p != nil {
+		r.tree.grown -= p.size()
+		p.tail.unsaved = append(p.tail.unsaved, r.pending...)
+		r.tree.grown += p.size()
+	}
+	r.open, r.pending = nil, r.pending[:0]
 }
 
 // addUnread gives an evicted leaf an empty mini-page, which the version may change.

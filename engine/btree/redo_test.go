@@ -6,6 +6,12 @@ import (
 	"testing"
 )
 
+func redoOne(t *Tree, key string, value []byte, added int64) bool {
+	r := t.Redo([]Lookup{{Tree: t}})
+	defer r.Flush()
+	return r.Change(key, value, added)
+}
+
 // redo makes random changes as recovery does, and returns how many have needed their leaf.
 func (v version) redo(rng *rand.Rand, changes, keys, maxValue int, deletes float64) (declined int) {
 	for range changes {
@@ -17,7 +23,7 @@ func (v version) redo(rng *rand.Rand, changes, keys, maxValue int, deletes float
 		} else if rng.Float64() < deletes {
 			continue
 		}
-		done := v.tree.Redo([]Lookup{{Tree: v.tree}}).Change(key, []byte(value), added)
+		done := redoOne(v.tree, key, []byte(value), added)
 		switch v.want[key] = value; {
 		case done:
 		case added < 0:
@@ -79,7 +85,7 @@ func TestRedoDeclines(t *testing.T) {
 	replace := func(f *coldFile, size int) bool {
 		w := f.Writable()
 		defer f.Commit(w)
-		return w.Redo([]Lookup{{Tree: w}}).Change(key, make([]byte, size), 0)
+		return redoOne(w, key, make([]byte, size), 0)
 	}
 	for name, prepare := range map[string]func(*coldFile){
 		"a leaf in memory":        func(f *coldFile) { f.Current().Rank(key) },

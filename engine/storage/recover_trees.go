@@ -134,7 +134,8 @@ func (p redoPart) appendUnsaved(to []change, some []redoChange) []change {
 }
 
 // redoWithoutLeaves applies the changes that need no leaf, and returns the others.
-func redoWithoutLeaves(to btree.Redo, changes []change) []change {
+func redoWithoutLeaves(to *btree.Redo, changes []change) []change {
+	defer to.Flush()
 	rest, waiting := changes[:0], map[string]bool{}
 	for _, c := range changes {
 		added, known := c.added()
