@@ -227,14 +227,6 @@ func (d *dataset) commitTree(t *tree, version *btree.Tree) {
 	}
 }
 
-// write applies changes that are already logged.
-func (t *tree) write(entries []byte) {
-	version := t.Writable()
-	version.Expect(len(entries))
-	applyEntries(version, entries)
-	t.Commit(version)
-}
-
 func (d *dataset) applyLifecycle(op byte, t *tree) {
 	orphans := d.partition(t.slot()).orphans
 	delete(orphans, t.id)

@@ -64,7 +64,9 @@ type tree struct {
 	dirty    bool          // it is in dirtyTrees
 	stored   bool          // it may have rows
 	dropped  bool
-	redo     *redo // nil if it has all its changes
+
+	redo        redo // nil if it has all its changes
+	redoChanges entryCount
 }
 
 func compareTrees(a, b *tree) int { return cmp.Compare(a.id, b.id) }

@@ -124,7 +124,10 @@ func (d *dataset) mergeSome(entries []byte) int {
 	if !d.cleared {
 		t := d.tree(indexSlot, IndexTree)
 		d.touchTree(t)
-		t.write(entries)
+		version := t.Writable()
+		version.Expect(len(entries))
+		applyEntries(version, entries)
+		t.Commit(version)
 	}
 	return len(entries)
 }

@@ -25,35 +25,39 @@ func (q *replayQueue) redoLimit() int { return int(max(q.db.cacheBytes.Load()/re
 
 // addRedo appends to the redo of a tree, and reports whether the entries are well formed.
 func (q *replayQueue) addRedo(t *tree, entries []byte, position disk.Position) bool {
-	switch {
-	case len(entries) == 0:
+	if len(entries) == 0 {
 		return true
-	case t.redo == nil:
-		q.trees, t.redo = append(q.trees, t), &redo{}
-	default:
-		q.redoSize -= t.redo.size()
 	}
-	ok := t.redo.add(entries, position)
-	q.redoSize += t.redo.size()
-	return ok
+	if t.redo == nil {
+		q.trees, t.redoChanges = append(q.trees, t), 0
+	}
+	q.redoSize -= cap(t.redo)
+	t.redo = t.redo.with(entries, position)
+	q.redoSize += cap(t.redo)
+	return applyEntries(&t.redoChanges, entries)
 }
+
+// entryCount is Entries that only counts the changes.
+type entryCount int
+
+func (n *entryCount) Set(string, []byte) { *n++ }
+func (n *entryCount) Delete(string)      { *n++ }
 
 // redoLong applies the redo of the trees that cannot defer it.
 func (q *replayQueue) redoLong() error {
 	q.trees = slices.DeleteFunc(q.trees, func(t *tree) bool {
-		return t.redo != nil && t.redo.changes <= maxDeferredChanges && len(t.redo.entries) <= maxDeferredBytes
+		return t.redo != nil && t.redoChanges <= maxDeferredChanges && len(t.redo) <= maxDeferredBytes
 	})
 	return q.redoAll()
 }
 
 // redoAll applies the redo of q.trees, in rounds that fit in memory.
 func (q *replayQueue) redoAll() error {
-	q.trees = slices.DeleteFunc(q.trees, func(t *tree) bool { return t.redo == nil })
 	slices.SortFunc(q.trees, compareTrees)
 	var round []redoPart
 	limit, taken := q.redoLimit()/redoBytes, 0
 	for _, t := range q.trees {
-		for rest := t.redo.sorted(); len(rest) > 0; {
+		for rest := t.sortedRedo(); len(rest) > 0; {
 			n := min(len(rest), limit-taken)
 			round, rest, taken = append(round, redoPart{t, rest[:n], n == len(rest)}), rest[n:], taken+n
 			if taken < limit {
@@ -77,17 +81,17 @@ func (q *replayQueue) redoRound(round []redoPart) error {
 
 // redoChange locates a change of a redo.
 type redoChange struct {
-	prefix uint64 // of the key
-	at     int
+	prefix   uint64 // of the key
+	at       int
+	position disk.Position
 }
 
-// sorted lets the changes of a leaf follow each other. Only those of one entry depend on their order.
-func (r *redo) sorted() []redoChange {
-	all := make([]redoChange, 0, r.changes)
-	for in := wire.NewReader(r.entries); in.Len() > 0; {
-		at := len(r.entries) - in.Len()
-		all = append(all, redoChange{mem.PrefixOf(readChange(&in).key), at})
-	}
+// sortedRedo lets the changes of a leaf follow each other. Only those of one entry depend on their order.
+func (t *tree) sortedRedo() []redoChange {
+	all := make([]redoChange, 0, t.redoChanges)
+	t.redo.each(func(c change, at int, position disk.Position) {
+		all = append(all, redoChange{mem.PrefixOf(c.key), at, position})
+	})
 	mem.SortByPrefix(all, func(c redoChange) uint64 { return c.prefix },
 		func(a, b redoChange) int { return cmp.Compare(a.prefix, b.prefix) })
 	return all
@@ -123,10 +127,9 @@ func (p redoPart) apply() {
 
 // appendUnsaved appends those of some changes that the saved tree may lack.
 func (p redoPart) appendUnsaved(to []change, some []redoChange) []change {
-	entries, saved := p.redo.entries, p.redo.lengthAt(p.savedAt())
 	for i, c := range some {
-		mem.Prefetch(&entries[some[min(i+8, len(some)-1)].at])
-		if in := wire.NewReader(entries[c.at:]); c.at >= saved {
+		mem.Prefetch(&p.redo[some[min(i+8, len(some)-1)].at])
+		if in := wire.NewReader(p.redo[c.at:]); c.position > p.savedAt() {
 			to = append(to, readChange(&in))
 		}
 	}

@@ -1,60 +1,42 @@
 package storage
 
 import (
-	"sort"
-	"unsafe"
+	"encoding/binary"
 
 	"github.com/kindredkv/kindred/engine/btree"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Reading the pages for the logged changes of trees would be most of the time of recovery. So recovery only hands each
 // tree its changes, its redo, which are applied when the tree is first used or saved: see Graefe et al., Instant
 // Recovery with Write-Ahead Logging (2014). A tree stays dirty until then.
 
-// redo is the logged changes that a tree has yet to get. It is immutable once the store is open.
-type redo struct {
-	entries []byte
-	changes entryCount
-	spans   []redoSpan
-}
+// redo is the changes that a tree has yet to get. For each opEntries it has, as uvarints, the position of its end in
+// the log and the length of its changes, and then those.
+type redo []byte
 
-// redoSpan is where one opEntries ends, in redo.entries and in the log.
-type redoSpan struct {
-	end      int
-	position disk.Position
-}
-
-func (r *redo) size() int {
-	return int(unsafe.Sizeof(*r)) + cap(r.entries) + cap(r.spans)*int(unsafe.Sizeof(redoSpan{}))
-}
-
-// add appends changes that end at a position, and reports whether they are well formed.
-func (r *redo) add(entries []byte, position disk.Position) bool {
-	if len(r.entries)+len(entries) > cap(r.entries) {
-		r.entries = mem.Append(mem.Uninitialized(2*cap(r.entries)+len(entries)), r.entries)
+func (r redo) with(entries []byte, position disk.Position) redo {
+	if more := 2*binary.MaxVarintLen64 + len(entries); len(r)+more > cap(r) {
+		r = mem.Append(mem.Uninitialized(2*cap(r)+more), r)
 	}
-	r.entries = append(r.entries, entries...)
-	r.spans = append(r.spans, redoSpan{len(r.entries), position})
-	return applyEntries(&r.changes, entries)
+	return wire.AppendBytes(binary.AppendUvarint(r, uint64(position)), entries)
 }
 
-// lengthAt returns the length of the entries up to a position.
-func (r *redo) lengthAt(position disk.Position) int {
-	n := sort.Search(len(r.spans), func(i int) bool { return r.spans[i].position > position })
-	if n == 0 {
-		return 0
+// each visits the changes in order, with their offsets in r.
+func (r redo) each(visit func(c change, at int, position disk.Position)) {
+	for all := wire.NewReader(r); all.Len() > 0; {
+		position := disk.Position(all.Uvarint())
+		for in := wire.NewReader(all.Bytes()); in.Len() > 0; {
+			at := len(r) - all.Len() - in.Len()
+			visit(readChange(&in), at, position)
+		}
 	}
-	return r.spans[n-1].end
 }
 
-// entryCount is Entries that only counts the changes.
-type entryCount int
-
-func (n *entryCount) Set(string, []byte) { *n++ }
-func (n *entryCount) Delete(string)      { *n++ }
+func (r redo) applyTo(to Entries) { r.each(func(c change, _ int, _ disk.Position) { c.applyTo(to) }) }
 
 // tree returns a tree with all its changes, except during recovery. It needs the latch of the slot.
 func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
@@ -66,7 +48,10 @@ func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
 }
 
 func (t *tree) applyRedo() {
-	t.write(t.redo.entries)
+	version := t.Writable()
+	version.Expect(len(t.redo))
+	t.redo.applyTo(version)
+	t.Commit(version)
 	t.redo = nil
 }
 
@@ -76,7 +61,7 @@ func (d *dataset) redo(t *tree) {
 	if pending := t.redo; pending != nil {
 		keys := lookups{tree: t.Pin()}
 		p.Unlock()
-		applyEntries(&keys, pending.entries)
+		pending.applyTo(&keys)
 		btree.Prefetch(keys.all)
 		keys.tree.Unpin()
 		p = d.lockTree(t)

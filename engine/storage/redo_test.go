@@ -47,7 +47,7 @@ func countRedo(db *DB) (n int, longest entryCount) {
 	for _, p := range db.data.Load().partitions {
 		for _, t := range p.trees {
 			if t.redo != nil {
-				n, longest = n+1, max(longest, t.redo.changes)
+				n, longest = n+1, max(longest, t.redoChanges)
 			}
 		}
 	}
