@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"sort"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -15,47 +14,68 @@ import (
 // All yields all elements of a collection: a small one in the order of Compact, a large one in hash order.
 func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
-		if all, ok := Compact(o, kind); ok {
-			slices.Values(all)(yield)
-		} else {
+		if !Compact(o, kind, yield) {
 			Elements(o, kind, 0)(yield)
 		}
 	}
 }
 
-// Compact returns the elements of a small collection in the order in which Redis returns them: see insertion.go. It
-// reports false for a collection that is kept in a tree and exceeds the limits of Redis's compact encodings.
-func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
-	if !o.Outline.External() {
-		cells := o.Prefixed(kindNames[kind : kind+1])
-		if k := o.Outline; k != nil && k.Known(kind) != nil {
-			cells = k.Page.Cells()[k.Known(kind).Attributes:]
+// Compact visits the elements of a small collection in the order in which Redis returns them: see insertion.go. It
+// visits none and reports false if the collection is in a tree and exceeds the limits of Redis's compact encodings.
+func Compact(o *object.Object, kind object.Kind, visit func(Element) bool) bool {
+	cells, ok := compactCells(o, kind)
+	if !ok {
+		return false
+	}
+	order := slices.Grow(make([]elementRef, 0, MaxHashListpack), len(cells))
+	for i := range cells {
+		if el, ok := elementOf(&cells[i]); ok {
+			order = append(order, elementRef{el.Hash, int32(i)})
 		}
-		all = make([]Element, 0, len(cells))
-		for i := range cells {
-			if el, ok := elementOf(&cells[i]); ok {
-				all = append(all, el)
-			}
-		}
-	} else if all, ok = readCompact(o, kind); !ok {
-		return nil, false
 	}
 	switch {
-	case len(all) < 2:
+	case len(order) < 2:
 	case kind == object.ZSet:
-		mem.SortByPrefix(all, func(el Element) uint64 { return ScoreKey(el.Score()) },
-			func(a, b Element) int { return cmp.Or(cmp.Compare(a.Score(), b.Score()), cmp.Compare(a.Name, b.Name)) })
-	case kind == object.Set && !slices.ContainsFunc(all, func(el Element) bool { return !isInteger([]byte(el.Name)) }):
-		sortIntegers(all)
+		mem.SortByPrefix(order, func(r elementRef) uint64 { return ScoreKey(cells.score(r)) }, cells.compareScored)
+	case kind == object.Set && !slices.ContainsFunc(order, func(r elementRef) bool { return !cells.isInteger(r) }):
+		cells.sortIntegers(order)
 	default:
 		name, _ := orderCell(kind)
-		all = inInsertionOrder(all, kind, insertionList(o.Cell(name)))
+		cells.sortUnlisted(moveListed(order, insertionList(o.Cell(name))), kind)
 	}
-	return all, true
+	for _, r := range order {
+		if !visit(Element{r.hash, cells.name(r), &cells[r.at]}) {
+			break
+		}
+	}
+	return true
 }
 
-// readCompact copies the elements of a collection in a tree. It stops at the first that rules out a compact encoding.
-func readCompact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
+// elementCells is the cells of one type in name order. They may belong to an object, so references are sorted instead.
+type elementCells []object.Cell
+
+type elementRef struct {
+	hash ElementHash
+	at   int32 // in elementCells
+}
+
+func (c elementCells) name(r elementRef) string    { return string(c[r.at].Name[elementAt:]) }
+func (c elementCells) score(r elementRef) float64  { return scoreOf(c[r.at].Versions) }
+func (c elementCells) isInteger(r elementRef) bool { return isInteger([]byte(c.name(r))) }
+
+func (c elementCells) compareScored(a, b elementRef) int {
+	return cmp.Or(cmp.Compare(c.score(a), c.score(b)), cmp.Compare(c.name(a), c.name(b)))
+}
+
+// compactCells returns the cells of a collection. In a tree it stops at the first that rules out a compact encoding.
+func compactCells(o *object.Object, kind object.Kind) (elementCells, bool) {
+	k := o.Outline
+	if !k.External() {
+		if k != nil && k.Known(kind) != nil {
+			return k.Page.Cells()[k.Known(kind).Attributes:], true
+		}
+		return o.Prefixed(kindNames[kind : kind+1]), true
+	}
 	n, limit := o.Count(kind), int64(MaxListpack)
 	if kind == object.Hash {
 		limit = MaxHashListpack
@@ -64,24 +84,22 @@ func readCompact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
 	if onlyIntegers && (kind != object.Set || n > MaxIntset) {
 		return nil, false
 	}
-	var cells []object.Cell
-	var versions []causal.Version
-	for el := range Elements(o, kind, 0) {
-		if len(el.Name) > MaxListpackValue || onlyIntegers && !isInteger([]byte(el.Name)) {
-			return nil, false
+	cells, versions, ok := elementCells(nil), []causal.Version(nil), true
+	Elements(o, kind, 0)(func(el Element) bool {
+		ok = len(el.Name) <= MaxListpackValue && (!onlyIntegers || isInteger([]byte(el.Name))) &&
+			(kind != object.Hash || len(el.Value(o)) <= MaxListpackValue)
+		if !ok {
+			return false
 		}
-		if all == nil { // most large sets are ruled out by their first member
-			all, cells, versions = make([]Element, 0, n), make([]object.Cell, 0, n), make([]causal.Version, 0, n)
+		if cells == nil { // most large sets are ruled out by their first member
+			cells, versions = k.Arena.Cells(int(n)), k.Arena.Versions(int(n))
 		}
 		first := len(versions)
 		versions = append(versions, el.cell.Versions...)
 		cells = append(cells, object.Cell{Name: el.cell.Name, Versions: versions[first:]})
-		if el.cell = &cells[len(cells)-1]; kind == object.Hash && len(el.Value(o)) > MaxListpackValue {
-			return nil, false
-		}
-		all = append(all, el)
-	}
-	return all, true
+		return true
+	})
+	return cells, ok
 }
 
 // CompareIntegers orders the members of an integer set by value. It needs no parsing, since they are canonical.
@@ -97,41 +115,43 @@ func CompareIntegers(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-func sortIntegers(all []Element) {
-	prefix := func(el Element) uint64 {
-		n, _ := wire.ParseInt([]byte(el.Name))
+func (c elementCells) sortIntegers(order []elementRef) {
+	prefix := func(r elementRef) uint64 {
+		n, _ := wire.ParseInt([]byte(c.name(r)))
 		return ScoreKey(float64(n))
 	}
-	mem.SortByPrefix(all, prefix, func(a, b Element) int { return CompareIntegers(a.Name, b.Name) })
+	mem.SortByPrefix(order, prefix, func(a, b elementRef) int { return CompareIntegers(c.name(a), c.name(b)) })
 }
 
-// inInsertionOrder reorders elements from hash order to that of an insertion list. If a hash is listed twice, the last
-// entry counts. Unlisted elements come first: a set's integers by value, others by the time of their write.
-func inInsertionOrder(all []Element, kind object.Kind, list []byte) []Element {
-	out := make([]Element, len(all))
-	unlisted := len(all)
+// moveListed takes elements in hash order, moves those of an insertion list to the end in the list's order, and returns
+// the others. If a hash is listed twice, the last entry counts.
+func moveListed(order []elementRef, list []byte) (unlisted []elementRef) {
+	const moved = -1
+	byHash, end := append(make([]elementRef, 0, MaxHashListpack), order...), len(order)
 	for at := len(list) - hashSize; at >= 0; at -= hashSize {
-		hash := readHash(list[at:])
-		i := sort.Search(len(all), func(i int) bool { return all[i].Hash >= hash })
-		for ; i < len(all) && all[i].Hash == hash && all[i].cell != nil; i++ {
-			unlisted--
-			out[unlisted], all[i].cell = all[i], nil
+		hash, i := readHash(list[at:]), 0
+		for n := len(byHash); n > 1; n -= n / 2 { // a binary search without branches, which would be unpredictable
+			i += n / 2 & int((int64(byHash[i+n/2-1].hash)-int64(hash))>>63)
+		}
+		for ; i < len(byHash) && byHash[i].hash == hash && byHash[i].at != moved; i++ {
+			end--
+			order[end], byHash[i].at = byHash[i], moved
 		}
 	}
-	var integers, others []Element
-	for _, el := range all {
-		switch {
-		case el.cell == nil:
-		case kind == object.Set && isInteger([]byte(el.Name)):
-			integers = append(integers, el)
-		default:
-			others = append(others, el)
+	return append(order[:0], slices.DeleteFunc(byHash, func(r elementRef) bool { return r.at == moved })...)
+}
+
+// sortUnlisted puts a set's integers first, by value, and sorts other elements by the time of their write.
+func (c elementCells) sortUnlisted(order []elementRef, kind object.Kind) {
+	integers := 0
+	for i, r := range order {
+		if kind == object.Set && c.isInteger(r) {
+			order[i], order[integers] = order[integers], r
+			integers++
 		}
 	}
-	sortIntegers(integers)
-	slices.SortStableFunc(others, func(a, b Element) int {
-		return a.cell.Versions[0].Dot.Compare(b.cell.Versions[0].Dot)
+	c.sortIntegers(order[:integers])
+	slices.SortFunc(order[integers:], func(a, b elementRef) int {
+		return cmp.Or(c[a.at].Versions[0].Dot.Compare(c[b.at].Versions[0].Dot), cmp.Compare(a.at, b.at))
 	})
-	copy(out[copy(out, integers):], others)
-	return out
 }

@@ -67,14 +67,11 @@ type Element struct {
 // Elements yields the elements of a collection in hash order, starting at from.
 func Elements(o *object.Object, kind object.Kind, from ElementHash) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
-		for c := range o.From(NameAtHash(kind, from)) {
-			if c.Name.Kind() != kind {
-				return
-			}
-			if el, ok := elementOf(c); ok && !yield(el) {
-				return
-			}
-		}
+		start := binary.BigEndian.AppendUint32(append(o.Arena().Bytes(elementAt), byte(kind)), uint32(from))
+		o.From(object.CellName(text(start)))(func(c *object.Cell) bool {
+			el, ok := elementOf(c)
+			return c.Name.Kind() == kind && (!ok || yield(el))
+		})
 	}
 }
 
@@ -85,11 +82,6 @@ func elementOf(c *object.Cell) (el Element, ok bool) {
 	}
 	hash := ElementHash(binary.BigEndian.Uint32([]byte(c.Name[hashAt:elementAt])))
 	return Element{hash, string(c.Name[elementAt:]), c}, true
-}
-
-// NameAtHash returns a lower bound for the cell names of the elements whose hash is at least from.
-func NameAtHash(kind object.Kind, from ElementHash) object.CellName {
-	return object.CellName(binary.BigEndian.AppendUint32([]byte{byte(kind)}, uint32(from)))
 }
 
 // has reports whether the collection has the element.

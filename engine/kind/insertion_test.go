@@ -1,7 +1,10 @@
 package kind
 
 import (
+	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,5 +67,33 @@ func TestOnlySmallHashesKeepAList(t *testing.T) {
 	})
 	if at(o, 1, 3, setFields("more")).Cell(hashOrderCell) != nil {
 		t.Error("a large hash has a list")
+	}
+}
+
+// Hashes collide, repeat in the list, and are missing on either side.
+func TestMoveListed(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 2000 {
+		var order []elementRef
+		for hash := range ElementHash(random.IntN(33)) {
+			for range random.IntN(3) {
+				order = append(order, elementRef{hash << 27, int32(len(order))})
+			}
+		}
+		var list []byte
+		want, listed := slices.Clone(order), map[elementRef]bool{}
+		for range random.IntN(40) {
+			hash := random.Uint32() << 27
+			list = binary.BigEndian.AppendUint32(list, hash)
+			for _, r := range slices.Backward(order) {
+				if r.hash == ElementHash(hash) {
+					at := slices.Index(want, r)
+					want, listed[r] = append(slices.Delete(want, at, at+1), r), true
+				}
+			}
+		}
+		if unlisted := moveListed(order, list); !slices.Equal(order, want) || len(unlisted)+len(listed) != len(want) {
+			t.Fatalf("list %x: %v with %d unlisted, want %v", list, order, len(unlisted), want)
+		}
 	}
 }

@@ -16,6 +16,14 @@ type Arena struct {
 	entries  mem.Arena[causal.Entry]
 }
 
+// Arena returns the arena of the object's outline, or nil if it has none.
+func (o *Object) Arena() *Arena {
+	if o.Outline == nil {
+		return nil
+	}
+	return o.Outline.Arena
+}
+
 // Room allocates space for one object. Parts that do not fit are also allocated in the arena.
 func (a *Arena) Room() *Room {
 	if a == nil {

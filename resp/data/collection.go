@@ -80,7 +80,7 @@ func count(o *object.Object, k object.Kind) int64 {
 // An element's position never changes, so a full iteration returns every element that exists throughout it.
 //
 // with writes an element as the given number of values, or as one if only names are requested.
-func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Object, el *kind.Element, named bool)) {
+func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Object, el kind.Element, named bool)) {
 	cursor, ok := parseCursor(c.Args[2])
 	if !ok {
 		c.Fail(ErrCursor)
@@ -105,26 +105,24 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 		if o == nil || cursor > math.MaxUint32 {
 			return
 		}
-		elements := kind.Elements(o, k, kind.ElementHash(cursor))
-		if !o.Outline.External() {
-			s.limit = math.MaxInt
-		}
-		if cursor == 0 {
-			if all, ok := kind.Compact(o, k); ok {
-				elements, s.limit = slices.Values(all), math.MaxInt
+		visit := func(el kind.Element) bool {
+			if glob.Match(s.pattern, el.Name) {
+				with(o, el, s.named)
+				add()
 			}
+			return true
 		}
-		for el := range elements {
+		if cursor == 0 && kind.Compact(o, k, visit) {
+			return
+		}
+		for el := range kind.Elements(o, k, kind.ElementHash(cursor)) {
 			s.limit--
-			if s.limit < 0 && uint64(el.Hash) != next {
+			if s.limit < 0 && uint64(el.Hash) != next && o.Outline.External() {
 				next = uint64(el.Hash)
 				return
 			}
 			next = uint64(el.Hash)
-			if glob.Match(s.pattern, el.Name) {
-				with(o, &el, s.named)
-				add()
-			}
+			visit(el)
 		}
 		next = 0
 	})

@@ -148,9 +148,9 @@ func field(c *command.Call, o *object.Object, el *kind.Element, names, values bo
 // HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]
 func hScan(c *command.Call) {
 	start, conflict := len(c.Reply.Buf), false
-	scanOf(c, object.Hash, 2, func(o *object.Object, el *kind.Element, named bool) {
-		conflict = conflict || (!named && conflicted(c, o, el))
-		field(c, o, el, true, !named)
+	scanOf(c, object.Hash, 2, func(o *object.Object, el kind.Element, named bool) {
+		conflict = conflict || (!named && conflicted(c, o, &el))
+		field(c, o, &el, true, !named)
 	})
 	if conflict {
 		c.Reply.Buf = c.Reply.Buf[:start]

@@ -97,7 +97,7 @@ func sMembers(c *command.Call) {
 
 // SSCAN key cursor [MATCH pattern] [COUNT count]
 func sScan(c *command.Call) {
-	scanOf(c, object.Set, 1, func(_ *object.Object, el *kind.Element, _ bool) { c.Reply.BulkString(el.Name) })
+	scanOf(c, object.Set, 1, func(_ *object.Object, el kind.Element, _ bool) { c.Reply.BulkString(el.Name) })
 }
 
 // SRANDMEMBER key [count]

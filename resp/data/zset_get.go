@@ -106,7 +106,7 @@ func zRank(reverse bool) func(*command.Call) {
 
 // ZSCAN key cursor [MATCH pattern] [COUNT count]. A small sorted set is returned in one call, in score order.
 func zScan(c *command.Call) {
-	scanOf(c, object.ZSet, 2, func(_ *object.Object, el *kind.Element, named bool) {
+	scanOf(c, object.ZSet, 2, func(_ *object.Object, el kind.Element, named bool) {
 		if named {
 			c.Reply.BulkString(el.Name)
 			return
