@@ -9,17 +9,31 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// counterState is a decoded counter: the newest value, and the increments to add to it.
+// counterState is a decoded counter: the newest value, and the sums of the unsettled increments to add to it.
 type counterState struct {
-	base       []byte // nil without a value
-	baseDot    causal.Dot
-	increments []object.Cell
-	settled    settled
+	base               []byte // nil without a value
+	baseDot            causal.Dot
+	latest             causal.Dot // of the increments
+	whole, fraction    amount     // in ones and in units
+	counted, fractions bool       // there are increments, and some in units
 }
 
-func counterOf(o *object.Object) counterState {
+// include adds a version of an increment cell, less its settled part.
+func (t *counterState) include(name object.CellName, dot causal.Dot, payload []byte, s settled) {
+	if t.counted = true; t.latest.Compare(dot) < 0 {
+		t.latest = dot
+	}
+	switch epoch, total, ok := readTotal(name, payload); {
+	case !ok:
+	case name[1] == units:
+		t.fraction, t.fractions = t.fraction.plus(s.rest(name, epoch, total)), true
+	default:
+		t.whole = t.whole.plus(s.rest(name, epoch, total))
+	}
+}
+
+func counterOf(o *object.Object) (t counterState) {
 	cells := o.Prefixed(stringPrefix)
-	var t counterState
 	if len(cells) > 0 && cells[0].Name == object.ValueCell {
 		t.base, t.baseDot = sketched(&cells[0]), cells[0].Newest().Dot
 		if t.base == nil {
@@ -28,7 +42,11 @@ func counterOf(o *object.Object) counterState {
 		cells = cells[1:]
 	}
 	if len(cells) > 0 {
-		t.increments, t.settled = cells, settledOf(o)
+		s := settledOf(o)
+		for i := range cells {
+			v := cells[i].Newest()
+			t.include(cells[i].Name, v.Dot, v.Payload, s)
+		}
 	}
 	return t
 }
@@ -57,31 +75,10 @@ func numberOf(o *object.Object) counterState {
 
 // newest returns the dot of the latest write that contributes to the visible value.
 func (t *counterState) newest() causal.Dot {
-	dot := t.baseDot
-	for i := range t.increments {
-		if d := t.increments[i].Newest().Dot; dot.Compare(d) < 0 {
-			dot = d
-		}
+	if t.baseDot.Compare(t.latest) < 0 {
+		return t.latest
 	}
-	return dot
-}
-
-// sum adds up the integer and the fractional increments separately. fractions reports whether there are any of the
-// latter.
-func (t *counterState) sum() (whole, fraction amount, fractions bool) {
-	for i := range t.increments {
-		c := &t.increments[i]
-		v := c.Newest()
-		inc, ok := readIncrement(c.Name, v.Dot.Time, v.Payload)
-		switch {
-		case !ok:
-		case inc.counts() == units:
-			fraction, fractions = fraction.plus(t.settled.rest(inc)), true
-		default:
-			whole = whole.plus(t.settled.rest(inc))
-		}
-	}
-	return whole, fraction, fractions
+	return t.baseDot
 }
 
 // integer returns the exact sum when the value and all increments are integers.
@@ -93,8 +90,7 @@ func (t *counterState) integer() (amount, bool) {
 			return amount{}, false
 		}
 	}
-	whole, _, fractions := t.sum()
-	return whole.plus(amount{small: base}), !fractions
+	return t.whole.plus(amount{small: base}), !t.fractions
 }
 
 // decimal returns the exact sum in units when the value is a finite number, after rounding it as Redis would.
@@ -107,17 +103,16 @@ func (t *counterState) decimal() (amount, bool) {
 		}
 		base = unitsOf(x)
 	}
-	whole, fraction, _ := t.sum()
-	return base.plus(whole.times(unitsPerOne)).plus(fraction), true
+	return base.plus(t.whole.times(unitsPerOne)).plus(t.fraction), true
 }
 
 // text returns the visible value, or nil if there is neither a value nor an increment.
-func (t *counterState) text() []byte {
-	if len(t.increments) == 0 {
+func (t *counterState) text(arena *object.Arena) []byte {
+	if !t.counted {
 		return t.base
 	}
 	if sum, ok := t.integer(); ok {
-		return strconv.AppendInt(nil, sum.saturated(), 10)
+		return strconv.AppendInt(arena.Bytes(len("-9223372036854775808")), sum.saturated(), 10)
 	}
 	if sum, ok := t.decimal(); ok {
 		return formatUnits(sum)
@@ -142,7 +137,7 @@ func (t *counterState) add(delta int64) (Addition, int64, error) {
 	sum, ok := t.integer()
 	if !ok {
 		// Fractional increments may sum to an integer in range.
-		shown, fits := wire.ParseInt(t.text())
+		shown, fits := wire.ParseInt(t.text(nil))
 		if !fits {
 			return Addition{}, 0, ErrNotInteger
 		}
@@ -165,7 +160,7 @@ func AddFloat(o *object.Object, delta *big.Float) (Addition, []byte, error) {
 func (t *counterState) float() (x *big.Float, exact amount, ok bool) {
 	exact, finite := t.decimal()
 	text := t.base
-	if finite && len(t.increments) > 0 || text == nil {
+	if finite && t.counted || text == nil {
 		text = formatUnits(exact)
 	}
 	x, ok = ParseFloat(text)

@@ -65,43 +65,31 @@ func fieldText(o *object.Object, c *object.Cell, field []byte) []byte {
 		return c.Versions[0].Payload[1:]
 	}
 	t := fieldCounter(c, settledOfField(o, field))
-	return t.text()
+	return t.text(o.Arena())
 }
 
-// settledOfField returns the cell of a field's settled totals, or nil if there are none.
-func settledOfField(o *object.Object, field []byte) *object.Cell {
+// settledOfField returns the settled totals of a field.
+func settledOfField(o *object.Object, field []byte) settled {
 	if !o.HasAttributes(object.Hash) {
 		return nil
 	}
-	return o.Cell(attributeName(object.Hash, fieldSettled, field))
+	return settledIn(o.Cell(attributeName(object.Hash, fieldSettled, field)))
 }
 
 // fieldCounter decodes a field as counterOf decodes a string. Each increment gets the cell name that it would have in a
 // string.
-func fieldCounter(c, left *object.Cell) counterState {
-	var t counterState
+func fieldCounter(c *object.Cell, s settled) (t counterState) {
+	var name [nameSize]byte
 	for i := range c.Versions {
 		v := &c.Versions[i]
 		switch {
 		case isFieldValue(v):
 			t.base, t.baseDot = v.Payload[1:], v.Dot // the last is the newest
 		case len(v.Payload) > 0:
-			t.increments = append(t.increments, incrementCell(v))
-		}
-	}
-	if left != nil {
-		for i := range left.Versions {
-			t.settled = t.settled.addEncoded(left.Versions[i].Payload)
+			t.include(incrementNameIn(name[:0], v.Payload[0], v.Dot.Actor), v.Dot, v.Payload[1:], s)
 		}
 	}
 	return t
-}
-
-func incrementCell(v *causal.Version) object.Cell {
-	return object.Cell{
-		Name:     incrementName(v.Payload[0], v.Dot.Actor),
-		Versions: []causal.Version{{Dot: v.Dot, Payload: v.Payload[1:]}},
-	}
 }
 
 func fieldPayload(value []byte) []byte {
@@ -148,8 +136,7 @@ func settleField(e *object.Edit, c *object.Cell, field []byte) {
 			if isFieldValue(v) || len(v.Payload) == 0 || v.Dot.Actor == e.Dot().Actor {
 				continue
 			}
-			cell := incrementCell(v)
-			if inc, ok := readIncrement(cell.Name, v.Dot.Time, cell.Versions[0].Payload); ok {
+			if inc, ok := readIncrement(incrementName(v.Payload[0], v.Dot.Actor), v.Dot.Time, v.Payload[1:]); ok {
 				left = left.add(inc)
 			}
 		}
@@ -235,7 +222,7 @@ func FieldValues(o *object.Object, field []byte) []Sibling {
 		return nil
 	}
 	t := fieldCounter(c, settledOfField(o, field))
-	out := []Sibling{{Dot: t.newest(), Value: t.text()}}
+	out := []Sibling{{Dot: t.newest(), Value: t.text(nil)}}
 	for i := len(c.Versions) - 1; i >= 0; i-- {
 		v := &c.Versions[i]
 		if !isFieldValue(v) || v.Dot == t.baseDot {

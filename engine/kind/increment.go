@@ -3,7 +3,7 @@ package kind
 import (
 	"encoding/binary"
 	"slices"
-	"strings"
+	"sort"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -44,8 +44,6 @@ type increment struct {
 	total amount
 }
 
-func (i *increment) counts() byte { return i.name[1] }
-
 func (i *increment) actor() causal.Actor {
 	return causal.Actor{
 		Node:  causal.Node(binary.BigEndian.Uint64([]byte(i.name[2:10]))),
@@ -60,11 +58,19 @@ func (i *increment) payload(b []byte) []byte {
 
 // readIncrement reads a version of an increment cell. Any other version counts nothing.
 func readIncrement(name object.CellName, at causal.Time, payload []byte) (increment, bool) {
-	if len(name) != nameSize || len(payload) < 8 {
+	epoch, total, ok := readTotal(name, payload)
+	if !ok {
 		return increment{}, false
 	}
-	epoch := causal.Time(binary.BigEndian.Uint64(payload))
-	return increment{name: name, at: at, epoch: epoch, total: decodeAmount(payload[8:])}, true
+	return increment{name, at, epoch, total}, true
+}
+
+// readTotal is readIncrement for a name that may be on the stack.
+func readTotal(name object.CellName, payload []byte) (epoch causal.Time, total amount, ok bool) {
+	if len(name) != nameSize || len(payload) < 8 {
+		return 0, amount{}, false
+	}
+	return causal.Time(binary.BigEndian.Uint64(payload)), decodeAmount(payload[8:]), true
 }
 
 // settled holds the totals that a value has superseded or that were removed with one: at most one for each increment
@@ -97,26 +103,26 @@ func (s settled) addEncoded(payload []byte) settled {
 }
 
 func (s settled) find(name object.CellName) (int, bool) {
-	return slices.BinarySearchFunc(s, name, func(i increment, name object.CellName) int {
-		return strings.Compare(string(i.name), string(name))
-	})
+	at := sort.Search(len(s), func(i int) bool { return s[i].name >= name })
+	return at, at < len(s) && s[at].name == name
 }
 
 // rest returns the part of a running total that is not settled.
-func (s settled) rest(i increment) amount {
-	if at, ok := s.find(i.name); ok && s[at].epoch == i.epoch {
-		return i.total.minus(s[at].total)
+func (s settled) rest(name object.CellName, epoch causal.Time, total amount) amount {
+	if at, ok := s.find(name); ok && s[at].epoch == epoch {
+		return total.minus(s[at].total)
 	}
-	return i.total
+	return total
 }
 
 // settledOf returns the totals settled by any live write of the key.
-func settledOf(o *object.Object) settled {
-	c := o.Cell(settledCell)
+func settledOf(o *object.Object) settled { return settledIn(o.Cell(settledCell)) }
+
+// settledIn returns the totals in a cell, which may be nil.
+func settledIn(c *object.Cell) (s settled) {
 	if c == nil {
 		return nil
 	}
-	var s settled
 	for i := range c.Versions {
 		s = s.addEncoded(c.Versions[i].Payload)
 	}

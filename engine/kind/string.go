@@ -20,7 +20,7 @@ func Value(o *object.Object) []byte {
 		}
 	}
 	t := counterOf(o)
-	return t.text()
+	return t.text(nil)
 }
 
 // isPlain reports whether the only inline cell of an object is a string without siblings.
@@ -42,10 +42,10 @@ func Values(o *object.Object) []Sibling {
 		return nil
 	}
 	t := counterOf(o)
-	if t.base == nil && len(t.increments) == 0 {
+	if t.base == nil && !t.counted {
 		return nil
 	}
-	first := Sibling{Dot: t.newest(), Value: t.text()}
+	first := Sibling{Dot: t.newest(), Value: t.text(nil)}
 	out := []Sibling{first}
 	if c := o.Cell(object.ValueCell); c != nil {
 		for _, other := range otherValues(c) {
