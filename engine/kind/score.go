@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -30,25 +31,36 @@ type scoreState struct {
 	baseDot causal.Dot
 	settled totals // the running totals that assignments have superseded
 	running totals
+	// own is the epoch whose total the writer continues: the one in which its own version has a total as of that
+	// version's write. If it is 0, the version was overwritten by others or removed, and increments that they had not
+	// seen may reappear, so the writer starts a new epoch.
+	own causal.Time
 }
 
 // scoreStateOf joins the versions of a member.
 func scoreStateOf(versions []causal.Version) scoreState {
-	var s scoreState
+	return scoreStateFor(versions, causal.Actor{})
+}
+
+// scoreStateFor is scoreStateOf before a write by an actor.
+func scoreStateFor(versions []causal.Version, writer causal.Actor) (s scoreState) {
 	for i := range versions {
-		if one, ok := readScoreState(&versions[i]); ok {
-			s = s.join(one)
+		one, ok := readScoreState(&versions[i])
+		if dot := versions[i].Dot; dot.Actor == writer {
+			s.own = cmp.Or(s.own, one.running.epochAt(dot), one.settled.epochAt(dot))
+		}
+		if ok {
+			s.join(&one)
 		}
 	}
 	return s
 }
 
-func (s scoreState) join(o scoreState) scoreState {
+func (s *scoreState) join(o *scoreState) {
 	if o.hasBase && (!s.hasBase || s.baseDot.Compare(o.baseDot) < 0) {
 		s.hasBase, s.base, s.baseDot = true, o.base, o.baseDot
 	}
 	s.settled, s.running = s.settled.join(o.settled), s.running.join(o.running)
-	return s
 }
 
 // score returns the base plus all unsettled increments. The sum is exact, and rounded once.
@@ -73,76 +85,45 @@ func (s *scoreState) sum() dyadic {
 	return sum
 }
 
-// set returns the state after assigning a score, which settles all totals. own is the epoch of the total that the dot's
-// actor continues, or 0 if it must start a new one.
-func (s *scoreState) set(score float64, dot causal.Dot, own causal.Time) scoreState {
-	settled := s.settled.join(s.running)
-	if own != 0 {
-		settled = settled.join(totals{s.ownTotal(dot, own)})
+// set assigns a score, which settles all totals.
+func (s *scoreState) set(score float64, dot causal.Dot) {
+	s.settled, s.running = s.settled.join(s.running), nil
+	if s.own != 0 {
+		s.settled = s.settled.add(s.ownTotal(dot))
 	}
-	return scoreState{hasBase: true, base: score, baseDot: dot, settled: settled.latest(maxSettled)}
+	s.hasBase, s.base, s.baseDot, s.settled = true, score, dot, s.settled.latest(maxSettled)
 }
 
-// count returns the state after an increment that results in score. own is as in set.
-func (s *scoreState) count(score float64, dot causal.Dot, own causal.Time) scoreState {
-	if own == 0 {
-		own = dot.Time
-	}
-	total := s.ownTotal(dot, own)
-	total.sum = total.sum.plus(dyadicOf(score).minus(s.sum()))
-	out := *s
-	out.running = s.unsettled().join(totals{total})
-	return out
+// count makes the increment that results in score, and drops the running totals that no longer contribute.
+func (s *scoreState) count(score float64, dot causal.Dot) {
+	own := s.ownTotal(dot)
+	own.sum = own.sum.plus(dyadicOf(score).minus(s.sum()))
+	s.running = slices.DeleteFunc(s.running, func(t total) bool {
+		i, ok := s.settled.find(t)
+		return ok && s.settled[i].at >= t.at
+	}).add(own)
 }
 
-// ownTotal returns the total of the dot's actor in an epoch, as of the dot.
-func (s *scoreState) ownTotal(dot causal.Dot, epoch causal.Time) total {
-	own := total{actor: dot.Actor, epoch: epoch, at: dot.Time}
-	seen := s.settled.join(s.running)
-	if i, ok := seen.find(own); ok {
-		own.sum = seen[i].sum
+// ownTotal returns the writer's total as of its dot.
+func (s *scoreState) ownTotal(dot causal.Dot) total {
+	own := total{actor: dot.Actor, epoch: cmp.Or(s.own, dot.Time)}
+	for _, list := range [...]totals{s.settled, s.running} {
+		if i, ok := list.find(own); ok && own.at < list[i].at {
+			own = list[i]
+		}
 	}
+	own.at = dot.Time
 	return own
 }
 
-// ownEpoch returns the epoch whose total an actor continues: the one in which its own version has a total as of that
-// version's write. If there is none, the version was overwritten by others or removed, and increments that they had not
-// seen may reappear.
-func ownEpoch(versions []causal.Version, actor causal.Actor) causal.Time {
-	for i := range versions {
-		v := &versions[i]
-		if v.Dot.Actor != actor {
-			continue
-		}
-		s, _ := readScoreState(v)
-		for _, list := range []totals{s.running, s.settled} {
-			for _, t := range list {
-				if t.actor == actor && t.at == v.Dot.Time {
-					return t.epoch
-				}
-			}
-		}
-	}
-	return 0
-}
-
-// unsettled returns the running totals that still contribute to the score.
-func (s *scoreState) unsettled() (out totals) {
-	for _, t := range s.running {
-		if i, ok := s.settled.find(t); !ok || s.settled[i].at < t.at {
-			out = append(out, t)
-		}
-	}
-	return out
-}
-
-// payload encodes s, whose visible score is score.
-func (s *scoreState) payload(score float64) []byte {
+// payload encodes s, whose visible score is score, in the memory of an edit.
+func (s *scoreState) payload(e *object.Edit, score float64) []byte {
+	const usualPart = 48 // the size of the scores and the base, or of one total
+	b := e.Buffer(usualPart * (1 + len(s.settled) + len(s.running)))
 	if len(s.running) == 0 {
-		b := appendScore(append(make([]byte, 0, scoreEnd), scoreSet), score)
-		return s.settled.append(b)
+		return s.settled.append(appendScore(append(b, scoreSet), score))
 	}
-	b := appendScore(append(make([]byte, 0, 64), scoreCounted), score)
+	b = appendScore(append(b, scoreCounted), score)
 	if s.hasBase {
 		b = appendScore(causal.AppendDot(append(b, 1), s.baseDot), s.base)
 	} else {
@@ -196,25 +177,37 @@ func (t total) compare(o total) int {
 
 func (t totals) find(o total) (int, bool) { return slices.BinarySearchFunc(t, o, total.compare) }
 
-// join merges two lists, keeping the later total for each actor and epoch. It modifies neither.
+// epochAt returns the epoch of the total that is as of a write, or 0.
+func (t totals) epochAt(dot causal.Dot) causal.Time {
+	for i := range t {
+		if t[i].actor == dot.Actor && t[i].at == dot.Time {
+			return t[i].epoch
+		}
+	}
+	return 0
+}
+
+// add inserts a total in place, unless its actor and epoch have one that is at least as late.
+func (t totals) add(more total) totals {
+	i, ok := t.find(more)
+	if !ok {
+		return slices.Insert(t, i, more)
+	}
+	if t[i].at < more.at {
+		t[i] = more
+	}
+	return t
+}
+
+// join adds the totals of another list. The result takes over the memory of either.
 func (t totals) join(o totals) totals {
 	if len(t) == 0 {
 		return o
 	}
-	if len(o) == 0 {
-		return t
-	}
-	out := slices.Clone(t)
 	for _, more := range o {
-		i, ok := out.find(more)
-		switch {
-		case !ok:
-			out = slices.Insert(out, i, more)
-		case out[i].at < more.at:
-			out[i] = more
-		}
+		t = t.add(more)
 	}
-	return out
+	return t
 }
 
 // latest drops the oldest totals beyond n.
@@ -233,7 +226,7 @@ const totalSize = causal.DotSize + 8
 
 // append writes for each total: node, birth, epoch, time of the write (8 bytes each), length of the sum (uvarint), sum.
 func (t totals) append(b []byte) []byte {
-	var sum []byte
+	sum := make([]byte, 0, 32)
 	for _, one := range t {
 		b = causal.AppendDot(b, causal.Dot{Actor: one.actor, Time: one.epoch})
 		sum = appendDyadic(sum[:0], one.sum)

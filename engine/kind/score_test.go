@@ -127,9 +127,8 @@ func FuzzScoreState(f *testing.F) {
 		versions := []causal.Version{{Dot: causal.Dot{Time: 1}, Payload: a}, {Dot: causal.Dot{Time: 2}, Payload: b}}
 		scoreOf(versions[:1])
 		scoreOf(versions)
-		ownEpoch(versions, causal.Actor{})
 		s := scoreStateOf(versions)
-		next := s.count(1, causal.Dot{Time: 3}, 0)
-		next.payload(1)
+		s.count(1, causal.Dot{Time: 3})
+		s.payload(&object.Edit{}, 1)
 	})
 }

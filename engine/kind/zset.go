@@ -55,14 +55,15 @@ func isScoreSet(v *causal.Version) bool { return len(v.Payload) > 0 && v.Payload
 func SetScore(e *object.Edit, member []byte, score float64) bool {
 	name := editedName(e, object.ZSet, member)
 	score += 0
-	if c := e.Cell(name); c == nil || (len(c.Versions) == 1 && len(c.Versions[0].Payload) == scoreEnd) {
+	c := e.Cell(name)
+	if c == nil || (len(c.Versions) == 1 && len(c.Versions[0].Payload) == scoreEnd) {
 		e.Put(name, appendScore(append(e.Buffer(scoreEnd), scoreSet), score)) // there are no totals to settle
 		return c == nil
 	}
-	s, own, there := scoreStateIn(e, name)
-	s = s.set(score, e.Dot(), own)
-	e.Put(name, s.payload(score))
-	return !there
+	s := scoreStateFor(c.Versions, e.Dot().Actor)
+	s.set(score, e.Dot())
+	e.Put(name, s.payload(e, score))
+	return false
 }
 
 // AddToScore adds to a member's score, which is 0 if it is missing, and returns the new score and whether the member is
@@ -70,23 +71,18 @@ func SetScore(e *object.Edit, member []byte, score float64) bool {
 // totals.
 func AddToScore(e *object.Edit, member []byte, delta float64) (score float64, added bool) {
 	name := editedName(e, object.ZSet, member)
-	s, own, there := scoreStateIn(e, name)
-	score = s.score() + delta
-	next := s.count(score, e.Dot(), own)
-	if math.IsInf(score, 0) || max(len(next.running), len(next.settled)) > maxSettled {
-		next = s.set(score, e.Dot(), own)
-	}
-	e.Put(name, next.payload(score))
-	return score, !there
-}
-
-// scoreStateIn returns a member's state before a write, and the epoch of the total that the writer continues.
-func scoreStateIn(e *object.Edit, name object.CellName) (s scoreState, own causal.Time, there bool) {
+	var s scoreState
 	c := e.Cell(name)
-	if c == nil {
-		return s, 0, false
+	if c != nil {
+		s = scoreStateFor(c.Versions, e.Dot().Actor)
 	}
-	return scoreStateOf(c.Versions), ownEpoch(c.Versions, e.Dot().Actor), true
+	score = s.score() + delta
+	s.count(score, e.Dot())
+	if math.IsInf(score, 0) || max(len(s.running), len(s.settled)) > maxSettled {
+		return score, SetScore(e, member, score)
+	}
+	e.Put(name, s.payload(e, score))
+	return score, c == nil
 }
 
 // HasScored reports whether a sorted set has a member.
