@@ -159,11 +159,11 @@ func AddFloat(o *object.Object, delta *big.Float) (Addition, []byte, error) {
 // float returns the visible number, which may be infinite, and the exact sum in units that it represents.
 func (t *counterState) float() (x *big.Float, exact amount, ok bool) {
 	exact, finite := t.decimal()
-	text := t.base
-	if finite && t.counted || text == nil {
-		text = formatUnits(exact)
+	if finite && t.counted || t.base == nil {
+		x, ok = floatOfUnits(exact)
+	} else {
+		x, ok = ParseFloat(t.base)
 	}
-	x, ok = ParseFloat(text)
 	return x, exact, ok
 }
 

@@ -3,6 +3,7 @@ package kind
 import (
 	"bytes"
 	"math/big"
+	"strconv"
 	"strings"
 )
 
@@ -55,7 +56,12 @@ func parseDecimal(x *big.Float, b []byte) bool {
 	if !ok {
 		return false
 	}
-	mantissa, _ := new(big.Int).SetString(digits, 10)
+	mantissa := new(big.Int)
+	if n, err := strconv.ParseUint(digits, 10, 64); err == nil {
+		mantissa.SetUint64(n)
+	} else {
+		mantissa.SetString(digits, 10)
+	}
 	if mantissa.Sign() == 0 {
 		x.SetInt64(0)
 		return true
@@ -68,7 +74,7 @@ func parseDecimal(x *big.Float, b []byte) bool {
 	if exponent >= 0 {
 		x.SetInt(mantissa.Mul(mantissa, power))
 	} else {
-		x.SetRat(new(big.Rat).SetFrac(mantissa, power))
+		x.Quo(new(big.Float).SetInt(mantissa), new(big.Float).SetInt(power))
 	}
 	return true
 }

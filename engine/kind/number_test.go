@@ -3,6 +3,7 @@ package kind
 import (
 	"math"
 	"math/big"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -100,5 +101,28 @@ func TestAmountIsShort(t *testing.T) {
 		if got := len(appendAmount(nil, amount{small: n})); got != want {
 			t.Errorf("%s takes %d bytes, want %d", strconv.FormatInt(n, 10), got, want)
 		}
+	}
+}
+
+func TestUnitsAgreeWithDecimalText(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 20_000 {
+		x := new(big.Float).SetInt64(int64(random.Uint64()) >> random.IntN(64))
+		x.SetMantExp(x, []int{-decimals - 1, random.IntN(200) - 130}[random.IntN(2)]) // the first makes ties
+		want, _ := new(big.Rat).SetString(x.Text('f', decimals))
+		text := formatUnits(unitsOf(x))
+		if string(text) != strings.TrimSuffix(strings.TrimRight(want.FloatString(decimals), "0"), ".") {
+			t.Fatalf("%v is printed as %s", x, text)
+		}
+		parsed, _ := ParseFloat(text)
+		direct, ok := floatOfUnits(unitsOf(x))
+		if x.SetRat(want); !ok || parsed.Cmp(x) != 0 || direct.Cmp(x) != 0 {
+			t.Fatalf("%s is read as %v, and its units as %v", text, parsed, direct)
+		}
+	}
+	most := unitsOf(MaxFloat())
+	_, fits := floatOfUnits(most)
+	if _, twice := floatOfUnits(most.plus(most)); !fits || twice {
+		t.Errorf("the greatest number is read: %v; twice that: %v", fits, twice)
 	}
 }
