@@ -1,9 +1,7 @@
 package kind
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -19,6 +17,7 @@ type Lookup struct {
 	from  ElementHash
 	near  []hashedName
 	last  bool
+	next  int // in near, where the latest query ended
 	asked int // queries answered from near
 	ahead int // the size of the next read-ahead
 	alone int // point lookups left before reading ahead is tried again
@@ -30,16 +29,9 @@ type hashedName struct {
 	name string
 }
 
-func (e hashedName) compare(o hashedName) int {
-	if e.hash != o.hash {
-		return cmp.Compare(e.hash, o.hash)
-	}
-	return strings.Compare(e.name, o.name)
-}
-
 const (
 	// lookupFirst and lookupMost are the initial and maximum read-ahead, in elements.
-	lookupFirst, lookupMost = 16, 512
+	lookupFirst, lookupMost = 16, 64
 	// lookupSteps is the cost of a point lookup, in steps of a scan.
 	lookupSteps = 8
 	// lookupAlone is the number of point lookups to make after queries prove too sparse for reading ahead.
@@ -56,36 +48,41 @@ func (l *Lookup) Has(name string) bool {
 	if l.o == nil || !l.o.Outline.External() {
 		return has(l.o, l.kind, []byte(name))
 	}
-	e := hashedName{hashOf([]byte(name)), name}
-	if !l.isNear(e) {
+	hash := hashOf([]byte(name))
+	if !l.isNear(hash) {
 		if l.alone == 0 && l.asked*lookupSteps < len(l.near) {
-			l.near, l.last, l.ahead, l.alone = nil, false, lookupFirst, lookupAlone
+			l.near, l.last, l.ahead, l.alone = l.near[:0], false, lookupFirst, lookupAlone
 		}
 		if l.alone > 0 {
 			l.alone--
 			return has(l.o, l.kind, []byte(name))
 		}
-		l.read(e.hash)
+		l.read(hash)
 	}
 	l.asked++
-	_, found := slices.BinarySearchFunc(l.near, e, hashedName.compare)
-	return found
+	for l.next > 0 && l.near[l.next-1].hash >= hash {
+		l.next--
+	}
+	for ; l.next < len(l.near) && l.near[l.next].hash <= hash; l.next++ {
+		if l.near[l.next] == (hashedName{hash, name}) {
+			return true
+		}
+	}
+	return false
 }
 
-// isNear reports whether an element is within the range that near covers.
-func (l *Lookup) isNear(e hashedName) bool {
-	return e.hash >= l.from && (l.last || len(l.near) > 0 && e.compare(l.near[len(l.near)-1]) <= 0)
+// isNear reports whether near has all elements with a hash.
+func (l *Lookup) isNear(hash ElementHash) bool {
+	return hash >= l.from && (l.last || len(l.near) > 0 && hash < l.near[len(l.near)-1].hash)
 }
 
 // read buffers elements starting at a hash, through at least the first with a greater hash.
 func (l *Lookup) read(from ElementHash) {
-	l.from, l.near, l.last, l.asked = from, l.near[:0], true, 0
-	for el := range Elements(l.o, l.kind, from) {
+	l.from, l.near, l.last, l.next, l.asked = from, slices.Grow(l.near[:0], lookupMost), true, 0, 0
+	Elements(l.o, l.kind, from)(func(el Element) bool {
 		l.near = append(l.near, hashedName{el.Hash, el.Name})
-		if len(l.near) >= l.ahead && el.Hash > from {
-			l.last = false
-			break
-		}
-	}
-	l.ahead = min(2*l.ahead, lookupMost)
+		l.last = len(l.near) < l.ahead || el.Hash == from
+		return l.last
+	})
+	l.ahead = lookupMost
 }
