@@ -52,7 +52,7 @@ func CopyMore(e *object.Edit, o *object.Object, later func()) {
 	for i, k := range slices.Backward(o.Kinds()) {
 		if k.Kind == object.Stream {
 			for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
-				e.Put(entryName(entry.ID), entryPayload(entry.Values()...))
+				e.Put(entryName(entry.ID), entryPayload(e, entry.Values()...))
 			}
 		} else {
 			copyKind(e, o, k.Kind, later)

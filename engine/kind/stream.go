@@ -13,8 +13,11 @@ import (
 )
 
 // entryName names the cell of an entry: the type and the ID.
-func entryName(id StreamID) object.CellName {
-	return object.CellName(id.appendName(append(make([]byte, 0, 1+idSize), byte(object.Stream))))
+func entryName(id StreamID) object.CellName { return entryNameIn(make([]byte, 0, 1+idSize), id) }
+
+// entryNameIn is entryName in an empty buffer.
+func entryNameIn(b []byte, id StreamID) object.CellName {
+	return object.CellName(text(id.appendName(append(b, byte(object.Stream)))))
 }
 
 // StreamEntry is what a stream holds under one ID. It is valid for one iteration.
@@ -73,7 +76,7 @@ func (s *StreamEntry) Values() (all [][][]byte) {
 }
 
 // entryPayload encodes consecutive entries, each as a count and that many length-prefixed strings.
-func entryPayload(entries ...[][]byte) []byte {
+func entryPayload(e *object.Edit, entries ...[][]byte) []byte {
 	size := 0
 	for _, values := range entries {
 		size += binary.MaxVarintLen32
@@ -81,7 +84,7 @@ func entryPayload(entries ...[][]byte) []byte {
 			size += binary.MaxVarintLen32 + len(v)
 		}
 	}
-	b := make([]byte, 0, size)
+	b := e.Buffer(size)
 	for _, values := range entries {
 		b = binary.AppendUvarint(b, uint64(len(values)))
 		for _, v := range values {
@@ -200,7 +203,7 @@ func AddEntry(e *object.Edit, id StreamID, values [][]byte, home causal.Node) {
 	w.last = laterID(w.last, id)
 	w.added++
 	h.put(e)
-	e.Put(entryName(id), entryPayload(values))
+	e.Put(entryNameIn(e.Buffer(1+idSize), id), entryPayload(e, values))
 }
 
 // RemoveEntry removes an entry as XDEL does, and reports whether it existed.
@@ -256,7 +259,7 @@ func LoadStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries
 	w.last, w.added = laterID(w.last, last), w.added+added-min(added, h.Added())
 	for id, values := range entries {
 		h.first = earlierID(h.first, id)
-		e.Put(entryName(id), entryPayload(values...))
+		e.Put(entryNameIn(e.Buffer(1+idSize), id), entryPayload(e, values...))
 	}
 	h.put(e)
 }

@@ -100,7 +100,7 @@ func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
 
 // dropFirst removes the first n entries of o, the edit's object.
 func dropFirst(e *object.Edit, o *object.Object, n int64) {
-	var last StreamID
+	h, last := headOfCell(e.Cell(headCell)), StreamID{}
 	if RetainPays(e, o, n) {
 		stay := StreamLength(o) - n
 		for s := range Between(o, object.Stream, AllSortKeys, true, 0, stay+1) {
@@ -108,15 +108,15 @@ func dropFirst(e *object.Edit, o *object.Object, n int64) {
 		}
 		Retain(e, o, object.Stream, Between(o, object.Stream, AllSortKeys, true, 0, stay))
 	} else {
-		for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
-			e.Remove(entryName(entry.ID))
-			last, n = entry.ID, n-1
-			if n == 0 {
-				break
+		o.From(entryNameIn(e.Buffer(1+idSize), h.first))(func(c *object.Cell) bool {
+			id, ok := entryID(c)
+			if ok {
+				e.Remove(entryNameIn(e.Buffer(1+idSize), id))
+				last, n = id, n-1
 			}
-		}
+			return ok && n > 0
+		})
 	}
-	h := headOfCell(e.Cell(headCell))
 	if first, ok := last.Next(); ok {
 		h.first = laterID(h.first, first)
 		h.put(e)
