@@ -55,7 +55,7 @@ func BitmapSpecs() []command.Spec {
 			Summary: "Returns a bit of a string.",
 		},
 		{
-			Name: "setbit", Usage: "<key> <offset> <value>",
+			Name: "setbit", InPlace: true, Usage: "<key> <offset> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Since: "2.2.0",
 			Complexity: "O(1)", Mode: changes | cluster.Patches, Run: setBit,

@@ -148,6 +148,8 @@ func TestWhatRunsInPlace(t *testing.T) {
 		{[]string{"get a", "get long", "get a"}, 2},
 		{[]string{"set a 1", "set serial 1", "get a"}, 2},
 		{[]string{"get serial"}, 1},
+		{[]string{"setbit a 9 1", "setbit a 9 1", "setbit a 100000000 1", "strlen a"}, 2},
+		{[]string{"setbit a 9 1", "setbit long 9 0"}, 1},
 		{[]string{"hset h c 3", "hget h long"}, 1},
 		{[]string{"lpop l", "lpop l 200", "llen l"}, 2},
 		{[]string{"set a 1", "renamenx a {a}b", "get a"}, 2},
