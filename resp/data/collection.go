@@ -180,11 +180,10 @@ func listInPlace(c *command.Call, expected int, header func(n int), body func(ad
 		}
 	})
 	c.Gathering--
-	if n != expected {
-		elements := slices.Clone(c.Reply.Buf[at:])
-		c.Reply.Buf = c.Reply.Buf[:start]
+	if end := len(c.Reply.Buf); n != expected {
 		header(n)
-		c.Reply.Raw(elements)
+		written := append(make([]byte, 0, 32), c.Reply.Buf[end:]...)
+		c.Reply.Buf = slices.Replace(c.Reply.Buf[:end], start, at, written...)
 	}
 }
 
@@ -231,16 +230,37 @@ func gather(c *command.Call, body func(add func())) (n int, found []byte) {
 	return n, found
 }
 
+// randomElement replies with the name of one random element or null, or fails if that takes more than limit bytes.
+func randomElement(c *command.Call, k object.Kind, limit int) {
+	start := len(c.Reply.Buf)
+	switch o, ok := read(c, c.Key(1), k); {
+	case !ok:
+	case o == nil:
+		c.Reply.Null()
+	default:
+		for el := range kind.Draw(o, k, 1, false) {
+			c.Reply.BulkString(el.Name)
+		}
+		if len(c.Reply.Buf)-start > limit {
+			c.Reply.Buf = c.Reply.Buf[:start]
+			c.Fail(command.ErrReplyTooLong)
+		}
+	}
+}
+
 // drawn is the elements of a random reply. They are kept in pages, since growing one buffer would need twice its size.
 type drawn struct {
 	n, bytes int
 	pages    [][]byte
 }
 
+// longestDrawn returns a limit in bytes that is ample for a random sample.
+func longestDrawn(c *command.Call) int { return min(c.LongestReply(), c.Handler.LongestReply/8) }
+
 // gatherDrawn is gather for random elements, which may repeat. body must stop when add reports false. If the reply is
 // too long, it writes the error reply and ok is false.
 func gatherDrawn(c *command.Call, body func(add func() (more bool))) (d drawn, ok bool) {
-	maximum := min(c.LongestReply(), c.Handler.LongestReply/8) // ample for a random sample
+	maximum := longestDrawn(c)
 	n, last := gather(c, func(add func()) {
 		body(func() bool {
 			add()

@@ -161,16 +161,7 @@ func hScan(c *command.Call) {
 // HRANDFIELD key [count [WITHVALUES]]
 func hRandField(c *command.Call) {
 	if len(c.Args) == 2 {
-		o, ok := read(c, c.Key(1), object.Hash)
-		switch {
-		case !ok:
-		case o == nil:
-			c.Reply.Null()
-		default:
-			for el := range kind.Draw(o, object.Hash, 1, false) {
-				c.Reply.BulkString(el.Name)
-			}
-		}
+		randomElement(c, object.Hash, math.MaxInt)
 		return
 	}
 	n, ok := randomCount(c, 2)

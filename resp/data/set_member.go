@@ -102,23 +102,20 @@ func sScan(c *command.Call) {
 
 // SRANDMEMBER key [count]
 func sRandMember(c *command.Call) {
-	n, single := int64(1), len(c.Args) == 2
-	switch ok := true; {
+	switch {
+	case len(c.Args) == 2:
+		randomElement(c, object.Set, longestDrawn(c))
+		return
 	case len(c.Args) > 3:
 		c.Fail(command.ErrSyntax)
 		return
-	case !single:
-		n, ok = randomCount(c, 2)
-		if !ok {
-			return
-		}
 	}
-	o, ok := read(c, c.Key(1), object.Set)
+	n, ok := randomCount(c, 2)
 	if !ok {
 		return
 	}
-	if single && o == nil {
-		c.Reply.Null()
+	o, ok := read(c, c.Key(1), object.Set)
+	if !ok {
 		return
 	}
 	found, ok := gatherDrawn(c, func(add func() bool) {
@@ -135,9 +132,7 @@ func sRandMember(c *command.Call) {
 	if !ok {
 		return
 	}
-	if !single {
-		c.Reply.Array(found.n)
-	}
+	c.Reply.Array(found.n)
 	found.send(c)
 }
 

@@ -123,16 +123,7 @@ func scannedScore(c *command.Call, member string, score float64) {
 // ZRANDMEMBER key [count [WITHSCORES]]
 func zRandMember(c *command.Call) {
 	if len(c.Args) == 2 {
-		o, ok := read(c, c.Key(1), object.ZSet)
-		switch {
-		case !ok:
-		case o == nil:
-			c.Reply.Null()
-		default:
-			for el := range kind.Draw(o, object.ZSet, 1, false) {
-				c.Reply.BulkString(el.Name)
-			}
-		}
+		randomElement(c, object.ZSet, math.MaxInt)
 		return
 	}
 	n, ok := randomCount(c, 2)

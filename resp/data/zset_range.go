@@ -133,8 +133,8 @@ func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failu
 	return q, ""
 }
 
-// of yields the matching members of a sorted set, which is nil if the key does not exist.
-func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
+// each visits the matching members of a sorted set, which is nil if the key does not exist.
+func (q *rangeQuery) each(o *object.Object, visit func(kind.SortKey) bool) {
 	r, skip, limit := kind.AllSortKeys, q.skip, q.limit
 	switch {
 	case o == nil || skip < 0:
@@ -144,7 +144,12 @@ func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
 	default:
 		r = q.in(o, q.reverse)
 	}
-	return kind.Between(o, object.ZSet, r, q.reverse, skip, limit)
+	kind.Between(o, object.ZSet, r, q.reverse, skip, limit)(visit)
+}
+
+// of is each as an iterator.
+func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
+	return func(yield func(kind.SortKey) bool) { q.each(o, yield) }
 }
 
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES], and the older commands for it.
@@ -160,14 +165,16 @@ func zRange(is rangeKind) func(*command.Call) {
 			return
 		}
 		replyList(c, -1, func(n int) { pairs(c, n, q.scores) }, func(add func()) {
-			for s := range q.of(o) {
-				if q.scores {
+			scores := q.scores // the visitor is on the heap, and would take q there
+			q.each(o, func(s kind.SortKey) bool {
+				if scores {
 					pair(c, s.Member(), s.Score())
 				} else {
 					c.Reply.BulkString(s.Member())
 				}
 				add()
-			}
+				return true
+			})
 		})
 	}
 }
