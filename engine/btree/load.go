@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// rowBuffer has room for any row without a large entry.
+// rowBuffer has room for any row without a large entry or an overlong tail.
 type rowBuffer [2 * maxBytes]byte
 
 var rowBuffers = sync.Pool{New: func() any { return new(rowBuffer) }}

@@ -30,7 +30,7 @@ func (t *Tree) Redo(all []Lookup) *Redo {
 }
 
 // Change sets an entry, or deletes it if added is -1. added is the exact effect on the number of entries. Change does
-// nothing and reports false if the leaf is in memory, or may need a split or a merge.
+// nothing and reports false if the leaf is in memory, its tail is full, or it would get too many or too few entries.
 func (r *Redo) Change(key string, value []byte, added int64) bool {
 	t, c := r.tree, change{tailSet, key, value}
 	if added < 0 {

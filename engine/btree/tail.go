@@ -15,10 +15,11 @@ import (
 // Changes are idempotent. It therefore does not matter whether a running checkpoint has already appended some of them.
 type tail struct {
 	unsaved []byte // the changes that the row may lack
-	length  int    // of all changes, including the stored ones
+	length  int    // of all changes, including the stored ones if the leaf was read
 }
 
-// maxTail is the length beyond which a leaf is stored whole again. A page that was read with its tail is not wide.
+// maxTail is the length beyond which a leaf is stored whole again. A page that was read with its tail is then not wide.
+// Redo sees neither the leaf nor its stored tail, and may add as much again to both, until the leaf is next changed.
 const maxTail = int(maxOffset) - maxBytes
 
 func (t *tail) size() int {

@@ -216,15 +216,10 @@ func (d *dataset) applyEntries(r *wire.Reader, prepared *span) bool {
 	return ok
 }
 
-var errAheadOfLog = fmt.Errorf("%w: a tree has changes that the log has lost", disk.ErrCorrupt)
-
-// commitTree makes a version with new changes current. Recovery would skip them if they were logged before the tree's
-// stamp, which takes a log whose synced end was cut off.
+// commitTree makes a version current whose changes are yet to be logged.
 func (d *dataset) commitTree(t *tree, version *btree.Tree) {
 	t.Commit(version)
-	if log := d.db.log; log != nil && t.savedAt() > log.End() {
-		d.db.Fail(errAheadOfLog)
-	}
+	d.checkStamp(t)
 }
 
 func (d *dataset) applyLifecycle(op byte, t *tree) {

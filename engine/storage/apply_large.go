@@ -41,6 +41,11 @@ func (b *Batch) commitLarge() error {
 	db.applying.Lock(keys)
 	defer db.applying.Unlock()
 	db.multiKey.Add(1)
+	for _, s := range b.spans {
+		if t := d.partition(s.slot).trees[s.tree]; t != nil {
+			d.checkStamp(t)
+		}
+	}
 	d.unlock(db.allLatches())
 
 	if err := b.check(d); err != nil {

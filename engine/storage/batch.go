@@ -10,7 +10,7 @@ import (
 )
 
 // The operations of the log. Numbers are big-endian, with their bytes in parentheses; other fields are preceded by
-// their length as a uvarint. Except for opPatch and the effect on summaries, all are idempotent.
+// their length as a uvarint. Except for opPatch, marks and the effect on summaries, all are idempotent.
 const (
 	opPut     = 1 + iota // group (2), old flags (1), leaf change (8), db (1), name, record; an empty one deletes
 	opEntries            // slot (2), tree (8), length (8), and that many bytes of changes: see entries.go

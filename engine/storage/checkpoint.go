@@ -17,7 +17,7 @@ import (
 // It is fuzzy: each record and each tree is saved as it is when its turn comes, in one of several ingestions. That is
 // safe because the log is synced before each ingestion, and replaying it over newer values ends with the same result.
 // Changes of summaries are not idempotent, so these are copied at the position, and ingested last, atomically with the
-// manifest that moves the start of recovery there.
+// manifest that moves the start of recovery there. Nor are the marks of changed entries, so each tree gets a stamp.
 type checkpoint struct {
 	*dataset
 	manifest  manifest

@@ -45,9 +45,7 @@ func (c *checkpoint) writeTree(t *tree) {
 		c.manifest.dropped = append(c.manifest.dropped, treeRef{t.slot(), t.id})
 	case !t.dropped && t.Dirty():
 		version, t.stored = t.Checkpoint(), true
-		if db := c.db; db.replay == nil && !db.applying.Held() { // otherwise it may lack logged changes
-			version.Stamp = uint64(db.log.End())
-		}
+		version.Stamp = c.db.stampFor(t)
 	}
 	p.handOver()
 

@@ -73,10 +73,6 @@ func compareTrees(a, b *tree) int { return cmp.Compare(a.id, b.id) }
 
 func (t *tree) slot() object.Slot { return object.Slot(t.home.Load()) }
 
-// savedAt returns the position in the log up to which the tree had all changes when it was opened, and after which it
-// had none. It is 0 if that is unknown, or the root is yet to be read.
-func (t *tree) savedAt() disk.Position { return disk.Position(t.Stamp()) }
-
 // treeBytes is the memory of an open tree without its pages.
 const treeBytes = 400
 

@@ -1,6 +1,6 @@
 // Package storage keeps records and trees in memory, and makes them durable.
 //
-// A Batch of changes is a string of bytes (batch.go). Commit appends it to the write-ahead log and applies it in place
+// A Batch of changes is a string of bytes (batch.go). Commit applies it in place and appends it to the write-ahead log
 // (apply.go); recovery applies the same bytes with the same function (recover.go). Checkpoints write what has changed
 // to Pebble (checkpoint.go), after which it may be evicted (evict.go) and is loaded on demand (read.go). A store
 // without a directory has no log, checkpoints or eviction, and is otherwise the same.

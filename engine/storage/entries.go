@@ -35,8 +35,8 @@ func applyEntry(to Entries, r *wire.Reader) {
 	}
 }
 
-// change is one operation on an entry. A batch has only opSet and opDelete. Once a tree has applied them, they are
-// marked with their effect, so that recovery can count the entries of a leaf without reading it.
+// change is one operation on an entry. It starts as an opSet or opDelete. Once a tree has applied it, it is
+// marked with its effect, so that recovery can count the entries of a leaf without reading it.
 type change struct {
 	op    byte
 	key   string

@@ -85,6 +85,13 @@ func (l *largeTree) outdatedFork() *Batch {
 	return &b
 }
 
+func (l *largeTree) enlarged(b *Batch) *Batch {
+	for i := 0; !b.Large(); i++ {
+		l.change(b, fmt.Sprint("record", i), false)
+	}
+	return b
+}
+
 // saveTrees ingests the rows of a checkpoint, but not its manifest.
 func (l *largeTree) saveTrees(c *checkpoint) {
 	must(l.t, errors.Join(c.writeData(), c.commit()))
@@ -131,11 +138,7 @@ var histories = []struct {
 		l.commitSome()
 	}},
 	{"a large commit", true, func(l *largeTree) {
-		b := l.outdatedFork()
-		for i := 0; !b.Large(); i++ {
-			l.change(b, fmt.Sprint("record", i), false)
-		}
-		must(l.t, b.Commit())
+		must(l.t, l.enlarged(l.outdatedFork()).Commit())
 		l.commitSome()
 	}},
 	{"a checkpoint amid a large commit", true, func(l *largeTree) {
@@ -176,6 +179,11 @@ func TestALargeTreeIsRecoveredWithoutItsLeaves(t *testing.T) {
 
 // Recovery would take such a write for one that the tree already has.
 func TestNoWriteIsAcknowledgedBeforeTheStampOfItsTree(t *testing.T) {
+	checkWriteBeforeStamp(t, func(l *largeTree) *Batch { return l.prepared(1) })
+	checkWriteBeforeStamp(t, func(l *largeTree) *Batch { return l.enlarged(l.prepared(1)) })
+}
+
+func checkWriteBeforeStamp(t *testing.T, batch func(*largeTree) *Batch) {
 	var corrupt atomic.Bool
 	l := newLargeTree(t, func(o *Options) {
 		o.Fatal = func(err error) { corrupt.Store(errors.Is(err, disk.ErrCorrupt)) }
@@ -183,14 +191,15 @@ func TestNoWriteIsAcknowledgedBeforeTheStampOfItsTree(t *testing.T) {
 	name := l.db.data.Load().pageRow(nil, largeID, 0)
 	root, err := l.db.disk.Get(nil, name)
 	must(t, err)
-	binary.LittleEndian.PutUint64(root[8:], uint64(l.db.log.End())+1<<20)
+	binary.LittleEndian.PutUint64(root[8:], uint64(l.db.log.End())+10_000)
 	ingest := l.db.disk.NewIngest()
 	ingest.Set(name, root)
 	must(t, ingest.Commit())
 
 	l.reopen(l.fs, func() {})
 	defer l.db.Close()
-	if err := errors.Join(l.prepared(1).Commit(), l.db.Flush()); !errors.Is(err, disk.ErrFailed) || !corrupt.Load() {
+	l.lookUpTrees() // as a command does before it writes
+	if err := errors.Join(batch(l).Commit(), l.db.Flush()); !errors.Is(err, disk.ErrFailed) || !corrupt.Load() {
 		t.Errorf("the write ends with %v; corruption is reported: %v", err, corrupt.Load())
 	}
 }

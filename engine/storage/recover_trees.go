@@ -105,13 +105,12 @@ type redoPart struct {
 }
 
 func (p redoPart) apply() {
-	p.Current().Len() // reads the root, for savedAt
-	n := min(len(p.changes), redoTogether)
+	saved, n := p.savedAt(), min(len(p.changes), redoTogether)
 	changes, keys := make([]change, 0, n), lookups{all: make([]btree.Lookup, 0, n)}
 	for some := range slices.Chunk(p.changes, redoTogether) {
 		version := p.Writable()
-		changes = p.appendUnsaved(changes[:0], some)
-		if len(changes) > 0 && p.savedAt() != 0 { // the marks describe this very version
+		changes = p.appendAfter(changes[:0], some, saved)
+		if len(changes) > 0 && saved != 0 { // the marks describe this very version
 			changes = redoWithoutLeaves(version.Redo(keys.of(version, changes)), changes)
 		}
 		btree.Prefetch(keys.of(version, changes))
@@ -125,11 +124,11 @@ func (p redoPart) apply() {
 	}
 }
 
-// appendUnsaved appends those of some changes that the saved tree may lack.
-func (p redoPart) appendUnsaved(to []change, some []redoChange) []change {
+// appendAfter appends those of some changes that follow a position.
+func (p redoPart) appendAfter(to []change, some []redoChange, position disk.Position) []change {
 	for i, c := range some {
 		mem.Prefetch(&p.redo[some[min(i+8, len(some)-1)].at])
-		if in := wire.NewReader(p.redo[c.at:]); c.position > p.savedAt() {
+		if in := wire.NewReader(p.redo[c.at:]); c.position > position {
 			to = append(to, readChange(&in))
 		}
 	}

@@ -36,7 +36,14 @@ func (r redo) each(visit func(c change, at int, position disk.Position)) {
 	}
 }
 
-func (r redo) applyTo(to Entries) { r.each(func(c change, _ int, _ disk.Position) { c.applyTo(to) }) }
+// applyTo applies the changes after a position.
+func (r redo) applyTo(to Entries, after disk.Position) {
+	r.each(func(c change, _ int, position disk.Position) {
+		if position > after {
+			c.applyTo(to)
+		}
+	})
+}
 
 // tree returns a tree with all its changes, except during recovery. It needs the latch of the slot.
 func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
@@ -48,9 +55,9 @@ func (d *dataset) tree(slot object.Slot, id TreeID) *tree {
 }
 
 func (t *tree) applyRedo() {
-	version := t.Writable()
+	saved, version := t.savedAt(), t.Writable()
 	version.Expect(len(t.redo))
-	t.redo.applyTo(version)
+	t.redo.applyTo(version, saved)
 	t.Commit(version)
 	t.redo = nil
 }
@@ -61,7 +68,7 @@ func (d *dataset) redo(t *tree) {
 	if pending := t.redo; pending != nil {
 		keys := lookups{tree: t.Pin()}
 		p.Unlock()
-		pending.applyTo(&keys)
+		pending.applyTo(&keys, 0)
 		btree.Prefetch(keys.all)
 		keys.tree.Unpin()
 		p = d.lockTree(t)

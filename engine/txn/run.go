@@ -78,7 +78,7 @@ type Options struct {
 //
 //	Run     runs the function on a snapshot of each key, and encodes its changes. It changes nothing.
 //	Valid   checks that the keys are unchanged, if Run was outside their shards.
-//	Commit  logs and applies the changes. Like Valid, it needs the shards, or LockKeys.
+//	Commit  applies and logs the changes. Like Valid, it needs the shards, or LockKeys.
 //	End     frees everything.
 type Runner struct {
 	access Access
