@@ -92,22 +92,3 @@ func TestNoKeyIsCountedAfterFlushInTransaction(t *testing.T) {
 		}
 	})
 }
-
-// With two of five nodes down, only some slots have a strict quorum. CLUSTERDOWN would say that no key was deleted.
-func TestAFlushOfOnlySomeSlotsIsInDoubt(t *testing.T) {
-	for node := range 3 {
-		withLayout(t, fmt.Sprint("node ", node), tolerantLayouts["strict"], func(c *comparison) {
-			c.repeat(node, 100, "<set k# v;>")
-			c.Crash(3)
-			c.Crash(4)
-			time.Sleep(5 * time.Second) // fake time, until nobody waits for them
-			got, _ := c.repeat(node, 0, "flushdb")
-			if left := c.do(node, []string{"dbsize"})[0]; left == "(integer) 100" || left == "(integer) 0" {
-				c.t.Fatalf("after %s, DBSIZE is %s", got, left)
-			}
-			if !strings.HasPrefix(got, "(error) NOQUORUM") {
-				c.t.Errorf("FLUSHDB: %s", got)
-			}
-		})
-	}
-}

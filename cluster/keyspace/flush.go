@@ -53,7 +53,7 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 		return k.flushPrimaries(ctx, requested, db)
 	})
 	if begun && errors.Is(err, coordinator.ErrClusterDown) { // that would say that no key was deleted
-		return fmt.Errorf("%w: %v", coordinator.ErrNoQuorum, err)
+		return inDoubt(err)
 	}
 	return err
 }
@@ -91,8 +91,11 @@ func (k *Keyspace) flushPrimaries(ctx context.Context, requested targets, db int
 	if len(refused) == 0 || k.coveredWithout(refused) {
 		return nil
 	}
-	return cmp.Or(slices.Collect(maps.Values(refused))...)
+	return inDoubt(cmp.Or(slices.Collect(maps.Values(refused))...))
 }
+
+// inDoubt returns the error of a flush that may have deleted some keys. It keeps only the text of the cause.
+func inDoubt(cause error) error { return fmt.Errorf("%w: %v", coordinator.ErrNoQuorum, cause) }
 
 // refusal is the error of a node that could not delete its keys, for example because it alone reaches no quorum.
 type refusal struct {
