@@ -98,6 +98,9 @@ func (d liveRows) readChunk(c *chunk, from *Key, stored *storedRows) diskVersion
 }
 
 func (d liveRows) pin(r *row, read diskVersion) (Record, error) {
+	if read.rows == nil {
+		return d.db.Get(&r.key, nil)
+	}
 	ahead := ReadAhead{data: d.dataset, saves: read.saves, rows: []aheadRow{{r.key, r.value, true}}}
 	return d.db.GetAhead(&r.key, nil, &ahead)
 }
@@ -139,7 +142,7 @@ func (s Space) startOf(slot object.Slot, from object.Cursor) Key {
 type scanSource interface {
 	// readChunk copies records from memory. If others are on disk, it moves stored there.
 	readChunk(c *chunk, from *Key, stored *storedRows) diskVersion
-	// pin returns a record with its tree.
+	// pin returns a record with its tree. The version is that of a row from the disk, and zero for one from memory.
 	pin(*row, diskVersion) (Record, error)
 }
 
@@ -197,16 +200,16 @@ func (s *scanner) scanRange(from *Key, endBucket int) (more bool) {
 		c.reset()
 		s.below = s.source.readChunk(c, from, stored)
 		for rows := c.rows; stored.err == nil; {
-			r := &stored.row
+			r, read := &stored.row, s.below
 			inMemory := len(rows) > 0 && within(&rows[0].key)
 			onDisk := s.below.rows != nil && stored.valid && within(&r.key) && c.reaches(&r.key)
 			if !inMemory && !onDisk {
 				break
 			}
 			if inMemory && (!onDisk || rows[0].key.Compare(&r.key) <= 0) {
-				r, rows = &rows[0], rows[1:]
+				r, read, rows = &rows[0], diskVersion{}, rows[1:]
 			}
-			if !s.visit(r) {
+			if !s.visit(r, read) {
 				return false
 			}
 			if onDisk && r.key == stored.row.key {
@@ -223,7 +226,7 @@ func (s *scanner) scanRange(from *Key, endBucket int) (more bool) {
 	return true
 }
 
-func (s *scanner) visit(row *row) (more bool) {
+func (s *scanner) visit(row *row, read diskVersion) (more bool) {
 	if s.filter != nil && s.chunk.filter == nil && len(row.value) > 0 {
 		if v := s.filter(row.key, FlagsOf(row.value)); v != Visit {
 			return v == Skip
@@ -231,7 +234,7 @@ func (s *scanner) visit(row *row) (more bool) {
 	}
 	db, r := s.stored.data.db, Record{Value: row.value}
 	if TreeOf(r.Value) != 0 {
-		r, s.err = s.source.pin(row, s.below)
+		r, s.err = s.source.pin(row, read)
 		defer r.Release()
 	}
 	if s.err = cmp.Or(s.err, db.Flush()); s.err != nil {
