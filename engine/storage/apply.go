@@ -219,7 +219,7 @@ func (d *dataset) applyEntries(r *wire.Reader, prepared *span) bool {
 // commitTree makes a version current whose changes are yet to be logged.
 func (d *dataset) commitTree(t *tree, version *btree.Tree) {
 	t.Commit(version)
-	d.checkStamp(t)
+	d.checkStamp(t, d.db.logEnd())
 }
 
 func (d *dataset) applyLifecycle(op byte, t *tree) {

@@ -41,11 +41,7 @@ func (b *Batch) commitLarge() error {
 	db.applying.Lock(keys)
 	defer db.applying.Unlock()
 	db.multiKey.Add(1)
-	for _, s := range b.spans {
-		if t := d.partition(s.slot).trees[s.tree]; t != nil {
-			d.checkStamp(t)
-		}
-	}
+	logged := db.logEnd()
 	d.unlock(db.allLatches())
 
 	if err := b.check(d); err != nil {
@@ -60,7 +56,11 @@ func (b *Batch) commitLarge() error {
 	var start offset
 	for _, end := range append(b.chunks, b.end()) {
 		d.lock(b.latches)
-		err := db.apply(b.ops[start.ops:end.ops], b.spans[start.spans:end.spans], db.sequence.Add(1))
+		spans := b.spans[start.spans:end.spans]
+		err := db.apply(b.ops[start.ops:end.ops], spans, db.sequence.Add(1))
+		for _, s := range spans { // only now have they been moved and their roots read
+			d.checkStamp(d.partition(s.slot).trees[s.tree], logged)
+		}
 		d.unlock(b.latches)
 		if err != nil {
 			return err

@@ -181,6 +181,13 @@ func TestALargeTreeIsRecoveredWithoutItsLeaves(t *testing.T) {
 func TestNoWriteIsAcknowledgedBeforeTheStampOfItsTree(t *testing.T) {
 	checkWriteBeforeStamp(t, func(l *largeTree) *Batch { return l.prepared(1) })
 	checkWriteBeforeStamp(t, func(l *largeTree) *Batch { return l.enlarged(l.prepared(1)) })
+	checkWriteBeforeStamp(t, func(l *largeTree) *Batch {
+		b, to := l.db.NewBatch(), (l.key.Slot()+object.Slots/2+1)%object.Slots
+		b.MoveTree(l.key.Slot(), to, largeID)
+		b.EditTree(to, largeID)
+		b.Set("entry", []byte("v"))
+		return l.enlarged(&b)
+	})
 }
 
 func checkWriteBeforeStamp(t *testing.T, batch func(*largeTree) *Batch) {
@@ -198,7 +205,6 @@ func checkWriteBeforeStamp(t *testing.T, batch func(*largeTree) *Batch) {
 
 	l.reopen(l.fs, func() {})
 	defer l.db.Close()
-	l.lookUpTrees() // as a command does before it writes
 	if err := errors.Join(batch(l).Commit(), l.db.Flush()); !errors.Is(err, disk.ErrFailed) || !corrupt.Load() {
 		t.Errorf("the write ends with %v; corruption is reported: %v", err, corrupt.Load())
 	}

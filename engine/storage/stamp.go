@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/kindredkv/kindred/engine/disk"
 )
@@ -25,10 +26,18 @@ func (t *tree) savedAt() disk.Position {
 
 var errAheadOfLog = fmt.Errorf("%w: a tree has changes that the log has lost", disk.ErrCorrupt)
 
-// checkStamp fails the store if the next changes of a tree would be logged before its stamp, since recovery would skip
-// them. That takes a log whose synced end was cut off.
-func (d *dataset) checkStamp(t *tree) {
-	if log := d.db.log; log != nil && disk.Position(t.Stamp()) > log.End() {
+// checkStamp fails the store if changes of a tree, which may be nil, are logged from a position before its stamp.
+// Recovery would skip them. That takes a log whose synced end was cut off.
+func (d *dataset) checkStamp(t *tree, from disk.Position) {
+	if t != nil && disk.Position(t.Stamp()) > from {
 		d.db.Fail(errAheadOfLog)
 	}
+}
+
+// logEnd returns where the next entry will begin, or a position after all stamps if no log is open.
+func (db *DB) logEnd() disk.Position {
+	if db.log == nil {
+		return math.MaxInt64
+	}
+	return db.log.End()
 }
