@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -37,4 +38,26 @@ func TestClearBesideTransactions(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestATxnThatCopiesATreeRunsAgainAfterClear(t *testing.T) {
+	s := open(t, testOptions(t, disktest.New()))
+	defer closeStore(t, s)
+	s.SetStandalone(true)
+	key, runs := object.Key{Name: "k"}, 0
+	tx := transact(t, s, []object.Key{key}, func(access *Access) {
+		if !access.RunOptimistically() {
+			return
+		}
+		access.BulkLoad(key, func(yield func(object.CellName, []byte) bool) {
+			if runs++; runs == 1 {
+				must(t, s.Clear())
+			}
+			yield(kind.MemberCell("m"), nil)
+		})
+	})
+	if err := tx.Tasks[0].Err; err != nil || runs != 2 || raw(t, s, key).Count(object.Set) != 1 {
+		t.Errorf("%v after %d runs", err, runs)
+	}
+	checkTrees(t, s)
 }

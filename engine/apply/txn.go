@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
@@ -117,7 +118,7 @@ func (all *Shards) runOptimistically(tx *Txn) {
 		default:
 			tx.optimistic = r
 		}
-		if err != nil && err != txn.ErrNeedsShard {
+		if err != nil && err != txn.ErrNeedsShard && err != storage.ErrCleared {
 			tx.setErr(err)
 			tx.done()
 			return
