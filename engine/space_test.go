@@ -1,10 +1,13 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -70,5 +73,59 @@ func testShortOfRoom(t *testing.T, longBytes int) {
 	setFree(s, disk, 300<<20)
 	if err := merge("new", second); err != nil || s.DiskNearlyFull() {
 		t.Errorf("with room again: %v", err)
+	}
+}
+
+// A copy can be much larger than the request for it. It stops before it has filled the disk, and leaves nothing.
+func TestLargeCopiesStopOnANearlyFullDisk(t *testing.T) {
+	source, target := object.Key{Name: "{k}source"}, object.Key{Name: "{k}target"}
+	run := func(s *Store, f func(*Access)) error {
+		task := &Task{Slot: target.Slot(), Func: onKey{f, target}}
+		finish(s, task)
+		return task.Err
+	}
+	for name, write := range map[string]func(*testing.T, *Store) error{
+		"duplicate": func(_ *testing.T, s *Store) error {
+			return run(s, func(access *Access) { access.Duplicate(source, target) })
+		},
+		"bulk load": func(_ *testing.T, s *Store) error {
+			return run(s, func(access *Access) {
+				access.BulkLoad(target, func(yield func(object.CellName, []byte) bool) {
+					for i := 0; i < 20_000 && yield(kind.MemberCell(fmt.Sprintf("%0100d", i)), nil); {
+						i++
+					}
+				})
+			})
+		},
+		"from a peer": func(t *testing.T, s *Store) error {
+			peer := open(t, testOptions(t, disktest.New()))
+			defer closeStore(t, peer)
+			writeFields(t, peer, target, 20_000)
+			c := beginCopy(t, peer, s, target)
+			defer c.close()
+			page, _, _, err := c.from.Page(nil, "", 1<<30)
+			must(t, err)
+			return cmp.Or(c.to.Add(page), c.to.Finish())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := disktest.NewCrashable()
+			disktest.SetFree(disk, 1<<30)
+			s := open(t, testOptions(t, disk))
+			defer closeStore(t, s)
+			s.SetStandalone(true)
+			writeFields(t, s, source, 20_000)
+
+			setFree(s, disk, 60<<20)
+			if err := write(t, s); !errors.Is(err, ErrDiskFull) || raw(t, s, target) != nil {
+				t.Errorf("with less than half of the headroom: %v", err)
+			}
+			setFree(s, disk, 100<<20)
+			checkTrees(t, s)
+			must(t, write(t, s))
+			if o := raw(t, s, target); o.Count(o.Kind()) != 20_000 {
+				t.Errorf("with more than half, the copy has %d elements", o.Count(o.Kind()))
+			}
+		})
 	}
 }

@@ -255,3 +255,20 @@ func TestViewDoesNotFollowARename(t *testing.T) {
 		}
 	})))
 }
+
+// The cost of every write grows with the context, and that of a collection is never pruned.
+func TestCopiesKeepTheActorEpoch(t *testing.T) {
+	s := open(t, testOptions(t, disktest.New()))
+	defer closeStore(t, s)
+	s.SetStandalone(true)
+	live, draft := object.Key{Name: "{k}live"}, object.Key{Name: "{k}draft"}
+	writeFields(t, s, live, 200)
+	for range 10 {
+		do(t, s, live, func(access *Access) { access.Duplicate(live, draft) })
+		writeFields(t, s, draft, 1)
+		do(t, s, live, func(access *Access) { access.Rename(draft, live) })
+	}
+	if o := raw(t, s, live); len(o.Context) != 1 || o.Count(object.Hash) != 200 {
+		t.Errorf("%d fields have the context %v", o.Count(object.Hash), o.Context)
+	}
+}

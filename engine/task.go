@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/apply"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
@@ -35,7 +36,7 @@ type (
 // Errors of tasks.
 var (
 	ErrPanic    = txn.ErrPanic
-	ErrDiskFull = txn.ErrDiskFull
+	ErrDiskFull = record.ErrDiskFull
 )
 
 // Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that

@@ -145,7 +145,7 @@ func TestTxns(t *testing.T) {
 				access.Edit(key).Put(object.ValueCell, []byte("v"))
 			}
 			if refuses {
-				access.Refuse(txn.ErrDiskFull)
+				access.Refuse(record.ErrDiskFull)
 			}
 		})
 		done := make(chan struct{})

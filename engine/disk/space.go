@@ -152,6 +152,9 @@ func (s *space) exhausted() bool {
 // NearlyFull reports whether writes that add data must be refused.
 func (d *Disk) NearlyFull() bool { return d.space.nearlyFull.Load() }
 
+// CriticallyFull reports whether half of the headroom is used too, so that even work under way should stop adding data.
+func (d *Disk) CriticallyFull() bool { return d.NearlyFull() && d.space.free.Load() < d.Headroom()/2 }
+
 // CheckSpace updates NearlyFull now. That also happens every second.
 func (d *Disk) CheckSpace() { d.space.check() }
 

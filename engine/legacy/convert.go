@@ -111,8 +111,7 @@ func (c *converter) convertAll(space storage.Space, rows keyRange) error {
 // persist makes the converted rows durable. Checkpoints are left to Throttle, except if space is about to run out: then
 // the log must shrink, or the conversion stop with disk.ErrNoSpace.
 func (c *converter) persist() error {
-	d := c.db.Disk()
-	if d.NearlyFull() && d.Stats().Free < d.Headroom()/2 {
+	if c.db.Disk().CriticallyFull() {
 		return c.db.Checkpoint()
 	}
 	return c.db.Sync()

@@ -2,6 +2,7 @@ package record
 
 import (
 	"cmp"
+	"errors"
 	"runtime"
 	"slices"
 
@@ -22,6 +23,7 @@ type Builder struct {
 	commits  int
 	err      error
 	adopted  bool
+	isCopy   bool // see NewCopyBuilder
 
 	cells  Cells // its tree is pinned after Object
 	inline []object.Cell
@@ -42,6 +44,17 @@ func NewBuilder(db *storage.DB, slot object.Slot) *Builder {
 	return b
 }
 
+// NewCopyBuilder is NewBuilder for a tree whose size no request bounds. It ends with ErrDiskFull rather than fill the
+// disk.
+func NewCopyBuilder(db *storage.DB, slot object.Slot) *Builder {
+	b := NewBuilder(db, slot)
+	b.isCopy = true
+	return b
+}
+
+// ErrDiskFull means that a change was refused because it adds data to a nearly full disk. Nothing was changed.
+var ErrDiskFull = errors.New("the disk is nearly full")
+
 // Put adds a cell with a new name. One without versions is ignored.
 func (b *Builder) Put(c *object.Cell) error {
 	switch {
@@ -56,7 +69,10 @@ func (b *Builder) Put(c *object.Cell) error {
 
 // CopyOf fills an empty builder with the cells of a stored object that has an outline, without decoding them.
 func (b *Builder) CopyOf(o *object.Object) {
-	CellsOf(o).copyTo(b)
+	CellsOf(o).tree.Ascend("", func(name string, value []byte) bool {
+		b.Set(name, value)
+		return b.err == nil
+	})
 	b.cells.actors = slices.Clip(CellsOf(o).actors)
 	b.take(o)
 }
@@ -98,6 +114,9 @@ func (b *Builder) Err() error {
 // Close drops the tree unless it was adopted. Further calls do nothing.
 func (b *Builder) Close() {
 	b.unpin()
+	if b.err == ErrDiskFull {
+		b.err = nil // the store still takes commits
+	}
 	if !b.adopted {
 		b.batch.DropTree(b.slot, b.cells.id)
 		b.commit()
@@ -120,6 +139,7 @@ func (b *Builder) entries() *storage.Batch {
 		}
 		if b.commits%builderCommits == 0 {
 			b.db.Throttle()
+			b.checkSpace()
 		}
 		runtime.Gosched() // for those who waited for the latch
 	}
@@ -129,6 +149,13 @@ func (b *Builder) entries() *storage.Batch {
 		b.selected = true
 	}
 	return &b.batch
+}
+
+func (b *Builder) checkSpace() {
+	if d := b.db.Disk(); b.isCopy && b.err == nil && d != nil && d.CriticallyFull() {
+		d.NoteRefused()
+		b.err = ErrDiskFull
+	}
 }
 
 func (b *Builder) commit() {

@@ -141,10 +141,3 @@ func (c *Cells) decode(versions []causal.Version, value []byte) []causal.Version
 	}
 	return c.actors.decode(versions, value)
 }
-
-func (c *Cells) copyTo(to storage.Entries) {
-	c.tree.Ascend("", func(name string, value []byte) bool {
-		to.Set(name, value)
-		return true
-	})
-}

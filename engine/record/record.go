@@ -200,7 +200,10 @@ func Detach(o *object.Object) *object.Object {
 		return o.Whole()
 	}
 	cells := &Cells{tree: btree.Cursor{Tree: btree.New()}, actors: CellsOf(o).actors, outline: *o.Outline}
-	CellsOf(o).copyTo(&cells.tree)
+	CellsOf(o).tree.Ascend("", func(name string, value []byte) bool {
+		cells.tree.Set(name, value)
+		return true
+	})
 	out := *o
 	out.Outline, cells.outline.Tree = &cells.outline, cells
 	return &out

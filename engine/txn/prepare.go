@@ -2,7 +2,6 @@ package txn
 
 import (
 	"cmp"
-	"errors"
 	"math"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -154,16 +153,13 @@ func (e *entry) reported() bool {
 		(e.origin == merged && !e.isHint() && !e.part.Unreported)
 }
 
-// ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.
-var ErrDiskFull = errors.New("the disk is nearly full")
-
 // checkSpace refuses a merge that grows an object while the disk is nearly full. Clients' commands are checked by their
 // caller, since only it knows which commands may add data.
 func (access *Access) checkSpace(e *entry) {
 	db := access.base.DB
 	if db.NearlyFull() && access.failed == nil && !access.anySpace && content(e.result) > content(e.Object) {
 		db.Disk().NoteRefused()
-		access.fail(ErrDiskFull)
+		access.fail(record.ErrDiskFull)
 	}
 }
 

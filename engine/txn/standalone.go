@@ -75,7 +75,7 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 		access.assign(to, o) // the commit copies blocks that are not the key's own
 		access.meter.bytes += t.Len()
 	case t == nil && access.mayTouch(o.NumCells()):
-		access.build(to, o.Context, func(b *record.Builder) { b.CopyOf(o) })
+		access.build(to, o.Context, o.Birth, func(b *record.Builder) { b.CopyOf(o) })
 	}
 	access.noteCopy(from, to, o)
 	return true
@@ -88,7 +88,7 @@ func (access *Access) BulkLoad(key object.Key, cells iter.Seq2[object.CellName, 
 		return false
 	}
 	dot := access.newDot(nil)
-	access.build(key, causal.Context{}.With(dot), func(b *record.Builder) {
+	access.build(key, causal.Context{}.With(dot), dot.Birth, func(b *record.Builder) {
 		cell := object.Cell{Versions: []causal.Version{{Dot: dot}}}
 		for cell.Name, cell.Versions[0].Payload = range cells {
 			if err := b.Put(&cell); err != nil {
@@ -99,9 +99,9 @@ func (access *Access) BulkLoad(key object.Key, cells iter.Seq2[object.CellName, 
 	return true
 }
 
-// build assigns a new tree to a key.
-func (access *Access) build(key object.Key, context causal.Context, fill func(*record.Builder)) {
-	b := record.NewBuilder(access.base.DB, key.Slot())
+// build assigns a new tree to a key, whose writes continue the actor epoch birth.
+func (access *Access) build(key object.Key, context causal.Context, birth causal.Time, fill func(*record.Builder)) {
+	b := record.NewCopyBuilder(access.base.DB, key.Slot())
 	access.writer.Own(b)
 	fill(b)
 	o, err := b.Object(context)
@@ -109,6 +109,7 @@ func (access *Access) build(key object.Key, context causal.Context, fill func(*r
 		access.fail(err)
 		return
 	}
+	o.Birth = birth
 	access.assign(key, o)
 	access.meter.bytes += o.Size()
 }
