@@ -19,7 +19,7 @@ import (
 )
 
 // MIGRATE sends keys to a Redis or to another cluster, without locking them. A key that a client has changed since it
-// was read is sent again, and a key is only deleted if it still equals what was sent.
+// was read is sent again, or deleted at the target. A key is only deleted here if it still equals what was sent.
 
 func migrateSpec() command.Spec {
 	return command.Spec{
@@ -108,7 +108,7 @@ func migrate(r *command.Request) {
 	}
 	var to *target
 	for round := 0; ; round++ {
-		sent, err := m.read()
+		sent, err := m.read(round > 0)
 		if err != nil {
 			r.FailErr(err)
 			return
@@ -148,29 +148,31 @@ func migrate(r *command.Request) {
 
 // sentKey is a key being migrated.
 type sentKey struct {
-	name, dump []byte
+	name, dump []byte // dump is nil if the key does not exist
 	expires    int64 // the Unix millisecond; 0: never
 	taken      bool  // by the target
 }
 
-// read returns the keys that exist, from one snapshot.
-func (m *migration) read() (found []sentKey, err error) {
-	dumpRow, expiryRow := m.r.Handler.Table().ByName["dump"], m.r.Handler.Table().ByName["pexpiretime"]
+// read returns the keys from one snapshot. Missing ones are included only if the target has them already.
+func (m *migration) read(atTarget bool) (found []sentKey, err error) {
 	err = transaction.Atomically(m.r, m.objectKeys(m.keys), true, func(s *transaction.Txn) {
 		found = found[:0]
 		for _, name := range m.keys {
-			payload := readBulk(s, dumpRow, name)
-			if payload == nil {
-				continue
+			if k := m.readKey(s, name); k.dump != nil || atTarget {
+				found = append(found, k)
 			}
-			out := resp.Writer{Proto: 2}
-			s.Do(&out, expiryRow, [][]byte{[]byte(expiryRow.Name), name})
-			// -1 for a key that does not expire
-			at, _ := strconv.ParseInt(strings.Trim(string(out.Buf), ":\r\n"), 10, 64)
-			found = append(found, sentKey{name: name, dump: payload, expires: max(0, at)})
 		}
 	})
 	return found, err
+}
+
+// readKey returns a key as it would be sent.
+func (m *migration) readKey(s *transaction.Txn, name []byte) sentKey {
+	rows, out := m.r.Handler.Table().ByName, resp.Writer{Proto: 2}
+	dump := readBulk(s, rows["dump"], name)
+	s.Do(&out, rows["pexpiretime"], [][]byte{[]byte("pexpiretime"), name})
+	at, _ := strconv.ParseInt(strings.Trim(string(out.Buf), ":\r\n"), 10, 64) // negative without a deadline
+	return sentKey{name: name, dump: dump, expires: max(0, at)}
 }
 
 // readBulk runs a command on a key that replies with a string. It returns nil for null, and for an error.
@@ -202,16 +204,17 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
-	dumpRow, delRow := m.r.Handler.Table().ByName["dump"], m.r.Handler.Table().ByName["del"]
+	delRow := m.r.Handler.Table().ByName["del"]
 	err = transaction.Atomically(m.r, m.objectKeys(names), false, func(s *transaction.Txn) {
 		changed = nil
 		for _, k := range sent {
-			switch {
-			case !k.taken:
-			case bytes.Equal(readBulk(s, dumpRow, k.name), k.dump):
-				s.Do(&resp.Writer{Proto: 2}, delRow, [][]byte{[]byte("del"), k.name})
-			default:
+			if !k.taken {
+				continue
+			}
+			if now := m.readKey(s, k.name); !bytes.Equal(now.dump, k.dump) || now.expires != k.expires {
 				changed = append(changed, k.name)
+			} else if k.dump != nil {
+				s.Do(&resp.Writer{Proto: 2}, delRow, [][]byte{[]byte("del"), k.name})
 			}
 		}
 	})
@@ -268,21 +271,9 @@ func (m *migration) dial() (*target, error) {
 
 // send restores keys on the target, and records which it has accepted. It returns the first error.
 func (m *migration) send(to *target, keys []sentKey) (first error) {
-	restore := []byte("RESTORE")
-	if m.r.OnClusterPort() {
-		restore = []byte("RESTORE-ASKING")
-	}
 	for i := range keys {
 		k := &keys[i]
-		left := int64(0)
-		if k.expires > 0 {
-			left = max(1, k.expires-m.r.Handler.Now().UnixMilli())
-		}
-		args := [][]byte{restore, k.name, strconv.AppendInt(nil, left, 10), k.dump}
-		if m.replace {
-			args = append(args, []byte("REPLACE"))
-		}
-		err := to.call(m.timeout, args)
+		err := m.sendKey(to, k)
 		k.taken = err == nil
 		if first == nil {
 			first = err
@@ -293,6 +284,31 @@ func (m *migration) send(to *target, keys []sentKey) (first error) {
 		}
 	}
 	return first
+}
+
+func (m *migration) sendKey(to *target, k *sentKey) error {
+	restore := []byte("RESTORE")
+	if m.r.OnClusterPort() {
+		restore = []byte("RESTORE-ASKING")
+	}
+	if k.dump == nil {
+		if m.r.OnClusterPort() {
+			err := to.call(m.timeout, [][]byte{[]byte("ASKING")})
+			if _, noCluster := errors.AsType[refusedByTarget](err); err != nil && !noCluster {
+				return err
+			}
+		}
+		return to.call(m.timeout, [][]byte{[]byte("DEL"), k.name})
+	}
+	left := int64(0)
+	if k.expires > 0 {
+		left = max(1, k.expires-m.r.Handler.Now().UnixMilli())
+	}
+	args := [][]byte{restore, k.name, strconv.AppendInt(nil, left, 10), k.dump}
+	if m.replace {
+		args = append(args, []byte("REPLACE"))
+	}
+	return to.call(m.timeout, args)
 }
 
 // call sends a command that has a single-line reply.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -104,6 +105,30 @@ func TestMigrate(t *testing.T) {
 	if got := from.run(s, fmt.Sprintf("migrate %s %s busy 0 1000 replace", host, port),
 		"exists busy"); !strings.HasPrefix(got, "-ERR keys change all the time") || !strings.HasSuffix(got, ":1\r\n") {
 		t.Errorf("a key that never rests: %q", got)
+	}
+}
+
+// The target ends up as if MIGRATE had run after a command that runs during the transfer.
+func TestMigrateFollowsConcurrentChanges(t *testing.T) {
+	for _, c := range []struct{ before, meanwhile, check, want string }{
+		{"set k v ex 10", "persist k", "ttl k", ":-1\r\n"},
+		{"set k v ex 10", "set k v", "ttl k", ":-1\r\n"},
+		{"set k v", "expire k 100", "persist k", ":1\r\n"},
+		{"set k v", "del k", "exists k", ":0\r\n"},
+		{"rpush k job", "lpop k", "exists k", ":0\r\n"},
+	} {
+		from, to := newKeyspace(t), newKeyspace(t)
+		change := sync.OnceFunc(func() { from.run(from.session(), c.meanwhile) })
+		host, port := listenAs(t, to, func(name string) {
+			if name == "RESTORE" {
+				change()
+			}
+		})
+		from.run(from.session(), c.before)
+		here := from.run(from.session(), fmt.Sprintf("migrate %s %s k 0 1000", host, port), "exists k")
+		if there := to.run(to.session(), c.check); here != "+OK\r\n:0\r\n" || there != c.want {
+			t.Errorf("%+v: %q here, and %q at the target", c, here, there)
+		}
 	}
 }
 
