@@ -134,3 +134,19 @@ func TestAFlushThatIsCutOffMidwayIsInDoubt(t *testing.T) {
 		}
 	})
 }
+
+func TestAFlushThatLosesEveryAttemptIsInDoubt(t *testing.T) {
+	withLayout(t, "three", tolerantLayouts["three"], func(c *comparison) {
+		c.repeat(0, 100, "<set k# v;>")
+		replies := c.begin(0, "flushdb")
+		time.Sleep(roundTrip * 3 / 4) // fake time, until the others have begun
+		// An attempt follows when the lease of the lost request and a request timeout have passed.
+		for attempts := time.Tick(c.config.Settings.Timeout * 3 / 2); len(replies) == 0; <-attempts {
+			c.Net.CutBoth(c.Nodes[0].Host, c.Nodes[1].Host, memnet.Reset)
+			c.heal()
+		}
+		if got := <-replies; !strings.HasPrefix(got, "(error) NOQUORUM") {
+			c.t.Errorf("FLUSHDB: %s", got)
+		}
+	})
+}

@@ -52,8 +52,9 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 		begun = true
 		return k.flushPrimaries(ctx, requested, db)
 	})
-	if begun && errors.Is(err, coordinator.ErrClusterDown) { // that would say that no key was deleted
-		return inDoubt(err)
+	if begun && err != nil && !errors.Is(err, coordinator.ErrNoQuorum) {
+		// Keys may have been deleted, so only the text of the cause is kept.
+		return fmt.Errorf("%w: %v", coordinator.ErrNoQuorum, err)
 	}
 	return err
 }
@@ -91,11 +92,8 @@ func (k *Keyspace) flushPrimaries(ctx context.Context, requested targets, db int
 	if len(refused) == 0 || k.coveredWithout(refused) {
 		return nil
 	}
-	return inDoubt(cmp.Or(slices.Collect(maps.Values(refused))...))
+	return cmp.Or(slices.Collect(maps.Values(refused))...)
 }
-
-// inDoubt returns the error of a flush that may have deleted some keys. It keeps only the text of the cause.
-func inDoubt(cause error) error { return fmt.Errorf("%w: %v", coordinator.ErrNoQuorum, cause) }
 
 // refusal is the error of a node that could not delete its keys, for example because it alone reaches no quorum.
 type refusal struct {
