@@ -121,3 +121,24 @@ func (c *comparison) isStable(members int) bool {
 	}
 	return stable == members
 }
+
+// A register applies its last change again when the ring changes, and a standalone store has no tombstone to absorb it.
+func TestTheLastNodeRevivesNoSerialKey(t *testing.T) {
+	const keys = 8
+	for _, remove := range []string{"flushall", "del< k#>"} {
+		withLayout(t, remove, func(c *Config) { c.Nodes = 2 }, func(c *comparison) {
+			c.commit(1, rebalance.Change{Kind: rebalance.Leave})
+			for i := 0; len(c.Nodes[0].Ring().Nodes()) > 1; i++ {
+				if i%50 == 0 { // often enough to keep the registers busy
+					c.repeat(0, keys, "<quorum serial -- incr k#;>")
+				}
+				time.Sleep(time.Millisecond) // fake time
+			}
+			c.repeat(0, keys, remove)
+			time.Sleep(5 * time.Second) // fake time, until the registers are idle
+			if got, _ := c.repeat(0, keys, "exists< k#>"); got != "(integer) 0" {
+				c.t.Errorf("EXISTS: %s", got)
+			}
+		})
+	}
+}
