@@ -11,9 +11,15 @@ func (s *Store) Clear() error {
 	return err
 }
 
-// ClearOnly calls Clear if all keys are in database db. Otherwise it does nothing and reports false.
-func (s *Store) ClearOnly(db uint8) (cleared bool, err error) {
-	return s.clearIf(func() bool { return s.Count(nil, db) == s.Keys(nil)-s.Tombstones(nil) })
+// ClearOnly calls Clear if the store is standalone and all keys are in database db, which is negative for any.
+// Otherwise it does nothing and reports false.
+func (s *Store) ClearOnly(db int) (cleared bool, err error) {
+	if !s.Standalone() {
+		return false, nil
+	}
+	return s.clearIf(func() bool { // a peer may have joined during the wait for the shards
+		return s.Standalone() && (db < 0 || s.Count(nil, uint8(db)) == s.Keys(nil)-s.Tombstones(nil))
+	})
 }
 
 func (s *Store) clearIf(may func() bool) (cleared bool, err error) {

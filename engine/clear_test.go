@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A store is emptied for one database only while no other has keys. Removed ones do not count.
+// A standalone store is emptied for one database only while no other has keys. Removed ones do not count.
 func TestClearOnly(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -27,8 +27,12 @@ func TestClearOnly(t *testing.T) {
 			t.Errorf("there are %d keys, tombstones included, want %d", got, keys)
 		}
 	}
+	s.SetStandalone(true)
 	try(false, 2)
+	s.SetStandalone(false)
 	do(t, s, second, func(access *Access) { access.Edit(second).Clear() })
+	try(false, 2)
+	s.SetStandalone(true)
 	try(true, 0)
 	verifySummaries(t, s)
 }

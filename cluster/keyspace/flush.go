@@ -25,13 +25,8 @@ const flushTimeout = 10 * time.Minute
 // unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
 // with ordinary deletes. A write that none of them has seen, such as one across a partition, survives.
 func (k *Keyspace) Flush(ctx context.Context, db int) error {
-	if len(k.peers.Ring().Nodes()) == 1 && k.peers.IsMember() && !k.coordinator.Journal.On() {
-		if db < 0 {
-			return k.store.Clear()
-		}
-		if cleared, err := k.store.ClearOnly(uint8(db)); cleared || err != nil {
-			return err
-		}
+	if cleared, err := k.store.ClearOnly(db); cleared || err != nil {
+		return err
 	}
 	if err := k.awaitPeers(time.Now()); err != nil {
 		return err

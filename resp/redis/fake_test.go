@@ -284,7 +284,7 @@ func (c *fakeCluster) Flush(ctx context.Context, db int) error {
 	if db < 0 {
 		return c.store.Clear()
 	}
-	if cleared, err := c.store.ClearOnly(uint8(db)); cleared || err != nil {
+	if cleared, err := c.store.ClearOnly(db); cleared || err != nil {
 		return err
 	}
 	for request := (keyspace.ScanRequest{DB: uint8(db), Count: 1000}); ; {
