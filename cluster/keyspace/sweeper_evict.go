@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -18,6 +17,11 @@ type Eviction struct {
 	Volatile bool
 	// By is the eviction order.
 	By EvictionOrder
+}
+
+// Allows reports whether a stored object may be evicted, unless its key is under a pattern of serial keys.
+func (e Eviction) Allows(o *object.Object) bool {
+	return !o.Tombstone() && !engine.WrittenSerially(o) && (!e.Volatile || o.Deadline() != object.NoDeadline)
 }
 
 // EvictionOrder is the order in which keys are evicted.
@@ -90,18 +94,18 @@ func (w *Sweeper) purges() bool {
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed meanwhile:
 // under volatile-ttl, a concurrent eviction chooses the same keys.
 func (w *Sweeper) evictSome(slots *engine.SlotSet) bool {
-	standalone, before, s := w.purges(), w.Evicted.Load(), <-w.sampling
-	keys := s.keepAll(slices.Clone(w.choose(s, slots, w.policy(), standalone)))
+	standalone, policy, before, s := w.purges(), w.policy(), w.Evicted.Load(), <-w.sampling
+	keys := s.keepAll(slices.Clone(w.choose(s, slots, policy, standalone)))
 	if !standalone {
 		w.sampling <- s // the next sample need not wait for the replicas
-		w.evicted(w.deleteEach(keys))
+		w.evicted(w.deleteEach(keys, policy))
 		return w.Evicted.Load() != before
 	}
 	defer func() { w.sampling <- s }()
 	if len(s.tombstones) > 0 {
-		return len(w.purge(s, s.tombstones)) > 0
+		return len(w.purge(s, s.tombstones, (*object.Object).Tombstone)) > 0
 	}
-	w.evicted(w.purge(s, keys))
+	w.evicted(w.purge(s, keys, policy.Allows))
 	return w.Evicted.Load() != before
 }
 
@@ -109,56 +113,4 @@ func (w *Sweeper) evictSome(slots *engine.SlotSet) bool {
 func (w *Sweeper) evicted(gone []object.Key) {
 	w.Evicted.Add(uint64(len(gone)))
 	w.events.Ended(pubsub.EvictedEvents, "evicted", gone)
-}
-
-// deleteEach deletes keys as DEL does, and returns those that existed. A key whose delete fails is left for a later
-// sample.
-func (w *Sweeper) deleteEach(keys []object.Key) (gone []object.Key) {
-	batch := make([]*coordinator.Command, len(keys))
-	for i, key := range keys {
-		batch[i] = KeyCommand("DEL", key, coordinator.Write|coordinator.Idempotent)
-		batch[i].Silent = true
-	}
-	if len(batch) > 0 {
-		w.keyspace.ExecuteHere(batch)
-	}
-	for i, c := range batch {
-		if c.Err == nil && string(c.Reply) == ":1\r\n" {
-			gone = append(gone, keys[i])
-		}
-	}
-	return gone
-}
-
-// purgeTask removes a key without leaving a tombstone.
-type purgeTask struct {
-	engine.Task
-	key object.Key
-}
-
-// Keys lets the store prefetch the key.
-func (f *purgeTask) Keys(yield func(object.Key) bool) { yield(f.key) }
-
-// Run purges the key.
-func (f *purgeTask) Run(access *engine.Access) { access.Forget(f.key) }
-
-// purge removes keys that no other node has, and returns those that existed.
-func (w *Sweeper) purge(s *sample, keys []object.Key) (gone []object.Key) {
-	if len(s.purges) < len(keys) {
-		s.purges, s.tasks = make([]purgeTask, len(keys)), make([]*engine.Task, len(keys))
-	}
-	purges, tasks := s.purges, s.tasks[:len(keys)]
-	gone = make([]object.Key, 0, len(keys))
-	for i, key := range keys {
-		f := &purges[i]
-		f.key, f.Slot, f.Func = key, key.Slot(), f
-		tasks[i] = &f.Task
-	}
-	w.store.Run(tasks...)
-	for i, t := range tasks {
-		if len(t.Changes) > 0 {
-			gone = append(gone, keys[i])
-		}
-	}
-	return gone
 }

@@ -31,6 +31,7 @@ func (w *Sweeper) EvictInPlace() {
 		return
 	}
 	keys := w.choose(&e.sample, w.ownSlots(), policy, true)
+	e.forget.allows = policy.Allows
 	for more := true; more && len(keys) > 0; {
 		some := keys[:min(len(keys), evictTogether)]
 		ran := e.forget.each(w.store, some, &e.flush, &w.Evicted)
@@ -45,26 +46,14 @@ func (w *Sweeper) EvictInPlace() {
 	// Large values are declined, and must not outlive the others for that.
 	w.peers.Go(func() {
 		defer e.Unlock()
-		w.evicted(w.purge(&e.sample, e.sample.keepAll(keys)))
+		w.evicted(w.purge(&e.sample, e.sample.keepAll(keys), e.forget.allows))
 	})
 }
 
 // evictTogether is the number of keys that are removed under one acquisition of the latch.
 const evictTogether = 32
 
-// forgetFunc removes keys without leaving tombstones.
-type forgetFunc struct {
-	key     object.Key
-	existed bool
-}
-
-// Run implements engine.Func.
-func (f *forgetFunc) Run(access *engine.Access) {
-	f.existed = access.Raw(f.key) != nil
-	access.Forget(f.key)
-}
-
-// each removes keys until the store declines one, and returns its index. It counts those that existed.
+// each removes keys until the store declines one, and returns its index. It counts those that are gone.
 func (f *forgetFunc) each(store *engine.Store, keys []object.Key, flush *engine.Flush, gone *atomic.Uint64) int {
 	in := store.InPlace()
 	if in == nil {
@@ -80,7 +69,7 @@ func (f *forgetFunc) each(store *engine.Store, keys []object.Key, flush *engine.
 		if ran := in.Run(1, f, true, flush); !ran {
 			return i
 		}
-		if f.existed {
+		if f.removed {
 			gone.Add(1)
 		}
 	}

@@ -185,5 +185,11 @@ func InternalSpecs() []command.Spec {
 			Complexity: "O(N) with the size of the object",
 			Mode:       repeatable, Run: removeExpired, Summary: "Removes an expired key, or its expired fields.",
 		}),
+		row(command.Spec{
+			Name: "evict", Arity: -2, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRM | command.KeyDelete},
+			Complexity: "O(N) with the size of the object",
+			Mode:       repeatable, Run: evict, Summary: "Used internally by eviction: removes a key that may be evicted.",
+		}),
 	}
 }

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -168,6 +169,16 @@ func del(c *command.Call) {
 		keys = append(keys, c.Key(i))
 	}
 	c.Reply.Int(c.Access.Remove(keys))
+}
+
+// kindred.evict key [VOLATILE]: DEL, if the eviction policy allows it.
+func evict(c *command.Call) {
+	key, policy := c.Key(1), keyspace.Eviction{Volatile: len(c.Args) > 2}
+	if o := c.Access.Raw(key); o != nil && policy.Allows(o) {
+		c.Reply.Int(c.Access.Remove([]object.Key{key}))
+	} else {
+		c.Reply.Int(0)
+	}
 }
 
 // EXISTS key [key ...], and TOUCH: a key that is named twice counts twice.
