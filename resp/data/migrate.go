@@ -149,8 +149,8 @@ func migrate(r *command.Request) {
 // sentKey is a key being migrated.
 type sentKey struct {
 	name, dump []byte // dump is nil if the key does not exist
-	expires    int64 // the Unix millisecond; 0: never
-	taken      bool  // by the target
+	expires    int64  // the Unix millisecond; 0: never
+	taken      bool   // by the target
 }
 
 // read returns the keys from one snapshot. Missing ones are included only if the target has them already.
