@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"maps"
+
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -17,12 +19,17 @@ func (m *model) hint(i int) *object.Object {
 	return o
 }
 
-// writeHint runs one operation at a store that is a fallback for an owner.
-func (m *model) writeHint(i int) {
-	s := m.stores[i]
+// writeHint runs one operation at a store that is a fallback for an owner. It may read store j first.
+func (m *model) writeHint(i, j int) {
+	s, read := m.stores[i], &object.Object{}
+	if m.rng.IntN(4) > 0 {
+		read = m.raw(j)
+		maps.Copy(s.hinted, m.stores[j].knows)
+	}
 	op := m.draw(s.hinted)
 	var dot causal.Dot
 	m.doFor(i, modelOwners, func(access *Access) {
+		access.Merge(modelKey, read)
 		op.run(access)
 		dot = access.Edited(modelKey).Dot()
 	})

@@ -360,7 +360,7 @@ func runModel(t *testing.T, seed uint64, txns, inline int) error {
 		case x < 30:
 			m.write(i)
 		case x < 38:
-			m.writeHint(i)
+			m.writeHint(i, j)
 		case x < 41:
 			m.keepHint(i, j)
 		case x < 45:

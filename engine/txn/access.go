@@ -185,6 +185,8 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 	dot := access.newDot(base)
 	if access.opts.Propose {
 		dot = access.proposedDot(key, base, dot.Time)
+	} else if e.isHint() && base != nil && base.Birth == 0 {
+		dot = access.continueEpoch(e, dot)
 	}
 	e.edit.Reset(base, dot)
 	e.edit.In(&access.objects.Objects)

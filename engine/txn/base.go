@@ -55,6 +55,7 @@ type Base struct {
 
 	standalone atomic.Bool // see Standalone
 	absences   absences
+	hintDots   hintDots
 	dryRunners sync.Pool // of *Runner
 
 	// Shared, if set, reports whether other regions write a key too.

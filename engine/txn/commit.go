@@ -60,6 +60,9 @@ func (g *GroupCommit) note(base *Base, e *entry) {
 	}
 	if e.isHint() {
 		base.Hints.Replace(e.Key.Key, e.Header.Debts, len(e.Value), e.hint.Debts, e.size)
+		if e.edit != nil {
+			base.hintDots.set(e.Key.Hash, e.edit.Dot().Time)
+		}
 		// Delivering a hint changes only its list of recipients, which is not reported.
 		if e.size > 0 && base.Observer.On() && record.Digest(e.hint.Object) != record.Digest(e.Object) {
 			g.observe(e, e.hint.Object)

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/storage"
@@ -18,6 +19,8 @@ type entry struct {
 	delta   []byte         // for other stores, if a replacement took over a local tree
 	source  *copied        // usually nil
 	result  *object.Object // the object after the function; empty if the key has none
+
+	continues causal.Time // see continueEpoch
 
 	// Set by prepare.
 	part   Part

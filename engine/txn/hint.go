@@ -34,7 +34,7 @@ func (access *Access) KeepHint(key object.Key, owners []record.Owner, o *object.
 
 // AckHint removes an owner from a key's hint, after the owner has confirmed an object with this digest. It reports
 // false and changes nothing if the hint has changed since, or is not for that owner. Removing the last owner deletes
-// the hint and ends its actor epoch, so the next local write of a hint for this key starts a new one.
+// the hint.
 func (access *Access) AckHint(key object.Key, owner record.Owner, confirmed causal.Digest) bool {
 	h := access.Hint(key)
 	if h == nil || !h.Owes(owner) || h.Object.Context.Digest() != confirmed {

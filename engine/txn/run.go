@@ -137,7 +137,7 @@ func (r *Runner) Valid() bool {
 func (access *Access) unchanged(e *entry) bool {
 	now, err := access.get(&e.Key)
 	now.Release()
-	return err == nil && bytes.Equal(now.Value, e.Value)
+	return err == nil && bytes.Equal(now.Value, e.Value) && access.epochUnchanged(e)
 }
 
 // End discards all that was not committed, and frees what the function has read.
