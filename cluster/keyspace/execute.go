@@ -17,12 +17,18 @@ func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator
 
 // ExecuteHere runs commands on one key each with this node as their coordinator, and waits for them. Those on serial
 // keys go to their leaders instead.
-func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
+func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) { k.executeWith(k.coordinator.Execute, batch) }
+
+// executeFunc is like Coordinator.Execute.
+type executeFunc = func(batch []*coordinator.Command, done func()) bool
+
+// executeWith is ExecuteHere with another way to run the commands on ordinary keys.
+func (k *Keyspace) executeWith(execute executeFunc, batch []*coordinator.Command) {
 	ordinary, serial := k.divide(batch)
 	ended := make(chan struct{}, 1)
 	done := func() { ended <- struct{}{} }
 	if len(ordinary) > 0 {
-		if finished := k.coordinator.Execute(ordinary, done); !finished {
+		if finished := execute(ordinary, done); !finished {
 			<-ended
 		}
 	}

@@ -43,7 +43,7 @@ type Keyspace struct {
 	peers       *peers.Peers
 	store       *engine.Store
 	coordinator *coordinator.Coordinator
-	execute     func([]*coordinator.Command, func()) bool
+	execute     executeFunc
 	serial      *serial.Service
 	flushing    func()
 	unrepaired  func(ring.NodeID) bool

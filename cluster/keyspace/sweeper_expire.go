@@ -104,7 +104,7 @@ func (p *expirePace) next(deadlines int64) int {
 // the keys. Otherwise they are removed by ordinary quorum deletes, so that replicas stay equal.
 func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.ExpiryCursor, err error) {
 	until := w.now().Add(-w.expireGrace()).UnixMilli()
-	var expired []object.Key
+	var expired, withFields []object.Key
 	if w.store.Standalone() {
 		var gone []object.Key
 		gone, expired, next, err = w.store.ForgetExpired(until, pos, batch)
@@ -112,19 +112,25 @@ func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.Ex
 		w.events.Ended(pubsub.ExpiredEvents, "expired", gone)
 	} else if slots := w.keyspace.Assignment().Slots[w.peers.Self]; slots != nil {
 		next, err = w.store.ScanExpired(slots, until, pos, batch, func(key object.Key, o *object.Object) {
-			if record.Due(o) <= w.limit(key) {
-				expired = append(expired, key)
-			} else {
+			switch {
+			case record.Due(o) > w.limit(key):
 				w.postponed++
+			case o.Expired(until):
+				expired = append(expired, key)
+			default:
+				withFields = append(withFields, key)
 			}
 		})
 	}
-	w.removeExpired(expired)
+	w.removeExpired(expired, w.keyspace.coordinator.Execute)
+	// Fields are removed by ordered writes, and so by the actor that has incremented them. Any other would leave a
+	// settled total for each.
+	w.removeExpired(withFields, w.keyspace.execute)
 	return next, err
 }
 
 // removeExpired removes those of the keys that have expired, and the expired fields of the others.
-func (w *Sweeper) removeExpired(keys []object.Key) {
+func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) {
 	if len(keys) == 0 {
 		return
 	}
@@ -135,7 +141,7 @@ func (w *Sweeper) removeExpired(keys []object.Key) {
 			batch[i].Args = append(batch[i].Args, strconv.AppendInt(nil, limit, 10))
 		}
 	}
-	w.keyspace.ExecuteHere(batch)
+	w.keyspace.executeWith(execute, batch)
 	for _, c := range batch {
 		// Failures are retried on the next pass.
 		if c.Err == nil && string(c.Reply) == ":1\r\n" {

@@ -1,0 +1,33 @@
+package clustertest
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// In a healthy cluster, writes that leave a key's content as it was do not make its metadata grow.
+func TestRepeatedWritesDoNotGrowAKey(t *testing.T) {
+	unordered := func(c *Config) { c.Nodes, c.Settings.Unordered = 5, true }
+	for _, w := range []struct {
+		layout func(*Config)
+		line   string
+	}{
+		{tolerantLayouts["five"], "mset k 1 j 1"},
+		{unordered, "multi;hset k f 1;hset j f 1;exec"},
+		{tolerantLayouts["five"], "hset k keep 1;hincrby k field@ 1;hpexpire k 100 fields 1 field@"},
+	} {
+		withLayout(t, w.line, w.layout, func(c *comparison) {
+			node, sizes := c.preferred("k")[4], []string{}
+			for i := range 6 {
+				c.repeat(node, 0, strings.ReplaceAll(w.line, "@", itoa(i)))
+				time.Sleep(5 * time.Second) // fake time, until hints are delivered and expired fields removed
+				size, _ := c.repeat(node, 0, "memory usage k")
+				sizes = append(sizes, size)
+			}
+			if sizes[1] != sizes[5] || !strings.HasPrefix(sizes[1], "(integer)") {
+				c.t.Errorf("the sizes are %q", sizes)
+			}
+		})
+	}
+}
