@@ -15,8 +15,11 @@ type Entry struct {
 // zero value covers nothing. Contexts are immutable: methods that change one return another.
 type Context []Entry
 
-// find returns the position of actor, or where it would be.
-func (c Context) find(actor Actor) (int, bool) {
+// Find returns the position of actor, or where it would be.
+func (c Context) Find(actor Actor) (int, bool) {
+	if len(c) > 8 {
+		return slices.BinarySearchFunc(c, actor, func(e Entry, a Actor) int { return e.Actor.Compare(a) })
+	}
 	// Almost every context has one to three entries: a scan beats a binary search there.
 	for i := range c {
 		switch o := c[i].Actor.Compare(actor); {
@@ -31,7 +34,7 @@ func (c Context) find(actor Actor) (int, bool) {
 
 // Covers reports whether the write named by d is part of what c has seen.
 func (c Context) Covers(d Dot) bool {
-	i, ok := c.find(d.Actor)
+	i, ok := c.Find(d.Actor)
 	return ok && c[i].Time >= d.Time
 }
 
@@ -62,7 +65,7 @@ func (c Context) With(d Dot) Context {
 
 // AppendWith is With, written to the empty slice dst.
 func (c Context) AppendWith(dst Context, d Dot) Context {
-	i, ok := c.find(d.Actor)
+	i, ok := c.Find(d.Actor)
 	dst = append(dst, c...)
 	switch {
 	case !ok:

@@ -10,10 +10,10 @@ import (
 
 func drawContext(t *rapid.T, label string) Context {
 	var c Context
-	for range rapid.IntRange(0, 6).Draw(t, label) {
+	for range rapid.IntRange(0, 24).Draw(t, label) {
 		c = c.With(Dot{
 			Actor: Actor{
-				Node: Node(rapid.IntRange(1, 3).Draw(t, "node")), Birth: Time(rapid.IntRange(1, 2).Draw(t, "birth")),
+				Node: Node(rapid.IntRange(1, 9).Draw(t, "node")), Birth: Time(rapid.IntRange(1, 2).Draw(t, "birth")),
 			},
 			Time: Time(rapid.IntRange(1, 9).Draw(t, "time")),
 		})

@@ -35,10 +35,8 @@ func appendOutline(b []byte, o *object.Object) []byte {
 }
 
 func numberOf(context causal.Context, a causal.Actor) uint32 {
-	for i := range context {
-		if context[i].Actor == a {
-			return uint32(i + 1)
-		}
+	if i, found := context.Find(a); found {
+		return uint32(i + 1)
 	}
 	return 0
 }
