@@ -390,10 +390,6 @@ func lookUp(r *command.Request, elements []sortElement, pattern []byte) (found [
 				commands[i] = r.Command([]byte("hget"), key, field)
 			}
 		}
-		if r.Ctx.Err() != nil { // the client has disconnected
-			r.Fail("ERR the client is gone")
-			return nil, false
-		}
 		r.Execute(commands...)
 		for i, c := range commands {
 			found[from+i], ok = lookedUp(r, c)

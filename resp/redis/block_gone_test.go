@@ -87,3 +87,20 @@ func TestPopDuringShutdownIsDelivered(t *testing.T) {
 		})
 	}
 }
+
+func TestATransactionRunsWholeAfterItsClientIsGone(t *testing.T) {
+	waiters(t, func(t *testing.T, n *node, dial func() *client) {
+		gone, other := dial(), dial()
+		id := gone.do("client id").(int64)
+		other.do("rpush src 1 2")
+		other.do("mset w1 2 w2 1")
+		for _, line := range []string{"multi", "sort src by w* store dst", "del src"} {
+			gone.do(line)
+		}
+		n.cluster.beforeTxn = func() { n.Clients.Kill(frontend.Filter{IDs: []uint64{uint64(id)}}, nil) }
+		gone.wait("exec")
+		if got := fmt.Sprint(other.do("exists src"), plain(other.do("lrange dst 0 -1"))); got != "0 [2 1]" {
+			t.Errorf("the source and the result are %s", got)
+		}
+	})
+}

@@ -43,6 +43,8 @@ type fakeCluster struct {
 	tasksOnly bool
 	// fail is the error of a command, when not nil.
 	fail func(*cluster.Command) error
+	// beforeTxn, if not nil, is called as a transaction begins.
+	beforeTxn func()
 	// forwarded, if not nil, answers the commands that are forwarded to other nodes.
 	forwarded func(node, user, commands string) (string, error)
 	// flushed are the databases that were flushed; waited the replicas that were waited for.

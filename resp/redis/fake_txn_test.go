@@ -13,6 +13,9 @@ import (
 // RunTxn runs a transaction in the store, with one part per key. If the store is standalone, runs of three such
 // transactions alternate with dynamic ones.
 func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) bool {
+	if c.beforeTxn != nil {
+		c.beforeTxn()
+	}
 	c.txnQuorum.Store(s.Quorum)
 	s.AtFirstPrimary, s.Err = true, nil
 	c.mu.Lock()
