@@ -2,7 +2,6 @@ package data
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -336,7 +335,9 @@ func readStreams(r *command.Request, s *streamRead) bool {
 		}
 	}
 	for _, c := range commands {
-		if command.Failed(c) && (!delivered || !errors.Is(c.Err, cluster.ErrClusterDown)) {
+		// A key that has changed its type since prepareStreams must not keep a blocked client from the others.
+		retyped := len(some) > 0 && bytes.HasPrefix(c.Reply, []byte("-WRONGTYPE"))
+		if command.Failed(c) && !delivered && !retyped {
 			command.SendReply(r.Reply, c)
 			return true
 		}
