@@ -65,6 +65,7 @@ type batch struct {
 	begun, lateAt time.Time
 	arrival       time.Duration // transfer time of the largest delivery
 	logEntry      batchLogRef
+	delivered     map[*engine.Change]*deliveredHint // see txn_hints.go
 }
 
 // newBatch returns a batch with one reference, for Execute.

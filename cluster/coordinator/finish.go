@@ -117,6 +117,7 @@ func (b *batch) rerun(commands []*Command) bool {
 // settled is called when no request of the batch is in flight any more.
 func (b *batch) settled() {
 	b.logEntry.release(b)
+	b.releaseHints()
 	b.resolveUnshared()
 	b.repair()
 	for i := range b.ops {

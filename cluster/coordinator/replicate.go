@@ -347,6 +347,8 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *resends)
 		} else if status != replicaHas {
 			refused, full = true, full || status == replicaFull
 			d.b.c.replica.touch(d.peer, item.change.Key) // if the changes are not rolled back, it misses them
+		} else {
+			d.b.noteDelivered(item, d.peer)
 		}
 	}
 	for _, item := range missing {
