@@ -68,3 +68,17 @@ func TestAnOptimisticHintSharesNoEpochWithAConcurrentOne(t *testing.T) {
 		t.Errorf("%v and %v are not concurrent", own.Context, other.Context)
 	}
 }
+
+// Reaping must notice an old version that has come and gone.
+func TestKeyChangedCountsDeliveredHintsAndDroppedObjects(t *testing.T) {
+	s, key := open(t, testOptions(t, disktest.New())), object.Key{Name: "k"}
+	defer closeStore(t, s)
+	before := s.KeyChanged(key)
+	writeAndDeliver(t, s, key, nil)
+	hinted := s.KeyChanged(key)
+	put(t, s, key.Name, "v")
+	do(t, s, key, func(access *Access) { access.Forget(key) })
+	if dropped := s.KeyChanged(key); before >= hinted || hinted >= dropped {
+		t.Errorf("%d, %d after a hint, and %d after an object", before, hinted, dropped)
+	}
+}

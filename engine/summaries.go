@@ -107,6 +107,12 @@ func (s *Store) slotsWhere(matches func(*storage.Summary) bool) *SlotSet {
 	return out
 }
 
+// KeyChanged returns a number that grows with each change of a key or its hint, and with some changes of others.
+func (s *Store) KeyChanged(key object.Key) (n uint64) {
+	s.db.Summary(storage.Objects, key.Slot(), func(sum *storage.Summary) { n = sum.Changed })
+	return n + uint64(s.base.Hints.Changes(key))
+}
+
 // Changed returns the sequence number of the last commit that changed a slot or its hints, or 0 if none has.
 func (s *Store) Changed(slot object.Slot) (sequence uint64) {
 	for _, space := range [...]storage.Space{storage.Objects, storage.Hints} {

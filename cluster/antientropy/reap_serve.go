@@ -43,8 +43,8 @@ const keysAtOnce = 256
 func (r *Repairer) readStates(table *ring.Table, items []item, states []state) error {
 	for i := range items {
 		states[i] = state{state: agreeDiffers}
-		if slot := items[i].key.Slot(); !slices.Contains(table.Primaries(slot), r.o.Self) {
-			states[i] = state{agreeNothing, r.o.Store.Changed(slot)} // before the key is read
+		if key := items[i].key; !slices.Contains(table.Primaries(key.Slot()), r.o.Self) {
+			states[i] = state{agreeNothing, r.o.Store.KeyChanged(key)} // before the key is read
 		}
 	}
 	key := func(i int) object.Key { return items[i].key }

@@ -13,7 +13,7 @@ import (
 // message age in milliseconds, followed by one of these states per tombstone.
 const (
 	agreeHolds   = 0 // the node holds this tombstone
-	agreeNothing = 1 // not a primary and without the key; followed by the slot's Store.Changed
+	agreeNothing = 1 // not a primary and without the key; followed by Store.KeyChanged
 	agreeDiffers = 2 // the node holds another version, or is a primary without the key
 	agreeHints   = 3 // the node has hints of the slot
 )
@@ -101,7 +101,7 @@ func verdict(votes []*vote, i int, without Rule) (held Reason, reap bool) {
 }
 
 // fingerprint hashes every node's state of tombstone i, which must be the same in both polls. On a node without the key
-// the whole slot must be unchanged, because it might otherwise have received an old object in between and passed it on.
+// that includes a count of its changes, because it might have received an old object in between and passed it on.
 func fingerprint(votes []*vote, i int) (sum uint64) {
 	for _, o := range votes {
 		sum = maphash.Comparable(fingerprintSeed, [...]uint64{sum, uint64(o.states[i].state), o.states[i].changed})

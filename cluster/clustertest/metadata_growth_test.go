@@ -6,6 +6,30 @@ import (
 	"time"
 )
 
+// Replay is throttled to fewer hints than transactions can write.
+func TestTransactionsLeaveNoHintsToReplay(t *testing.T) {
+	withLayout(t, "five", tolerantLayouts["five"], func(c *comparison) {
+		c.repeat(0, 3000, "mset< k# v>")
+		time.Sleep(time.Second / 4) // fake time
+		if left := c.Nodes[0].Store.HintStats().Keys; left > 0 {
+			c.t.Errorf("%d hints are left", left)
+		}
+	})
+}
+
+// The transaction's node is no primary of the slot, and keeps writing hints of another key in it.
+func TestTransactionsHoldBackNoTombstonesOfOtherKeys(t *testing.T) {
+	withLayout(t, "five", tolerantLayouts["five"], func(c *comparison) {
+		nodes := c.preferred("q")
+		c.repeat(nodes[0], 10, "<set {q}# v;del {q}#;>")
+		c.Await("without tombstones", func() bool {
+			c.repeat(nodes[4], 0, "mset {q}beat 1 other 1")
+			time.Sleep(time.Second) // fake time
+			return c.Nodes[nodes[0]].Store.Tombstones(nil) == 0
+		})
+	})
+}
+
 // In a healthy cluster, writes that leave a key's content as it was do not make its metadata grow.
 func TestRepeatedWritesDoNotGrowAKey(t *testing.T) {
 	unordered := func(c *Config) { c.Nodes, c.Settings.Unordered = 5, true }

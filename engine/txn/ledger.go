@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -16,8 +17,26 @@ type Ledger struct {
 	keys, bytes atomic.Int64
 	bound       atomic.Int64 // of bytes
 
-	mu     sync.Mutex // guards owners
-	owners map[record.Owner]*ownerAccount
+	mu      sync.Mutex // guards the fields below
+	owners  map[record.Owner]*ownerAccount
+	changes []uint32 // see Changes; nil until there is one
+}
+
+// changeBuckets is large enough that most buckets rest for seconds under the highest rate of transactions.
+const changeBuckets = 1 << 18
+
+var changeSeed = maphash.MakeSeed()
+
+func changeBucket(key object.Key) uint64 { return maphash.Comparable(changeSeed, key) % changeBuckets }
+
+// Changes counts the changes of a key's hint, together with those of a few other keys.
+func (l *Ledger) Changes(key object.Key) uint32 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.changes == nil {
+		return 0
+	}
+	return l.changes[changeBucket(key)]
 }
 
 // ownerAccount counts the hints for one node.
@@ -34,6 +53,10 @@ const hintOverhead = 16
 func (l *Ledger) Replace(key object.Key, before []record.Debt, sizeBefore int, after []record.Debt, sizeAfter int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.changes == nil {
+		l.changes = make([]uint32, changeBuckets)
+	}
+	l.changes[changeBucket(key)]++
 	count := func(debts []record.Debt, size int, by int64) {
 		if len(debts) == 0 {
 			return
