@@ -19,7 +19,8 @@ import (
 )
 
 // MIGRATE sends keys to a Redis or to another cluster, without locking them. A key that a client has changed since it
-// was read is sent again, or deleted at the target. A key is only deleted here if it still equals what was sent.
+// was read is sent again, and a key is only deleted if it still equals what was sent. One that has been deleted meanwhile
+// is reported, but stays at the target: another MIGRATE may have deleted it, and then that is its only copy.
 
 func migrateSpec() command.Spec {
 	return command.Spec{
@@ -47,6 +48,7 @@ type migration struct {
 	copy, replace bool
 	auth          [][]byte
 	keys          [][]byte
+	deleted       []byte // a key that the target has, but that was deleted here during the transfer
 }
 
 // readMigration parses the arguments. On failure it writes the error reply.
@@ -108,10 +110,13 @@ func migrate(r *command.Request) {
 	}
 	var to *target
 	for round := 0; ; round++ {
-		sent, err := m.read(round > 0)
+		sent, missing, err := m.read()
 		if err != nil {
 			r.FailErr(err)
 			return
+		}
+		if to != nil && missing != nil {
+			m.deleted = missing
 		}
 		if to == nil {
 			if len(sent) == 0 {
@@ -135,6 +140,9 @@ func migrate(r *command.Request) {
 		case refused != nil:
 			r.Fail(migrationError(refused))
 			return
+		case len(m.keys) == 0 && m.deleted != nil:
+			r.Fail("ERR key '" + command.Quoted(m.deleted) + "' was deleted during the transfer, but is at the target")
+			return
 		case m.copy || len(m.keys) == 0:
 			r.OK()
 			return
@@ -148,25 +156,27 @@ func migrate(r *command.Request) {
 
 // sentKey is a key being migrated.
 type sentKey struct {
-	name, dump []byte // dump is nil if the key does not exist
-	expires    int64  // the Unix millisecond; 0: never
-	taken      bool   // by the target
+	name, dump []byte
+	expires    int64 // the Unix millisecond; 0: never
+	taken      bool  // by the target
 }
 
-// read returns the keys from one snapshot. Missing ones are included only if the target has them already.
-func (m *migration) read(atTarget bool) (found []sentKey, err error) {
+// read returns the keys that exist, from one snapshot, and one of those that do not.
+func (m *migration) read() (found []sentKey, missing []byte, err error) {
 	err = transaction.Atomically(m.r, m.objectKeys(m.keys), true, func(s *transaction.Txn) {
-		found = found[:0]
+		found, missing = found[:0], nil
 		for _, name := range m.keys {
-			if k := m.readKey(s, name); k.dump != nil || atTarget {
+			if k := m.readKey(s, name); k.dump != nil {
 				found = append(found, k)
+			} else {
+				missing = name
 			}
 		}
 	})
-	return found, err
+	return found, missing, err
 }
 
-// readKey returns a key as it would be sent.
+// readKey returns a key as it would be sent. Its dump is nil if it does not exist.
 func (m *migration) readKey(s *transaction.Txn, name []byte) sentKey {
 	rows, out := m.r.Handler.Table().ByName, resp.Writer{Proto: 2}
 	dump := readBulk(s, rows["dump"], name)
@@ -204,18 +214,23 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
-	delRow := m.r.Handler.Table().ByName["del"]
 	err = transaction.Atomically(m.r, m.objectKeys(names), false, func(s *transaction.Txn) {
+		var same [][]byte
 		changed = nil
 		for _, k := range sent {
 			if !k.taken {
 				continue
 			}
-			if now := m.readKey(s, k.name); !bytes.Equal(now.dump, k.dump) || now.expires != k.expires {
+			switch now := m.readKey(s, k.name); {
+			case bytes.Equal(now.dump, k.dump) && now.expires == k.expires:
+				same = append(same, k.name)
+			case now.dump == nil && k.expires > 0 && k.expires <= m.r.Handler.Now().UnixMilli(): // it expires there too
+			default:
 				changed = append(changed, k.name)
-			} else if k.dump != nil {
-				s.Do(&resp.Writer{Proto: 2}, delRow, [][]byte{[]byte("del"), k.name})
 			}
+		}
+		for _, name := range same { // only now, since a key may be named twice
+			s.Do(&resp.Writer{Proto: 2}, m.r.Handler.Table().ByName["del"], [][]byte{[]byte("del"), name})
 		}
 	})
 	return changed, err
@@ -271,9 +286,21 @@ func (m *migration) dial() (*target, error) {
 
 // send restores keys on the target, and records which it has accepted. It returns the first error.
 func (m *migration) send(to *target, keys []sentKey) (first error) {
+	restore := []byte("RESTORE")
+	if m.r.OnClusterPort() {
+		restore = []byte("RESTORE-ASKING")
+	}
 	for i := range keys {
 		k := &keys[i]
-		err := m.sendKey(to, k)
+		left := int64(0)
+		if k.expires > 0 {
+			left = max(1, k.expires-m.r.Handler.Now().UnixMilli())
+		}
+		args := [][]byte{restore, k.name, strconv.AppendInt(nil, left, 10), k.dump}
+		if m.replace {
+			args = append(args, []byte("REPLACE"))
+		}
+		err := to.call(m.timeout, args)
 		k.taken = err == nil
 		if first == nil {
 			first = err
@@ -284,31 +311,6 @@ func (m *migration) send(to *target, keys []sentKey) (first error) {
 		}
 	}
 	return first
-}
-
-func (m *migration) sendKey(to *target, k *sentKey) error {
-	restore := []byte("RESTORE")
-	if m.r.OnClusterPort() {
-		restore = []byte("RESTORE-ASKING")
-	}
-	if k.dump == nil {
-		if m.r.OnClusterPort() {
-			err := to.call(m.timeout, [][]byte{[]byte("ASKING")})
-			if _, noCluster := errors.AsType[refusedByTarget](err); err != nil && !noCluster {
-				return err
-			}
-		}
-		return to.call(m.timeout, [][]byte{[]byte("DEL"), k.name})
-	}
-	left := int64(0)
-	if k.expires > 0 {
-		left = max(1, k.expires-m.r.Handler.Now().UnixMilli())
-	}
-	args := [][]byte{restore, k.name, strconv.AppendInt(nil, left, 10), k.dump}
-	if m.replace {
-		args = append(args, []byte("REPLACE"))
-	}
-	return to.call(m.timeout, args)
 }
 
 // call sends a command that has a single-line reply.

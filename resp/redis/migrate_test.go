@@ -108,14 +108,16 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// The target ends up as if MIGRATE had run after a command that runs during the transfer.
-func TestMigrateFollowsConcurrentChanges(t *testing.T) {
-	for _, c := range []struct{ before, meanwhile, check, want string }{
-		{"set k v ex 10", "persist k", "ttl k", ":-1\r\n"},
-		{"set k v ex 10", "set k v", "ttl k", ":-1\r\n"},
-		{"set k v", "expire k 100", "persist k", ":1\r\n"},
-		{"set k v", "del k", "exists k", ":0\r\n"},
-		{"rpush k job", "lpop k", "exists k", ":0\r\n"},
+// The target ends up as if MIGRATE had run after a command that runs during the transfer, or the reply says otherwise.
+func TestMigrateNoticesConcurrentChanges(t *testing.T) {
+	const deleted = "-ERR key 'k' was deleted during the transfer, but is at the target"
+	for _, c := range []struct{ before, meanwhile, reply, check, want string }{
+		{"set k v ex 10", "persist k", "+OK", "ttl k", ":-1"},
+		{"set k v ex 10", "set k v", "+OK", "ttl k", ":-1"},
+		{"set k v", "expire k 100", "+OK", "persist k", ":1"},
+		{"set k v", "ping", "+OK", "exists k", ":1"},
+		{"set k v", "del k", deleted, "exists k", ":1"},
+		{"rpush k job", "lpop k", deleted, "exists k", ":1"},
 	} {
 		from, to := newKeyspace(t), newKeyspace(t)
 		change := sync.OnceFunc(func() { from.run(from.session(), c.meanwhile) })
@@ -125,8 +127,8 @@ func TestMigrateFollowsConcurrentChanges(t *testing.T) {
 			}
 		})
 		from.run(from.session(), c.before)
-		here := from.run(from.session(), fmt.Sprintf("migrate %s %s k 0 1000", host, port), "exists k")
-		if there := to.run(to.session(), c.check); here != "+OK\r\n:0\r\n" || there != c.want {
+		here := from.run(from.session(), "migrate "+host+" "+port+" '' 0 1000 replace keys k k", "exists k")
+		if there := to.run(to.session(), c.check); here != c.reply+"\r\n:0\r\n" || there != c.want+"\r\n" {
 			t.Errorf("%+v: %q here, and %q at the target", c, here, there)
 		}
 	}
