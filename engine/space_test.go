@@ -97,6 +97,14 @@ func TestLargeCopiesStopOnANearlyFullDisk(t *testing.T) {
 				})
 			})
 		},
+		"edit": func(_ *testing.T, s *Store) error {
+			return run(s, func(access *Access) {
+				e := access.Edit(target)
+				for i := range 20_000 {
+					kind.AddMember(e, fmt.Appendf(nil, "%0100d", i))
+				}
+			})
+		},
 		"from a peer": func(t *testing.T, s *Store) error {
 			peer := open(t, testOptions(t, disktest.New()))
 			defer closeStore(t, peer)

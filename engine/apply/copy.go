@@ -56,7 +56,7 @@ func (all *Shards) Copy(key object.Key, context causal.Context) (*Copy, error) {
 	if err := all.base.Observe(context.Newest()); err != nil {
 		return nil, err
 	}
-	c := &Copy{all: all, key: key, context: context, tree: record.NewCopyBuilder(all.base.DB, key.Slot())}
+	c := &Copy{all: all, key: key, context: context, tree: record.NewRefusableBuilder(all.base.DB, key.Slot())}
 	var err error
 	if c.own, err = record.Load(all.base.DB, storage.Objects, key); err != nil {
 		c.tree.Close()

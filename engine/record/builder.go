@@ -16,14 +16,14 @@ import (
 // Builder writes a new tree, which may be larger than memory, in many small commits and from any goroutine. Nobody sees
 // the tree until a record adopts it; otherwise Close or recovery drops it. It is not safe for concurrent use.
 type Builder struct {
-	db       *storage.DB
-	slot     object.Slot
-	batch    storage.Batch
-	selected bool // the batch has an EditTree
-	commits  int
-	err      error
-	adopted  bool
-	isCopy   bool // see NewCopyBuilder
+	db        *storage.DB
+	slot      object.Slot
+	batch     storage.Batch
+	selected  bool // the batch has an EditTree
+	commits   int
+	err       error
+	adopted   bool
+	refusable bool // see NewRefusableBuilder
 
 	cells  Cells // its tree is pinned after Object
 	inline []object.Cell
@@ -44,11 +44,11 @@ func NewBuilder(db *storage.DB, slot object.Slot) *Builder {
 	return b
 }
 
-// NewCopyBuilder is NewBuilder for a tree whose size no request bounds. It ends with ErrDiskFull rather than fill the
-// disk.
-func NewCopyBuilder(db *storage.DB, slot object.Slot) *Builder {
+// NewRefusableBuilder is NewBuilder for a change that may still be refused. It ends with ErrDiskFull rather than fill
+// the disk.
+func NewRefusableBuilder(db *storage.DB, slot object.Slot) *Builder {
 	b := NewBuilder(db, slot)
-	b.isCopy = true
+	b.refusable = true
 	return b
 }
 
@@ -152,7 +152,7 @@ func (b *Builder) entries() *storage.Batch {
 }
 
 func (b *Builder) checkSpace() {
-	if d := b.db.Disk(); b.isCopy && b.err == nil && d != nil && d.CriticallyFull() {
+	if d := b.db.Disk(); b.refusable && b.err == nil && d != nil && d.CriticallyFull() {
 		d.NoteRefused()
 		b.err = ErrDiskFull
 	}

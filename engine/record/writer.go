@@ -22,6 +22,9 @@ type Layout struct {
 // Writer encodes changed objects, with their trees and their entries in the expiry index, as one storage.Batch. It is
 // not safe for concurrent use.
 type Writer struct {
+	// Refusable makes Put build a new tree as NewRefusableBuilder does.
+	Refusable bool
+
 	db       *storage.DB
 	layout   Layout
 	batch    storage.Batch
@@ -226,6 +229,7 @@ func (w *Writer) writeTree(slot object.Slot, old *Stored, o *object.Object) (*ob
 	}
 
 	b := NewBuilder(w.db, slot)
+	b.refusable = w.Refusable
 	w.Own(b)
 	if collection {
 		o = w.folder.fold(b, withTree(o, &b.cells))

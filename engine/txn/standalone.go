@@ -101,7 +101,7 @@ func (access *Access) BulkLoad(key object.Key, cells iter.Seq2[object.CellName, 
 
 // build assigns a new tree to a key, whose writes continue the actor epoch birth.
 func (access *Access) build(key object.Key, context causal.Context, birth causal.Time, fill func(*record.Builder)) {
-	b := record.NewCopyBuilder(access.base.DB, key.Slot())
+	b := record.NewRefusableBuilder(access.base.DB, key.Slot())
 	access.writer.Own(b)
 	fill(b)
 	o, err := b.Object(context)
