@@ -17,7 +17,9 @@ func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator
 
 // ExecuteHere runs commands on one key each with this node as their coordinator, and waits for them. Those on serial
 // keys go to their leaders instead.
-func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) { k.executeWith(k.coordinator.Execute, batch) }
+func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
+	k.executeWith(k.coordinator.Execute, batch)
+}
 
 // executeFunc is like Coordinator.Execute.
 type executeFunc = func(batch []*coordinator.Command, done func()) bool

@@ -2,12 +2,14 @@ package keyspace
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/internal/throttle"
@@ -104,10 +106,10 @@ func (p *expirePace) next(deadlines int64) int {
 // the keys. Otherwise they are removed by ordinary quorum deletes, so that replicas stay equal.
 func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.ExpiryCursor, err error) {
 	until := w.now().Add(-w.expireGrace()).UnixMilli()
-	var expired, withFields []object.Key
+	var leaderless, ordered []object.Key
 	if w.store.Standalone() {
 		var gone []object.Key
-		gone, expired, next, err = w.store.ForgetExpired(until, pos, batch)
+		gone, leaderless, next, err = w.store.ForgetExpired(until, pos, batch)
 		w.Expired.Add(uint64(len(gone)))
 		w.events.Ended(pubsub.ExpiredEvents, "expired", gone)
 	} else if slots := w.keyspace.Assignment().Slots[w.peers.Self]; slots != nil {
@@ -115,18 +117,23 @@ func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.Ex
 			switch {
 			case record.Due(o) > w.limit(key):
 				w.postponed++
-			case o.Expired(until):
-				expired = append(expired, key)
+			case o.Expired(until) || w.wroteLast(o):
+				leaderless = append(leaderless, key)
 			default:
-				withFields = append(withFields, key)
+				ordered = append(ordered, key)
 			}
 		})
 	}
-	w.removeExpired(expired, w.keyspace.coordinator.Execute)
-	// Fields are removed by ordered writes, and so by the actor that has incremented them. Any other would leave a
-	// settled total for each.
-	w.removeExpired(withFields, w.keyspace.execute)
+	w.removeExpired(leaderless, w.keyspace.coordinator.Execute)
+	w.removeExpired(ordered, w.keyspace.execute)
 	return next, err
+}
+
+// wroteLast reports whether the latest write of an object was a leaderless one of this store. Expired fields are
+// removed in the way that they were written, because another actor would leave a settled total for each counter.
+func (w *Sweeper) wroteLast(o *object.Object) bool {
+	self, newest := w.store.Node(), o.Context.Newest()
+	return slices.ContainsFunc(o.Context, func(e causal.Entry) bool { return e.Node == self && e.Time == newest })
 }
 
 // removeExpired removes those of the keys that have expired, and the expired fields of the others.
