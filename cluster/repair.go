@@ -33,7 +33,7 @@ func (n *Node) newRepairer(
 // registers, and large objects and long messages, which may be in flight for longer than oldestMessage.
 func (n *Node) hasUnapplied(key object.Key) bool {
 	slot := key.Slot()
-	return n.store.HintsOf(slot) > 0 || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
+	return n.store.HasHint(key) || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
 		n.consensus.Holds(key) || n.peers.HasSlowTransfer(2*n.oldestMessage())
 }
 

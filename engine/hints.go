@@ -47,6 +47,16 @@ func (s *Store) HintsOf(slot object.Slot) (n int) {
 	return n
 }
 
+// HasHint reports whether a key has a hint, or that cannot be read.
+func (s *Store) HasHint(key object.Key) bool {
+	if s.HintsOf(key.Slot()) == 0 {
+		return false
+	}
+	r, err := s.db.Get(new(storage.Hints.Key(key)), nil)
+	defer r.Release()
+	return err != nil || len(r.Value) > 0
+}
+
 // HintsFor returns the number of hints for a node.
 func (s *Store) HintsFor(owner Owner) int64 { return s.base.Hints.For(owner) }
 

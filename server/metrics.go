@@ -127,7 +127,7 @@ func exported() []metric {
 			func(n *Node) float64 { return float64(n.cluster.HintStatus().Keys) }),
 		newMetric("hints_bytes", "Size of this node's hints in bytes.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.HintStatus().Bytes) }),
-		newMetric("hints_replayed_total", "Hints delivered and acknowledged.", counter,
+		newMetric("hints_replayed_total", "Hints replayed and acknowledged.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().HintsReplayed) }),
 		newMetric("hints_dropped_total", "Hints dropped because they were too old or there was no space for them.",
 			counter,

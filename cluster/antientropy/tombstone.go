@@ -15,7 +15,7 @@ const (
 	agreeHolds   = 0 // the node holds this tombstone
 	agreeNothing = 1 // not a primary and without the key; followed by Store.KeyChanged
 	agreeDiffers = 2 // the node holds another version, or is a primary without the key
-	agreeHints   = 3 // the node has hints of the slot
+	agreeHints   = 3 // the node has a hint of the key
 )
 
 func appendAgreeRequest(ring uint64, items []item) []byte {

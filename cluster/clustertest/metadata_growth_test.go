@@ -24,7 +24,6 @@ func TestTransactionsHoldBackNoTombstonesOfOtherKeys(t *testing.T) {
 		c.repeat(nodes[0], 10, "<set {q}# v;del {q}#;>")
 		c.Await("without tombstones", func() bool {
 			c.repeat(nodes[4], 0, "mset {q}beat 1 other 1")
-			time.Sleep(time.Second) // fake time
 			return c.Nodes[nodes[0]].Store.Tombstones(nil) == 0
 		})
 	})
@@ -32,6 +31,7 @@ func TestTransactionsHoldBackNoTombstonesOfOtherKeys(t *testing.T) {
 
 // In a healthy cluster, writes that leave a key's content as it was do not make its metadata grow.
 func TestRepeatedWritesDoNotGrowAKey(t *testing.T) {
+	const counter = "hset k keep 1;hincrby k field@ 1;hpexpire k 100 fields 1 field@"
 	unordered := func(c *Config) { c.Nodes, c.Settings.Unordered = 5, true }
 	for _, w := range []struct {
 		layout func(*Config)
@@ -39,7 +39,8 @@ func TestRepeatedWritesDoNotGrowAKey(t *testing.T) {
 	}{
 		{tolerantLayouts["five"], "mset k 1 j 1"},
 		{unordered, "multi;hset k f 1;hset j f 1;exec"},
-		{tolerantLayouts["five"], "hset k keep 1;hincrby k field@ 1;hpexpire k 100 fields 1 field@"},
+		{tolerantLayouts["five"], counter},
+		{tolerantLayouts["five"], "quorum w 1;" + counter},
 	} {
 		withLayout(t, w.line, w.layout, func(c *comparison) {
 			node, sizes := c.preferred("k")[4], []string{}
