@@ -114,7 +114,7 @@ func (n *Node) RandomKey(ctx context.Context, db uint8, choice ring.Quorum) (str
 }
 
 // Flush removes all keys of a database, or of all databases when db is negative.
-func (n *Node) Flush(ctx context.Context, db int) error { return n.awaitKeyspace().Flush(ctx, db) }
+func (n *Node) Flush(db int) error { return n.awaitKeyspace().Flush(db) }
 
 // Evicting reports whether eviction is in progress, so that memory will become available.
 func (n *Node) Evicting() bool { return n.sweeper.Evicting() }
@@ -132,11 +132,11 @@ func (n *Node) EventOrder() *pubsub.EventOrder { return n.coordinator.Events }
 func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }
 
 // SwapDatabases exchanges two databases, by the numbers that clients know.
-func (n *Node) SwapDatabases(ctx context.Context, a, b uint8) error {
+func (n *Node) SwapDatabases(a, b uint8) error {
 	if n.consensus.Serial.Possible(ring.Quorum{}) && !n.Standalone() {
 		return ErrSwapSerial
 	}
-	return n.databases.Swap(ctx, a, b)
+	return n.databases.Swap(a, b)
 }
 
 // Where asks every node of a key's preference list what it holds for the key.

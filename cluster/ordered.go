@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -135,13 +134,13 @@ func (n *Node) isOrderedTxn(s *Txn) bool {
 		n.ordersWrites(s.Quorum) && (!s.ReadOnly || n.ordersReads(s.Quorum))
 }
 
-func (n *Node) runOrderedTxn(ctx context.Context, s *Txn, done func()) {
+func (n *Node) runOrderedTxn(s *Txn, done func()) {
 	n.consensus.Ordered.RunTxn(s, func() {
 		if !errors.Is(s.Err, coordinator.ErrUnordered) || s.Splits {
 			done()
 		} else if n.HasSerialKey(s.Quorum, s.Keys) {
-			n.runSerialTxn(ctx, s, done)
-		} else if finished := n.txns.Start(ctx, s, done); finished {
+			n.runSerialTxn(s, done)
+		} else if finished := n.txns.Start(s, done); finished {
 			done()
 		}
 	})

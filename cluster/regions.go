@@ -120,13 +120,13 @@ func (n *Node) routeTxn(s *Txn) error {
 }
 
 // runRoutedTxn is RunTxn in a region.
-func (n *Node) runRoutedTxn(ctx context.Context, s *Txn, done func()) bool {
+func (n *Node) runRoutedTxn(s *Txn, done func()) bool {
 	if err := n.routeTxn(s); err != nil {
 		s.Err = err
 		return true
 	}
 	if s.Quorum.Regions <= 1 || s.ReadOnly {
-		return n.runTxnHere(ctx, s, done)
+		return n.runTxnHere(s, done)
 	}
 	confirm := func() {
 		if s.Err == nil {
@@ -134,7 +134,7 @@ func (n *Node) runRoutedTxn(ctx context.Context, s *Txn, done func()) bool {
 		}
 		done()
 	}
-	if finished := n.runTxnHere(ctx, s, func() { go confirm() }); finished {
+	if finished := n.runTxnHere(s, func() { go confirm() }); finished {
 		go confirm()
 	}
 	return false

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"slices"
 
@@ -133,8 +132,8 @@ func (n *Node) HasSerialKey(choice ring.Quorum, keys []object.Key) bool {
 		(choice.Strict == ring.Serial || slices.ContainsFunc(keys, n.consensus.Serial.Matches))
 }
 
-func (n *Node) runSerialTxn(ctx context.Context, s *Txn, done func()) {
-	run := func(ran func()) bool { return n.txns.Start(ctx, s, ran) }
+func (n *Node) runSerialTxn(s *Txn, done func()) {
+	run := func(ran func()) bool { return n.txns.Start(s, ran) }
 	n.consensus.Serial.Standalone(run, func(err error) {
 		if err != nil {
 			s.Err = err

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"time"
 
@@ -21,28 +20,28 @@ var ErrMissedKeys = transaction.ErrMissedKeys
 
 // RunTxn runs a transaction on keys of any slots. It returns true if it has finished; otherwise done is called once,
 // later, from another goroutine.
-func (n *Node) RunTxn(ctx context.Context, s *Txn, done func()) bool {
+func (n *Node) RunTxn(s *Txn, done func()) bool {
 	s.Router = (*txnRouter)(n)
 	if n.regions.Routes() {
-		return n.runRoutedTxn(ctx, s, done)
+		return n.runRoutedTxn(s, done)
 	}
-	return n.runTxnHere(ctx, s, done)
+	return n.runTxnHere(s, done)
 }
 
-func (n *Node) runTxnHere(ctx context.Context, s *Txn, done func()) bool {
+func (n *Node) runTxnHere(s *Txn, done func()) bool {
 	if n.peers.IsRemoved(n.peers.Self) {
 		s.Err = peers.ErrRemoved
 		return true
 	}
 	if n.HasSerialKey(s.Quorum, s.Keys) {
-		n.runSerialTxn(ctx, s, done)
+		n.runSerialTxn(s, done)
 		return false
 	}
 	if s.ReadOnly && !s.NeedsLocks && !s.Alone && n.ValidatesReads(s.Quorum, len(s.Keys)) {
-		n.runValidatedTxn(ctx, s, maxValidatedRuns, done)
+		n.runValidatedTxn(s, maxValidatedRuns, done)
 		return false
 	}
-	return n.runLockedTxn(ctx, s, done)
+	return n.runLockedTxn(s, done)
 }
 
 // A read-only transaction takes locks if it has more than maxValidatedKeys, or keeps finding more.
@@ -53,7 +52,7 @@ func (n *Node) ValidatesReads(choice ring.Quorum, keys int) bool {
 	return keys > 0 && keys <= maxValidatedKeys && !n.store.Standalone() && n.coordinator.ValidatesReads(choice)
 }
 
-func (n *Node) runValidatedTxn(ctx context.Context, s *Txn, runs int, done func()) {
+func (n *Node) runValidatedTxn(s *Txn, runs int, done func()) {
 	s.AtFirstPrimary = true
 	n.coordinator.ReadValidated(s.Keys, s.Func, func(err error) {
 		locks := errors.Is(err, coordinator.ErrConflict) || (errors.Is(err, coordinator.ErrUnconfirmed) && !s.Splits)
@@ -64,24 +63,24 @@ func (n *Node) runValidatedTxn(ctx context.Context, s *Txn, runs int, done func(
 			}
 			done()
 		case !locks && runs > 1 && len(s.Keys) <= maxValidatedKeys:
-			n.runValidatedTxn(ctx, s, runs-1, done)
+			n.runValidatedTxn(s, runs-1, done)
 		default:
-			if finished := n.runLockedTxn(ctx, s, done); finished {
+			if finished := n.runLockedTxn(s, done); finished {
 				done()
 			}
 		}
 	})
 }
 
-func (n *Node) runLockedTxn(ctx context.Context, s *Txn, done func()) bool {
+func (n *Node) runLockedTxn(s *Txn, done func()) bool {
 	if n.isOrderedTxn(s) {
-		n.runOrderedTxn(ctx, s, done)
+		n.runOrderedTxn(s, done)
 		return false
 	}
 	if n.draining() {
-		return delay(func() bool { return n.runLockedTxn(ctx, s, done) }, done)
+		return delay(func() bool { return n.runLockedTxn(s, done) }, done)
 	}
-	return n.txns.Start(ctx, s, done)
+	return n.txns.Start(s, done)
 }
 
 // txnRouter is a node's transaction.Router.

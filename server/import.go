@@ -66,7 +66,7 @@ func (n *Node) importRedis(stop context.Context, found string, state importState
 				"kindred import", "file", found)
 			return n.store.SaveMeta(metaImporting, nil)
 		}
-		if err := n.cluster.Flush(stop, -1); err != nil {
+		if err := n.cluster.Flush(-1); err != nil {
 			return err
 		}
 	}

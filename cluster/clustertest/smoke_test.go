@@ -122,7 +122,7 @@ func TestSmoke(t *testing.T) {
 		if len(seen) != 100 {
 			t.Fatal("scanned", len(seen))
 		}
-		if err := c.Nodes[1].Flush(t.Context(), -1); err != nil {
+		if err := c.Nodes[1].Flush(-1); err != nil {
 			t.Fatal(err)
 		}
 		if n, _ := c.Nodes[2].Count(t.Context(), 0, keyspace.Whole, 0, ring.Quorum{}); n.Keys != 0 {

@@ -2,7 +2,6 @@ package clustertest
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -24,7 +23,7 @@ func exchangeMany(c *clients, nodes []int, pairs int) []error {
 	for i := range pairs {
 		all.Go(func() {
 			time.Sleep(time.Duration(rand.IntN(4*pairs)) * time.Millisecond) // stagger the swaps
-			errs[i] = c.Nodes[nodes[i%len(nodes)]].SwapDatabases(context.Background(), uint8(2*i), uint8(2*i+1))
+			errs[i] = c.Nodes[nodes[i%len(nodes)]].SwapDatabases(uint8(2*i), uint8(2*i+1))
 		})
 	}
 	all.Wait()

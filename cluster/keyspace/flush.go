@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -24,7 +23,7 @@ const flushTimeout = 10 * time.Minute
 // Flush removes all keys of a database, or of all databases if db is negative. A standalone node clears its store,
 // unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
 // with ordinary deletes. A write that none of them has seen, such as one across a partition, survives.
-func (k *Keyspace) Flush(ctx context.Context, db int) error {
+func (k *Keyspace) Flush(db int) error {
 	if cleared, err := k.store.ClearOnly(db); cleared || err != nil {
 		return err
 	}
@@ -45,7 +44,7 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 			return err
 		}
 		begun = true
-		return k.flushPrimaries(ctx, requested, db)
+		return k.flushPrimaries(requested, db)
 	})
 	if begun && err != nil && !errors.Is(err, coordinator.ErrNoQuorum) {
 		// Keys may have been deleted, so only the text of the cause is kept.
@@ -69,9 +68,9 @@ func (k *Keyspace) flushTargets() (targets, error) {
 	return k.scope(Whole, 0, ring.Quorum{Strict: ring.Strict})
 }
 
-func (k *Keyspace) flushPrimaries(ctx context.Context, requested targets, db int) error {
+func (k *Keyspace) flushPrimaries(requested targets, db int) error {
 	refused := map[ring.NodeID]error{}
-	if err := k.flushNodes(ctx, requested, db, refused); err != nil {
+	if err := k.flushNodes(requested, db, refused); err != nil {
 		return err
 	}
 
@@ -81,7 +80,7 @@ func (k *Keyspace) flushPrimaries(ctx context.Context, requested targets, db int
 	for to, set := range requested {
 		others[to] = others[to].Without(set)
 	}
-	if err := k.flushNodes(ctx, others, db, refused); err != nil {
+	if err := k.flushNodes(others, db, refused); err != nil {
 		return err
 	}
 	if len(refused) == 0 || k.coveredWithout(refused) {
@@ -114,24 +113,20 @@ func (k *Keyspace) coveredWithout(refused map[ring.NodeID]error) bool {
 
 // flushNodes runs flushNode in parallel, and collects the refusals. It returns a nodeError only if there was no other
 // error.
-func (k *Keyspace) flushNodes(ctx context.Context, requested targets, db int, refused map[ring.NodeID]error) error {
+func (k *Keyspace) flushNodes(requested targets, db int, refused map[ring.NodeID]error) error {
 	results := make(chan error, len(requested))
 	for to, set := range requested {
 		k.peers.Go(func() { results <- k.flushNode(to.id, flushRequest{slots: set, db: db}) })
 	}
 	var lost, failed error
 	for range requested {
-		select {
-		case err := <-results:
-			if _, ok := errors.AsType[nodeError](err); ok {
-				lost = err
-			} else if r, ok := errors.AsType[refusal](err); ok {
-				refused[r.node] = r.error
-			} else {
-				failed = cmp.Or(failed, err)
-			}
-		case <-ctx.Done():
-			return ctx.Err()
+		err := <-results
+		if _, ok := errors.AsType[nodeError](err); ok {
+			lost = err
+		} else if r, ok := errors.AsType[refusal](err); ok {
+			refused[r.node] = r.error
+		} else {
+			failed = cmp.Or(failed, err)
 		}
 	}
 	return cmp.Or(failed, lost)

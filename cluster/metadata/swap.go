@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -57,15 +56,15 @@ var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members,
 
 // Swap swaps two databases, given by their client-visible numbers. On success all nodes that this one reaches, directly
 // or through another, use the new mapping. ErrClusterDown means that nothing was done.
-func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
-	err := e.askClaimant(ctx, a, b)
+func (e *Swapper) Swap(a, b uint8) error {
+	err := e.askClaimant(a, b)
 	if err == nil {
 		e.spread()
 	}
 	return err
 }
 
-func (e *Swapper) askClaimant(ctx context.Context, a, b uint8) error {
+func (e *Swapper) askClaimant(a, b uint8) error {
 	id := e.peers.Claimant(e.peers.Ring())
 	if id == e.peers.Self {
 		return e.coordinate(a, b)
@@ -83,8 +82,6 @@ func (e *Swapper) askClaimant(ctx context.Context, a, b uint8) error {
 			return coordinator.ErrNoQuorum
 		}
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	case <-e.peers.Context().Done():
 		return coordinator.ErrClosed
 	}

@@ -21,7 +21,7 @@ func (s *source) apply(ctx context.Context, records []journal.Record, want Cover
 	stored, gaps := Complete, map[object.Key]bool{}
 	for chunk := range slices.Chunk(s.t.sharedOnly(slices.Clone(records)), chunkRecords) {
 		var d *delivery
-		if err := s.o.WithLocks(ctx, transactionKeys(chunk), func() { d = s.deliver(chunk) }); err != nil {
+		if err := s.o.WithLocks(transactionKeys(chunk), func() { d = s.deliver(chunk) }); err != nil {
 			return Partial, err
 		}
 		for i, key := range d.keys {

@@ -68,7 +68,7 @@ type Options struct {
 	// Execute runs commands in this region, as Node.Execute does.
 	Execute func(batch []*coordinator.Command, done func()) bool
 	// WithLocks calls f while it holds the locks of some keys.
-	WithLocks func(ctx context.Context, keys []object.Key, f func()) error
+	WithLocks func(keys []object.Key, f func()) error
 	// Copy fetches an object in pages, from a node that Service.Call reaches. ServeCopy is its other end.
 	Copy      func(ctx context.Context, from ring.NodeID, key object.Key) error
 	ServeCopy func(from ring.NodeID, request []byte) ([]byte, error)

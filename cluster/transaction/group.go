@@ -1,7 +1,6 @@
 package transaction
 
 import (
-	"context"
 	"errors"
 	"sync"
 	"time"
@@ -145,9 +144,7 @@ func (all funcs) Run(access *engine.Access) {
 }
 
 // wait blocks until granted is closed. ran is true if the transaction has run in another's group meanwhile.
-func (c *groups) wait(
-	ctx context.Context, w *waiting, granted <-chan struct{}, deadline time.Time,
-) (ran bool, err error) {
+func (c *groups) wait(w *waiting, granted <-chan struct{}, deadline time.Time) (ran bool, err error) {
 	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
 	var over chan bool
@@ -165,8 +162,6 @@ func (c *groups) wait(
 		case <-granted:
 		case <-timer.C:
 			err = coordinator.ErrClusterDown
-		case <-ctx.Done():
-			err = ctx.Err()
 		}
 		if left := c.leave(w); !left {
 			if ran := <-over; ran {

@@ -75,7 +75,7 @@ func TestOutcomeInGroup(t *testing.T) {
 		ran := notify(members, owner)
 		granted := make(chan struct{})
 		close(granted) // the locks are granted when the group is done
-		got, outcome := c.wait(t.Context(), w, granted, time.Now().Add(time.Hour))
+		got, outcome := c.wait(w, granted, time.Now().Add(time.Hour))
 		if ran != (err != refused) || got != ran || (ran && outcome != err) || happened == 1 != ran {
 			t.Errorf("%v: ran %t, notified %t with %v, happened %d times", err, ran, got, outcome, happened)
 		}

@@ -1,7 +1,6 @@
 package transaction
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -30,10 +29,10 @@ type heldLock struct {
 }
 
 // acquire requests all locks, and waits until they are granted or one is refused.
-func (l *locks) acquire(ctx context.Context) (granted bool, err error) {
+func (l *locks) acquire() (granted bool, err error) {
 	l.txn.AtFirstPrimary = true
 	if !l.id.InOrder {
-		return l.request(ctx, l.txn.Keys)
+		return l.request(l.txn.Keys)
 	}
 	groups, byGroup := l.r.Coordinator.Ring().Groups(), map[uint16][]object.Key{}
 	for _, key := range l.txn.Keys {
@@ -41,7 +40,7 @@ func (l *locks) acquire(ctx context.Context) (granted bool, err error) {
 		byGroup[group] = append(byGroup[group], key)
 	}
 	for _, group := range slices.Sorted(maps.Keys(byGroup)) {
-		if granted, err := l.request(ctx, byGroup[group]); !granted {
+		if granted, err := l.request(byGroup[group]); !granted {
 			return false, err
 		}
 	}
@@ -50,16 +49,16 @@ func (l *locks) acquire(ctx context.Context) (granted bool, err error) {
 
 // add requests further locks. It does so as a new, younger transaction, which wait-die lets wait for nobody who waits
 // for the earlier locks.
-func (l *locks) add(ctx context.Context, keys []object.Key) (granted bool) {
+func (l *locks) add(keys []object.Key) (granted bool) {
 	first := l.id
 	l.id.Began, l.id.InOrder = l.r.stamp(), false
-	granted, _ = l.request(ctx, keys) // an error recurs when the transaction starts over
+	granted, _ = l.request(keys) // an error recurs when the transaction starts over
 	l.id = first
 	return granted
 }
 
 // request asks the coordinators of some keys in parallel.
-func (l *locks) request(ctx context.Context, keys []object.Key) (granted bool, err error) {
+func (l *locks) request(keys []object.Key) (granted bool, err error) {
 	of, before := map[ring.NodeID][]object.Key{}, len(l.held)
 	for _, key := range keys {
 		owner, first := l.r.CoordinatorOf(key.Slot())
@@ -77,7 +76,7 @@ func (l *locks) request(ctx context.Context, keys []object.Key) (granted bool, e
 	for _, h := range l.held[before:] {
 		l.ask(h, of[h.node], answers)
 	}
-	return l.await(ctx, of, answers)
+	return l.await(of, answers), nil
 }
 
 // answer is a coordinator's response to a request for locks.
@@ -87,29 +86,25 @@ type answer struct {
 }
 
 // await waits for the nodes in pending. An unresponsive one counts as a refusal, and the next try bypasses it.
-func (l *locks) await(
-	ctx context.Context, pending map[ring.NodeID][]object.Key, answers <-chan answer,
-) (granted bool, err error) {
+func (l *locks) await(pending map[ring.NodeID][]object.Key, answers <-chan answer) (granted bool) {
 	for checks, tick := 0, time.Tick(l.r.HedgeDelay()); len(pending) > 0; {
 		select {
 		case a := <-answers:
 			if a.outcome != coordinator.LockGranted {
 				l.id.InOrder = l.id.InOrder || a.outcome == coordinator.LockInOrder
-				return false, nil
+				return false
 			}
 			delete(pending, a.node)
 		case <-tick:
 			checks++
 			for id := range pending {
 				if l.r.CheckUnresponsive(id, checks) {
-					return false, nil
+					return false
 				}
 			}
-		case <-ctx.Done():
-			return false, ctx.Err()
 		}
 	}
-	return true, nil
+	return true
 }
 
 func (l *locks) ask(h heldLock, keys []object.Key, answers chan<- answer) {

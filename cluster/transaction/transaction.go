@@ -16,7 +16,6 @@
 package transaction
 
 import (
-	"context"
 	"errors"
 	"math/rand/v2"
 	"sync/atomic"
@@ -144,30 +143,30 @@ var errLocksExpired = errors.New("a transaction has waited for too long")
 
 // Start runs a transaction. It returns true if it has finished; otherwise done is called once, later, from another
 // goroutine.
-func (r *Runner) Start(ctx context.Context, s *Txn, done func()) bool {
+func (r *Runner) Start(s *Txn, done func()) bool {
 	if r.Standalone() {
 		s.AtFirstPrimary = true
 		return r.run(s, s.Func, done)
 	}
 	go func() {
-		s.Err = r.runLocked(ctx, s)
+		s.Err = r.runLocked(s)
 		done()
 	}()
 	return false
 }
 
 // runLocked locks the keys of a transaction, runs it and unlocks them, retrying until the timeout.
-func (r *Runner) runLocked(ctx context.Context, s *Txn) error {
+func (r *Runner) runLocked(s *Txn) error {
 	id := coordinator.LockID{Began: r.stamp(), Node: string(r.Self)}
 	deadline := time.Now().Add(r.Timeout())
 	granted := make(chan struct{})
 	w := r.groups.join(s)
 	r.local.Acquire(id, s.Keys, true, func() { close(granted) })
 	defer r.local.Release(id)
-	if ran, err := r.groups.wait(ctx, w, granted, deadline); ran || err != nil {
+	if ran, err := r.groups.wait(w, granted, deadline); ran || err != nil {
 		return err
 	}
-	return r.whileLocked(ctx, id, s, deadline, func(l *locks) error {
+	return r.whileLocked(id, s, deadline, func(l *locks) error {
 		until := time.Now().Add(r.Timeout() / 2)
 		members := r.groups.take(s)
 		r.runWith(s, members, until)
@@ -175,20 +174,20 @@ func (r *Runner) runLocked(ctx context.Context, s *Txn) error {
 		if len(members) > 0 && !ran {
 			r.runWith(s, nil, until)
 		}
-		return r.grow(ctx, l, until)
+		return r.grow(l, until)
 	})
 }
 
 // grow locks the keys that a transaction has missed and runs it again, for as long as it finds more. If a lock is
 // refused, or the others are about to expire, the transaction keeps its error and so starts over.
-func (r *Runner) grow(ctx context.Context, l *locks, until time.Time) error {
+func (r *Runner) grow(l *locks, until time.Time) error {
 	s := l.txn
 	for s.Err != nil && s.run.refused != nil && time.Now().Before(until) {
 		more := s.Grow()
 		if len(more) == 0 {
 			break
 		}
-		if granted := l.add(ctx, more); !granted {
+		if granted := l.add(more); !granted {
 			break
 		}
 		r.runWith(s, nil, until)
@@ -197,26 +196,24 @@ func (r *Runner) grow(ctx context.Context, l *locks, until time.Time) error {
 }
 
 // WithLocks calls f while it holds the locks of some distinct keys at their coordinators.
-func (r *Runner) WithLocks(ctx context.Context, keys []object.Key, f func()) error {
+func (r *Runner) WithLocks(keys []object.Key, f func()) error {
 	if len(keys) == 0 || r.Standalone() {
 		f()
 		return nil
 	}
 	id := coordinator.LockID{Began: r.stamp(), Node: string(r.Self)}
-	return r.whileLocked(ctx, id, &Txn{Keys: keys}, time.Now().Add(r.Timeout()), func(*locks) error {
+	return r.whileLocked(id, &Txn{Keys: keys}, time.Now().Add(r.Timeout()), func(*locks) error {
 		f()
 		return nil
 	})
 }
 
 // whileLocked calls run while the keys of a transaction are locked at their coordinators, retrying until a deadline.
-func (r *Runner) whileLocked(
-	ctx context.Context, id coordinator.LockID, s *Txn, deadline time.Time, run func(*locks) error,
-) error {
+func (r *Runner) whileLocked(id coordinator.LockID, s *Txn, deadline time.Time, run func(*locks) error) error {
 	l, began := &locks{r: r, id: id, txn: s, deadline: deadline}, deadline.Add(-r.Timeout())
 	for try := 1; time.Now().Before(deadline); try++ {
 		phase, writing := r.InFlight.Begin(), r.Coordinator.InFlight.Begin()
-		granted, err := l.acquire(ctx)
+		granted, err := l.acquire()
 		if err == nil && granted {
 			err = run(l)
 		}
@@ -229,13 +226,7 @@ func (r *Runner) whileLocked(
 		if !errors.Is(err, errLocksExpired) && (err != nil || granted) {
 			return err
 		}
-		pause := time.NewTimer(time.Duration(rand.Int64N(int64(min(try, 10)) * int64(time.Millisecond))))
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
-			return ctx.Err()
-		}
+		time.Sleep(time.Duration(rand.Int64N(int64(min(try, 10)) * int64(time.Millisecond))))
 	}
 	return coordinator.ErrClusterDown
 }

@@ -39,7 +39,7 @@ type Cluster interface {
 	EvictInPlace()
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called
 	// once, later, from another goroutine.
-	RunTxn(ctx context.Context, s *cluster.Txn, done func()) bool
+	RunTxn(s *cluster.Txn, done func()) bool
 	// ValidatesReads reports whether a read-only transaction on so many keys first tries to run without locks.
 	ValidatesReads(choice ring.Quorum, keys int) bool
 	// ReportUses tells the coordinators of some keys, which decide on their eviction, that a transaction has used them.
@@ -86,9 +86,9 @@ type Cluster interface {
 	// Databases maps the database numbers that clients use to stored numbers. Commands and the other methods take
 	// stored numbers; SwapDatabases and Waiters take client numbers.
 	Databases() *metadata.Databases
-	SwapDatabases(ctx context.Context, a, b uint8) error
+	SwapDatabases(a, b uint8) error
 	// Flush empties a database, all of them when db is negative.
-	Flush(ctx context.Context, StoredDB int) error
+	Flush(StoredDB int) error
 	Status() cluster.Status
 	Presence(node string) cluster.Presence
 	// Preference is the preference list of a slot, as node ids.

@@ -18,7 +18,8 @@ import (
 // Request is one command at the node that received it. It is valid, as are the bytes of Args, only while the command's
 // Local or MayWait runs.
 type Request struct {
-	// Ctx ends when the client is gone or the node stops. It is for MayWait only: nil in Local.
+	// Ctx ends when the client is gone or the node stops. It may end waits and reads, but no write: the rest of the
+	// pipeline still runs. So it never ends within a transaction. It is for MayWait only: nil in Local.
 	Ctx     context.Context
 	Handler *Handler
 	Session *frontend.Session
@@ -252,7 +253,7 @@ func (r *Request) Flush(db int) error {
 		return err
 	}
 	if r.Txn == nil {
-		return r.Handler.Cluster.Flush(r.Ctx, db)
+		return r.Handler.Cluster.Flush(db)
 	}
 	r.Txn.Flush(db)
 	return nil
@@ -264,7 +265,7 @@ func (r *Request) SwapDatabases(a, b uint8) error {
 		return region.ErrSwap
 	}
 	if r.Txn == nil {
-		return r.Handler.Cluster.SwapDatabases(r.Ctx, a, b)
+		return r.Handler.Cluster.SwapDatabases(a, b)
 	}
 	r.Txn.SwapDatabases(a, b)
 	return nil

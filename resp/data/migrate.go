@@ -3,7 +3,6 @@ package data
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -264,9 +263,7 @@ func migrationError(err error) string {
 
 // dial connects to the target, and selects the database.
 func (m *migration) dial() (*target, error) {
-	ctx, cancel := context.WithTimeout(m.r.Ctx, m.timeout)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.address)
+	conn, err := net.DialTimeout("tcp", m.address, m.timeout)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errNoTarget, err)
 	}

@@ -274,13 +274,13 @@ func (c *fakeCluster) Databases() *metadata.Databases {
 	return c.databases.Load()
 }
 
-func (c *fakeCluster) SwapDatabases(_ context.Context, a, b uint8) error {
+func (c *fakeCluster) SwapDatabases(a, b uint8) error {
 	c.databases.Store(c.Databases().Swap(a, b))
 	c.waiting().DatabasesSwapped(func(db uint8) bool { return db == a || db == b })
 	return nil
 }
 
-func (c *fakeCluster) Flush(ctx context.Context, db int) error {
+func (c *fakeCluster) Flush(db int) error {
 	c.flushes.Add(1)
 	c.flushed = append(c.flushed, db)
 	if db < 0 {
@@ -290,7 +290,7 @@ func (c *fakeCluster) Flush(ctx context.Context, db int) error {
 		return err
 	}
 	for request := (keyspace.ScanRequest{DB: uint8(db), Count: 1000}); ; {
-		page, err := c.Scan(ctx, request)
+		page, err := c.Scan(context.Background(), request)
 		for _, name := range page.Keys {
 			c.remove(object.Key{DB: uint8(db), Name: name})
 		}

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"context"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -12,7 +11,7 @@ import (
 
 // RunTxn runs a transaction in the store, with one part per key. If the store is standalone, runs of three such
 // transactions alternate with dynamic ones.
-func (c *fakeCluster) RunTxn(_ context.Context, s *cluster.Txn, done func()) bool {
+func (c *fakeCluster) RunTxn(s *cluster.Txn, done func()) bool {
 	if c.beforeTxn != nil {
 		c.beforeTxn()
 	}

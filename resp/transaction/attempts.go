@@ -146,7 +146,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
 	s.NoTouch = from.NoTouch
 	b := &a.fn
-	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
+	b.h, b.session, b.quorum = r.Handler, &a.session, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
 	a.txn.Quorum, a.txn.Func, a.txn.By = r.Quorum, b, r.Handler.Author(from)
 	a.txn.Keys, a.txn.OnCommit, a.txn.Extend, b.scripting = a.keyBuf[:0], a.onCommit, a.onExtend, &a.scripting
@@ -244,7 +244,7 @@ func (a *runner) run() (completed bool, err error) {
 	for {
 		a.chooseKeys()
 		a.txn.Alone, a.fn.mayShareRun = a.fn.wantsOwnRun, !a.fn.wantsOwnRun
-		if !a.r.Handler.Cluster.RunTxn(a.r.Ctx, &a.txn, a.onRan) {
+		if !a.r.Handler.Cluster.RunTxn(&a.txn, a.onRan) {
 			return false, nil
 		}
 		if err, again := a.outcome(); !again {

@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -89,7 +90,7 @@ func finishDeferred(r *command.Request, d deferred) error {
 
 func (d deferred) runFlushes(r *command.Request) error {
 	for _, db := range d.flushes {
-		if err := r.Handler.Cluster.Flush(r.Ctx, db); err != nil {
+		if err := r.Handler.Cluster.Flush(db); err != nil {
 			return err
 		}
 	}
@@ -98,7 +99,7 @@ func (d deferred) runFlushes(r *command.Request) error {
 
 func (d deferred) runSwaps(r *command.Request) error {
 	for _, swap := range d.swaps {
-		if err := r.Handler.Cluster.SwapDatabases(r.Ctx, swap[0], swap[1]); err != nil {
+		if err := r.Handler.Cluster.SwapDatabases(swap[0], swap[1]); err != nil {
 			return err
 		}
 	}
@@ -138,7 +139,7 @@ func (s *Txn) SwapDatabases(a, b uint8) {
 // after the commit, and leave the writes that follow it in the wrong database.
 func (s *Txn) probeSwap() {
 	probe, _ := s.cachedQuery("swap", func(s *Txn) queryResult {
-		return queryResult{err: s.h.Cluster.SwapDatabases(s.ctx, 0, 0)}
+		return queryResult{err: s.h.Cluster.SwapDatabases(0, 0)}
 	})
 	switch {
 	case errors.Is(probe.err, cluster.ErrClusterDown), errors.Is(probe.err, cluster.ErrSwapSerial):
@@ -260,7 +261,7 @@ func (s *Txn) listKeys(of, except flushes, limit int64) (list queryResult) {
 const listPageSize = 1000
 
 func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.Key, error) {
-	count, err := s.h.Cluster.Count(s.ctx, db, keyspace.Whole, 0, s.quorum)
+	count, err := s.h.Cluster.Count(context.Background(), db, keyspace.Whole, 0, s.quorum)
 	switch {
 	case err != nil:
 		return nil, err
@@ -271,7 +272,7 @@ func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.K
 	}
 	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.quorum}
 	for {
-		page, err := s.h.Cluster.Scan(s.ctx, request)
+		page, err := s.h.Cluster.Scan(context.Background(), request)
 		if err != nil {
 			return nil, err
 		}

@@ -2,7 +2,6 @@ package transaction
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -181,7 +180,7 @@ var slotTxnPool = sync.Pool{New: func() any {
 func (s *slotTxn) begin(c *command.Call, names [][]byte) *Txn {
 	s.databases = c.Handler.Cluster.Databases()
 	s.session.DB, s.of, s.names = s.databases.Shown(c.DB), c.Command, names
-	s.h, s.Access, s.Txn.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
+	s.h, s.Access, s.Txn.session = c.Handler, c.Access, &s.session
 	s.session.Account = c.Handler.InnerAccount() // the client's node has checked its permissions
 	s.session.NoTouch = c.Command.Mode&cluster.NoTouch != 0
 	s.quorum, s.known = c.Command.Quorum, c.Command.Known

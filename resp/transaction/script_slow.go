@@ -163,7 +163,7 @@ func trialRun(r *command.Request, fn func(*Txn)) (leases, error) {
 	trial := &trialFunc{txnFunc: &a.fn}
 	a.txn.Func = trial
 	done := make(chan struct{})
-	if !r.Handler.Cluster.RunTxn(r.Ctx, &a.txn, func() { close(done) }) {
+	if !r.Handler.Cluster.RunTxn(&a.txn, func() { close(done) }) {
 		<-done
 	}
 	if !errors.Is(a.txn.Err, errMoreKeys) {

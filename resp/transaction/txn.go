@@ -29,7 +29,6 @@ type Txn struct {
 	h              *command.Handler
 	Access         *engine.Access
 	session        *frontend.Session // the client's database and protocol, as commands see them
-	ctx            context.Context
 	quorum         ring.Quorum
 	has            func(object.Key) bool
 	known          []object.Key  // this run's key set, for cluster.Command.Known
@@ -158,7 +157,7 @@ func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *comman
 		r = new(command.Request)
 	}
 	*r = s.h.NewRequest(s.session, spec, args, s.quorum)
-	r.Ctx, r.Reply, r.Databases, r.Txn = s.ctx, w, s.databases, s
+	r.Ctx, r.Reply, r.Databases, r.Txn = context.Background(), w, s.databases, s
 	return r
 }
 
