@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/zeebo/xxh3"
 
@@ -80,10 +81,8 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 		size -= command.SizeOf(r.args)
 	}
 	r.args, r.digest, r.maxReply = command.CopyOf(r.args), xxh3.Hash(reply), c.maxReply
-	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
-		if id, _, ok := command.BulkOf(reply); ok {
-			r.args[at] = bytes.Clone(id)
-		}
+	if r.spec.FullName() == "xadd" {
+		pinID(r.args, reply)
 	}
 	c.commands = mem.Push(c.commands, r)
 	return size
@@ -97,28 +96,26 @@ func (c *recording) addEffect(effect func(*Txn)) {
 	}
 }
 
-// automaticID returns the position of the * in an XADD with a generated ID, and otherwise 0.
-func automaticID(spec *command.Spec, args [][]byte) int {
-	if spec.FullName() != "xadd" {
-		return 0
-	}
-	for i := 2; i < len(args); i++ {
-		switch {
-		case command.EqualFold(args[i], "nomkstream"):
-		case command.EqualFold(args[i], "maxlen"), command.EqualFold(args[i], "minid"):
+// pinID replaces the * of an XADD with the ID in its reply, if it has one. With IDMP, no ID may be given.
+func pinID(args [][]byte, reply []byte) {
+	id, _, _ := command.BulkOf(reply)
+	for i := 2; i < len(args) && id != nil; i++ {
+		switch strings.ToLower(string(args[i])) {
+		case "nomkstream", "keepref", "delref", "acked":
+		case "maxlen", "minid":
 			i++
 			if i < len(args) && (string(args[i]) == "=" || string(args[i]) == "~") {
 				i++
 			}
-		case command.EqualFold(args[i], "limit"):
+		case "limit":
 			i++
-		case string(args[i]) == "*":
-			return i
+		case "*":
+			args[i] = bytes.Clone(id)
+			return
 		default:
-			return 0
+			return
 		}
 	}
-	return 0
 }
 
 // replay runs the recorded commands, and reports whether every reply matches.
