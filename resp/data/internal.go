@@ -189,7 +189,7 @@ func InternalSpecs() []command.Spec {
 			Name: "evict", Arity: -2, Flags: command.WriteFlag,
 			KeyFlags:   []command.KeyFlags{command.KeyRM | command.KeyDelete},
 			Complexity: "O(N) with the size of the object",
-			Mode:       repeatable, Run: evict, Summary: "Used internally by eviction: removes a key that may be evicted.",
+			Mode:       repeatable, Run: evict, Summary: "Removes a key if the eviction policy allows it.",
 		}),
 	}
 }

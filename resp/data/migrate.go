@@ -18,8 +18,8 @@ import (
 )
 
 // MIGRATE sends keys to a Redis or to another cluster, without locking them. A key that a client has changed since it
-// was read is sent again, and a key is only deleted if it still equals what was sent. One that has been deleted meanwhile
-// is reported, but stays at the target: another MIGRATE may have deleted it, and then that is its only copy.
+// was read is sent again, and a key is only deleted if it still equals what was sent. One that was deleted meanwhile is
+// reported, but stays at the target: another MIGRATE may have deleted it, and then that is its only copy.
 
 func migrateSpec() command.Spec {
 	return command.Spec{
