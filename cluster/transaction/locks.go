@@ -85,8 +85,10 @@ type answer struct {
 	outcome coordinator.LockOutcome
 }
 
-// await waits for the nodes in pending. An unresponsive one counts as a refusal, and the next try bypasses it.
+// await waits for the nodes in pending. An unresponsive one counts as a refusal, and the next try bypasses it. A
+// coordinator drops a request after a timeout without an answer, which is a refusal too.
 func (l *locks) await(pending map[ring.NodeID][]object.Key, answers <-chan answer) (granted bool) {
+	expired := time.After(l.r.Timeout())
 	for checks, tick := 0, time.Tick(l.r.HedgeDelay()); len(pending) > 0; {
 		select {
 		case a := <-answers:
@@ -95,6 +97,8 @@ func (l *locks) await(pending map[ring.NodeID][]object.Key, answers <-chan answe
 				return false
 			}
 			delete(pending, a.node)
+		case <-expired:
+			return false
 		case <-tick:
 			checks++
 			for id := range pending {
