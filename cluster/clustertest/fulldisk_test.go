@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 )
@@ -157,6 +158,19 @@ func TestFullDisksRefuseScripts(t *testing.T) {
 		}
 		if got := c.do(1, []string{"EVAL", "return redis.call('del', 'a', 'b')", "0"}); got[0] != "(integer) 2" {
 			t.Errorf("a script that removes: %q", got)
+		}
+	})
+}
+
+// The store refuses the new tree of a large RENAME only as it commits, and the command then goes to another node.
+func TestCommandsFollowOneThatRunsOutOfSpace(t *testing.T) {
+	withLayout(t, "unordered", tolerantLayouts["unordered"], func(c *comparison) {
+		first := c.preferred("t")[0]
+		c.do(first, []string{"set", "{t}a", strings.Repeat("x", 4<<20)})
+		time.Sleep(5 * time.Second) // fake time, until all replicas have it
+		c.fillDisk(first)
+		if got, _ := c.repeat(first, 0, "rename {t}a {t}b;del {t}a;exists {t}b"); got != "OK (integer) 0 (integer) 1" {
+			c.t.Errorf("the replies are %s", got)
 		}
 	})
 }

@@ -145,7 +145,7 @@ func (o *op) Run(access *engine.Access) {
 		runPaged(o.b.c.Runner, access, o.command, o.read.overlay)
 		return
 	}
-	if o.b.diskFull.Load() &&
+	if (o.b.diskFull.Load() || o.b.c.Store.DiskNearlyFull()) && // the store refuses a large tree after Run
 		o.followsMoved(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrDiskFull) }) {
 		access.Refuse(engine.ErrDiskFull)
 		return
