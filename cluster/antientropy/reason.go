@@ -12,7 +12,7 @@ const (
 	HeldYoung
 	// HeldDiffers means that a replica holds another version or nothing, and needs repair first.
 	HeldDiffers
-	// HeldHints means that a node holds hints of the slot, or other unapplied writes (see Options.Hints).
+	// HeldHints means that a node holds a hint of the key, or other unapplied writes (see Options.Hints).
 	HeldHints
 	reasons
 )

@@ -26,7 +26,7 @@ const ExecAbortPrefix = "EXECABORT Transaction discarded because of: "
 type Admission struct {
 	Granted   bool // no further command is refused for maxmemory
 	Refused   bool // a command was refused for maxmemory
-	Committed bool // an earlier part of the EXEC has committed, so a nearly full disk refuses nothing either
+	Committed bool // an earlier part of the EXEC has committed, so a nearly full disk refuses no command either
 }
 
 // Admit reports whether maxmemory lets a command run. The first write command grants all that follow it.
