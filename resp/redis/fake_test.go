@@ -283,11 +283,8 @@ func (c *fakeCluster) SwapDatabases(a, b uint8) error {
 func (c *fakeCluster) Flush(db int) error {
 	c.flushes.Add(1)
 	c.flushed = append(c.flushed, db)
-	if db < 0 {
-		return c.store.Clear()
-	}
-	if cleared, err := c.store.ClearOnly(db); cleared || err != nil {
-		return err
+	if s := c.store; db < 0 || s.Count(nil, uint8(db)) == s.Keys(nil)-s.Tombstones(nil) { // it has no peers
+		return s.Clear()
 	}
 	for request := (keyspace.ScanRequest{DB: uint8(db), Count: 1000}); ; {
 		page, err := c.Scan(context.Background(), request)
