@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -21,8 +20,8 @@ func checkKeysStay(t *testing.T, n *node, rounds int) {
 	filled := make(chan struct{})
 	defer close(filled)
 	for _, steps := range [][2]string{
-		{"DEL list#;RPUSH list# a;RPOP list#", "RPUSH list# b"}, // the pop leaves a tombstone
-		{"SET volatile# a EX 60", "SET volatile# b"},
+		{"DEL list:@\r\nRPUSH list:@ a\r\nRPOP list:@", "RPUSH list:@ b"}, // the pop leaves a tombstone
+		{"SET volatile:@ a EX 60", "SET volatile:@ b"},
 	} {
 		c := n.client()
 		all.Go(func() { c.keepUntil(filled, steps[0], steps[1]) })
@@ -40,9 +39,9 @@ func checkKeysStay(t *testing.T, n *node, rounds int) {
 func (c *client) keepUntil(end <-chan struct{}, removable, keep string) {
 	const keys = 50
 	for {
-		c.forEach(removable, keys)
-		written := c.forEach(keep, keys)
-		for i, exists := range c.forEach("EXISTS "+strings.Fields(keep)[1], keys) {
+		c.repliesForKeys(removable+"\r\n", 0, keys)
+		written := c.repliesForKeys(keep+"\r\n", 0, keys)
+		for i, exists := range c.repliesForKeys("EXISTS "+strings.Fields(keep)[1]+"\r\n", 0, keys) {
 			if exists != "1" && !strings.HasPrefix(written[i], "-") {
 				c.t.Errorf("%s: key %d is gone", keep, i)
 				return
@@ -54,20 +53,4 @@ func (c *client) keepUntil(end <-chan struct{}, removable, keep string) {
 		default:
 		}
 	}
-}
-
-// forEach pipelines commands for each number in place of #, and returns the replies.
-func (c *client) forEach(commands string, n int) (replies []string) {
-	var pipeline strings.Builder
-	for i := range n {
-		for line := range strings.SplitSeq(strings.ReplaceAll(commands, "#", fmt.Sprint(i)), ";") {
-			pipeline.WriteString(encode(strings.Fields(line)...))
-			replies = append(replies, "")
-		}
-	}
-	c.send(pipeline.String())
-	for i := range replies {
-		replies[i] = c.next()
-	}
-	return replies
 }

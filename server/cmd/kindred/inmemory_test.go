@@ -179,8 +179,19 @@ func TestAFullCacheOfSmallKeys(t *testing.T) {
 	}
 }
 
-// forKeys pipelines inline commands for n numbered keys, whose names replace @. All must succeed.
+// forKeys is repliesForKeys for commands that must all succeed.
 func (c *client) forKeys(commands string, from, n int) {
+	c.t.Helper()
+	for _, reply := range c.repliesForKeys(commands, from, n) {
+		if strings.HasPrefix(reply, "-") {
+			c.t.Error(reply)
+			return
+		}
+	}
+}
+
+// repliesForKeys pipelines inline commands for n numbered keys, whose names replace @.
+func (c *client) repliesForKeys(commands string, from, n int) (replies []string) {
 	c.t.Helper()
 	var pipeline strings.Builder
 	for i := range n {
@@ -188,11 +199,14 @@ func (c *client) forKeys(commands string, from, n int) {
 	}
 	c.send(pipeline.String())
 	for range n * strings.Count(commands, "\n") {
-		if reply, err := c.r.reply(); err != nil || strings.HasPrefix(reply, "-") {
-			c.t.Error(reply, err)
-			return
+		reply, err := c.r.reply()
+		if err != nil {
+			c.t.Error(err)
+			break
 		}
+		replies = append(replies, reply)
 	}
+	return replies
 }
 
 func TestWritersWaitForTheSmallestNode(t *testing.T) {
