@@ -152,7 +152,7 @@ func (s *space) exhausted() bool {
 // NearlyFull reports whether writes that add data must be refused.
 func (d *Disk) NearlyFull() bool { return d.space.nearlyFull.Load() }
 
-// CriticallyFull reports whether half of the headroom is used too, so that even work under way should stop adding data.
+// CriticallyFull reports whether less than half of the headroom is free. Even running writes should then stop.
 func (d *Disk) CriticallyFull() bool { return d.NearlyFull() && d.space.free.Load() < d.Headroom()/2 }
 
 // CheckSpace updates NearlyFull now. That also happens every second.

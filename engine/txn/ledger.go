@@ -22,7 +22,7 @@ type Ledger struct {
 	changes []uint32 // see Changes; nil until there is one
 }
 
-// changeBuckets is large enough that most buckets rest for seconds under the highest rate of transactions.
+// changeBuckets is well above the number of hints that a node writes between the two polls of a reaping round.
 const changeBuckets = 1 << 18
 
 var changeSeed = maphash.MakeSeed()

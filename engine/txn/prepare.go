@@ -37,7 +37,7 @@ func (r *Runner) prepare() {
 	access.encodesInShard, access.opts.MayRestart = access.opts.MayRestart, false
 	for _, e := range access.writes {
 		access.pace()
-		access.writer.Refusable = e.edit != nil || e.origin == assigned // others hold a merged change already
+		access.writer.Refusable = e.edit != nil || e.origin == assigned // a merged change is committed elsewhere
 		access.encode(e)
 	}
 	if err := access.writer.Err(); err == record.ErrDiskFull {
