@@ -28,9 +28,10 @@ func TestClearFreesDiskSpace(t *testing.T) {
 	if err := s.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(time.Minute); s.Stats().DiskBytes > full/4; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); s.Stats().DiskBytes > full/4; {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d of %d bytes are left", s.Stats().DiskBytes, full)
 		}
+		time.Sleep(10 * time.Millisecond) // polls: compactions free the space in real time
 	}
 }

@@ -55,7 +55,7 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		}
 		expect := func(want string) {
 			t.Helper()
-			time.Sleep(reloadInterval + time.Second)
+			time.Sleep(reloadInterval + time.Second) // fake time
 			if got := nameOf(t, c.Clients()); got != want {
 				t.Errorf("clients are served by %s, want %s", got, want)
 			}

@@ -128,7 +128,7 @@ func TestIngestOnFullDisk(t *testing.T) {
 		check(t, in.Commit())
 		fs.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 64 << 20, AvailBytes: 4 << 20})
 		check(t, d.Compact(t.Context(), gapAfterRow))
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		if rows, size := len(keys(t, d)), d.Stats().Bytes; rows != 1 || size > 200<<10 {
 			t.Errorf("%d rows take %d bytes", rows, size)
 		}

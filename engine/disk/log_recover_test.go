@@ -98,7 +98,7 @@ func (m *crashModel) step(t *testing.T, l *Log) {
 			m.set(&m.now.synced, l.Synced())
 		}
 	default:
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // fake time
 	}
 }
 

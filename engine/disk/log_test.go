@@ -53,7 +53,7 @@ func TestSyncPolicies(t *testing.T) {
 				if string(got) != want || int(l.Synced()) != len(want) {
 					t.Errorf("policy %d after %d s: recovered %q, synced %d", policy, seconds, got, l.Synced())
 				}
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // fake time
 				synctest.Wait()
 			}
 		})
@@ -129,7 +129,7 @@ func TestFlushWaitsForNeitherSyncNorNewSegment(t *testing.T) {
 		for range 5 {
 			l.Append(make([]byte, 200))
 			check(t, l.Flush())
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // fake time
 		}
 	})
 }

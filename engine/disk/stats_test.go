@@ -30,7 +30,7 @@ func TestWaitShowsASlowOperation(t *testing.T) {
 			o := testOptions(t, inject(vfs.NewMem(), func(op errorfs.Op) error {
 				if l := armed.Load(); l != nil && op.Kind == c.slow && strings.HasSuffix(op.Path, segmentExt) {
 					armed.Store(nil)
-					time.Sleep(lasts)
+					time.Sleep(lasts) // fake time
 					got = l.Wait(c.needsSync)
 				}
 				return nil
@@ -42,7 +42,7 @@ func TestWaitShowsASlowOperation(t *testing.T) {
 			armed.Store(l)
 			l.Append([]byte("entry"))
 			check(t, l.Sync())
-			time.Sleep(lasts / 2)
+			time.Sleep(lasts / 2) // fake time
 			if after := l.Wait(true); got != c.want || after != 0 {
 				t.Errorf("%+v: %s, and %s afterwards", c, got, after)
 			}

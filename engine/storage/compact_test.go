@@ -43,7 +43,7 @@ func TestCompactionsFreeTheSpaceOfDeletedKeys(t *testing.T) {
 		put(0, 20, nil)
 		want("after a few deletions", 0, 0)
 		db.Compact()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		want("on request", 1, 20)
 		put(20, 70, nil)
 		want("after most", 2, 70)
@@ -128,7 +128,7 @@ func checkReleased(t *testing.T, restarts bool) {
 		t.Helper()
 		time.Sleep(time.Minute) // fake time
 		before := db.Compactions().Count
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		if u := db.disk.Usage(); u.Tables/(keys*size) != copies || db.Compactions().Count != before {
 			t.Errorf("restart %v: want %d copies and no further compaction: %+v", restarts, copies, u)
 		}

@@ -23,14 +23,14 @@ func TestCheckpointAfterTheLastWrite(t *testing.T) {
 			must(t, b.Commit())
 			db.Throttle()
 
-			time.Sleep(time.Second / 2)
+			time.Sleep(time.Second / 2) // fake time
 			seconds := 0
 			for ; db.log.End() != db.checkpoints.position() && seconds < 60; seconds++ {
 				for range c.readsPerSecond {
 					_, err := db.Get(&key, nil)
 					must(t, err)
 				}
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // fake time
 			}
 			if seconds != c.seconds {
 				t.Errorf("%+v: saved after %d s", c, seconds)
@@ -77,7 +77,7 @@ func TestRareWritesCauseFewCheckpoints(t *testing.T) {
 			if got := db.disk.Usage().Ingestions - before; got != want {
 				t.Errorf("a write every %v: %d checkpoints, want %d", pause, got, want)
 			}
-			time.Sleep(smallInterval)
+			time.Sleep(smallInterval) // fake time
 			if db.Unsaved() > 0 {
 				t.Errorf("a write every %v: the last one is never saved", pause)
 			}

@@ -58,17 +58,17 @@ func TestWindowsShareABottleneck(t *testing.T) {
 		first, second := newAdaptive(), newAdaptive()
 		b.service.Store(int64(200 * time.Microsecond))
 		load(t, first, b.latency)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		if size := sizeOf(first); size != testLimit {
 			t.Errorf("fast work has a window of %d", size)
 		}
 
 		b.service.Store(int64(5 * time.Millisecond)) // with full windows the latency would be 1.28 s
 		load(t, second, b.latency)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		var sums [2]int
 		for range 100 {
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // fake time
 			if latency := b.latency(); latency < testTarget/2 || latency > 6*testTarget {
 				t.Fatalf("the latency is %s", latency)
 			}
@@ -90,7 +90,7 @@ func TestAStuckMinorityDoesNotShrinkTheWindow(t *testing.T) {
 			}
 			return time.Millisecond
 		})
-		time.Sleep(10*time.Second + testLease/4)
+		time.Sleep(10*time.Second + testLease/4) // fake time
 		if size := sizeOf(w); size < testLimit*3/4 {
 			t.Errorf("the window has %d", size)
 		}
@@ -109,14 +109,14 @@ func TestAnIdleWindowForgetsItsSize(t *testing.T) {
 					if !w.Enter(ticket, 8) {
 						<-admitted
 					}
-					time.Sleep(latency / 3)
+					time.Sleep(latency / 3) // fake time
 					ticket.Leave()
 				})
 			}
-			time.Sleep(2 * latency)
+			time.Sleep(2 * latency) // fake time
 			loaded := sizeOf(w)
 			all.Wait()
-			time.Sleep(3 * testLease)
+			time.Sleep(3 * testLease) // fake time
 			if idle := sizeOf(w); loaded != want || idle != testLimit*initialShare {
 				t.Errorf("the size is %d at a latency of %s, and then %d", loaded, latency/3, idle)
 			}

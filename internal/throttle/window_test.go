@@ -68,9 +68,9 @@ func TestStuckWorkStopsCounting(t *testing.T) {
 		c := q.enter("c", 5)
 		q.enter("d", 5)
 		q.enter("e", 5)
-		time.Sleep(testLease)
+		time.Sleep(testLease) // fake time
 		q.want("a", "b")
-		time.Sleep(testLease)
+		time.Sleep(testLease) // fake time
 		q.want("c", "d")
 		a.Leave()
 		b.Leave()

@@ -102,7 +102,7 @@ func (h *tester) run(s *Session, args [][]byte) {
 	case "PING":
 		s.Out.SimpleString("PONG")
 	case "SLOW":
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // fake time
 		s.Out.SimpleString("PONG")
 	case "ECHO", "LATER":
 		s.Out.Bulk(args[1])

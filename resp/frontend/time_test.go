@@ -44,7 +44,7 @@ func (c *patientConn) Read(b []byte) (int, error) {
 	c.reads++
 	if c.reads > 1000 {
 		c.t.Error("a thousand reads without a wait")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 	}
 	return c.Conn.Read(b)
 }
@@ -55,10 +55,10 @@ func TestShutdownDuringLongBatch(t *testing.T) {
 		h := newTester()
 		c := pipe(t, h, nil)
 		c.send("HOLD x\r\n")
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		stopped := make(chan error)
 		go func() { stopped <- h.server.Shutdown(t.Context()) }()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		h.release <- struct{}{}
 		c.expect("$1\r\nx\r\n")
 		c.expectEnd("")
@@ -74,7 +74,7 @@ func TestIdleTimeout(t *testing.T) {
 		c := pipe(t, h, func(l *Limits) { l.Timeout = 10 * time.Second })
 		began := time.Now()
 		for range 3 {
-			time.Sleep(9 * time.Second)
+			time.Sleep(9 * time.Second) // fake time
 			c.send("PING\r\n")
 			c.expect("+PONG\r\n")
 		}
@@ -99,9 +99,9 @@ func TestLongBatchIsNotIdleAtItsEnd(t *testing.T) {
 		h := newTester()
 		c := pipe(t, h, func(l *Limits) { l.Timeout = 10 * time.Second })
 		c.send("HOLD x\r\n")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		c.send("SLOW\r\n")
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		h.release <- struct{}{}
 		c.expect("$1\r\nx\r\n+PONG\r\n")
 	})
@@ -141,12 +141,12 @@ func TestReadAheadWhileSuspended(t *testing.T) {
 		h := newTester()
 		c := pipe(t, h, nil)
 		c.send("HOLD 1\r\n")
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second)      // fake time
 		c.send("ECHO 2\r\nECHO 3\r\nEC") // taken by watch
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second)      // fake time
 		h.release <- struct{}{}
 		c.expect("$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // fake time
 		c.send("HO 4\r\n")
 		c.expect("$1\r\n4\r\n")
 	})

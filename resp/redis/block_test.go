@@ -181,8 +181,8 @@ func TestBlockedClientPaused(t *testing.T) {
 		a, b := dial(), dial()
 		a.wait("blpop k 100")
 		b.do("client pause 60000 write")
-		n.cluster.push(t, "k", "x") // as from another node
-		time.Sleep(10 * time.Second)
+		n.cluster.push(t, "k", "x")  // as from another node
+		time.Sleep(10 * time.Second) // fake time
 		if got := b.do("llen k"); got != int64(1) {
 			t.Errorf("%v elements are left", got)
 		}
@@ -234,7 +234,7 @@ func TestBlockedWithoutQuorum(t *testing.T) {
 			t.Error(got)
 		}
 		pusher.do("rpush k y")
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // fake time
 		state.Store(works)
 		a.expect("[k y]")
 		a.wait("blpop k 0")
@@ -389,7 +389,7 @@ func TestAwait(t *testing.T) {
 		b.wait("t.await k 0")
 		gone.wait("t.await k 0")
 		gone.conn.Close()
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // fake time
 		if info := pusher.do("info clients").(string); !strings.Contains(info, "blocked_clients:2\r") {
 			t.Error(info)
 		}

@@ -225,11 +225,11 @@ func TestInfoRates(t *testing.T) {
 		}
 		n.clients.input, n.clients.output = 4096, 1024
 		n.run(s, "t.set a 1", "t.get a", "t.get a", "t.get a")
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // fake time
 		if got := rates(); !slices.Equal(got, []string{"2", "2.00", "0.50"}) {
 			t.Errorf("after two seconds: %v", got)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second)                                                // fake time
 		if got := rates(); !slices.Equal(got, []string{"1", "0.00", "0.00"}) { // the INFO before
 			t.Errorf("a second later: %v", got)
 		}

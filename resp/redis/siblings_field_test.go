@@ -168,7 +168,7 @@ func TestMovingSiblings(t *testing.T) {
 			setTo("text"), setTo("newer"),
 			func(e *object.Edit) { kind.AddMember(e, []byte("m")) },
 		} {
-			time.Sleep(2 * time.Millisecond)
+			time.Sleep(2 * time.Millisecond) // so that each write has a later millisecond
 			n.elsewhere(t, "k", nil, change)
 		}
 		n.run(s, "pexpireat k 99999999999999")

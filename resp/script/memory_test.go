@@ -41,7 +41,7 @@ func runCapped(text string, timeout time.Duration) (reply string, grown int) {
 	maxVal := make(chan int)
 	go func() {
 		peak := 0
-		for ; !over.Load(); time.Sleep(time.Millisecond) {
+		for ; !over.Load(); time.Sleep(time.Millisecond) { // samples the real heap
 			peak = max(peak, live()-before)
 			if peak > heapCap {
 				run.Stop("beyond the cap")

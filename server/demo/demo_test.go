@@ -55,7 +55,7 @@ func TestFence(t *testing.T) {
 		f.set(false)
 		f.set(false)
 		go say("two")
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // fake time
 		if len(answered) > 0 || f.passes() {
 			t.Errorf("a closed fence lets %q through", <-answered)
 		}

@@ -52,7 +52,7 @@ func TestRestoreToAnyTime(t *testing.T) {
 		time.Sleep(2 * time.Millisecond) // so that the time falls between two writes
 		at := time.Now().UTC().Format(time.RFC3339Nano)
 		states[at] = state(c)
-		time.Sleep(2 * time.Millisecond)
+		time.Sleep(2 * time.Millisecond) // so that the next write is after that time
 	}
 	change("1")
 	change("2")

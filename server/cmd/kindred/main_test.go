@@ -66,7 +66,7 @@ const awaitTimeout = time.Minute
 // await waits for a condition.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(awaitTimeout); !holds(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(awaitTimeout); !holds(); time.Sleep(10 * time.Millisecond) { // polls a real process
 		if time.Now().After(deadline) {
 			t.Fatalf("waited in vain: %s", what)
 		}

@@ -275,8 +275,9 @@ func (m *move) reverseReplicate(rounds int) {
 	for round := range rounds {
 		m.write(writer, moveRound)
 		list := differences(m.t, replica, m.cluster)
-		for began := time.Now(); len(list) > 0 && time.Since(began) < awaitTimeout; time.Sleep(50 * time.Millisecond) {
+		for began := time.Now(); len(list) > 0 && time.Since(began) < awaitTimeout; {
 			list = differences(m.t, replica, m.cluster)
+			time.Sleep(50 * time.Millisecond) // polls a real replica
 		}
 		if len(list) > 0 {
 			m.t.Fatalf("the way back, in round %d:\n%s", round, strings.Join(list[:min(len(list), 8)], "\n"))

@@ -12,9 +12,9 @@ import (
 func (n *node) stutter(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = n.cmd.Process.Signal(syscall.SIGSTOP)
-		time.Sleep(400 * time.Millisecond)
+		time.Sleep(400 * time.Millisecond) // the real process is stopped
 		_ = n.cmd.Process.Signal(syscall.SIGCONT)
-		time.Sleep(40 * time.Millisecond)
+		time.Sleep(40 * time.Millisecond) // and runs briefly
 	}
 }
 
