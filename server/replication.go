@@ -13,7 +13,7 @@ import (
 func (n *Node) newFollower(c *config.Config) *replication.Follower {
 	return replication.NewFollower(replication.FollowerOptions{
 		Handler: n.handler, Register: n.cluster.Register(), Cluster: n.cluster, TLS: n.replicationTLS, Dir: c.Dir,
-		Room: func() bool { return !n.store.DiskNearlyFull() }, Logger: n.log,
+		DiskSpare: n.store.DiskSpare, Logger: n.log,
 		Evicted: func() uint64 { return n.cluster.Stats().Evicted },
 	})
 }

@@ -12,6 +12,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -140,6 +141,14 @@ func (db *DB) Fail(err error) {
 
 // NearlyFull reports whether the disk is so full that writes which add data must be refused.
 func (db *DB) NearlyFull() bool { return db.disk != nil && db.disk.NearlyFull() }
+
+// Spare returns how many bytes may be written before the disk is nearly full.
+func (db *DB) Spare() int64 {
+	if db.disk == nil || db.disk.Headroom() == 0 {
+		return math.MaxInt64
+	}
+	return db.disk.Space().Spare
+}
 
 // Flush makes all commits so far as durable as the sync policy promises. Commits are visible before that, so the result
 // of a read, like that of a write, may leave the store only after a Flush. It is cheap if nothing is pending.

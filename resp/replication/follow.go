@@ -43,10 +43,10 @@ type FollowerOptions struct {
 	TLS func(host string) (*tls.Config, error)
 	// Evicted returns how many keys this node has evicted since it started.
 	Evicted func() uint64
-	// Dir holds spool files; empty means the temporary directory. Room reports whether the disk has space.
-	Dir    string
-	Room   func() bool
-	Logger *slog.Logger
+	// Dir holds spool files; empty means the temporary directory. DiskSpare returns the bytes that may be added.
+	Dir       string
+	DiskSpare func() int64
+	Logger    *slog.Logger
 }
 
 // Follower is one node's part in following a Redis. It is safe for concurrent use.

@@ -208,7 +208,7 @@ func (f *sourceFollower) runConnection(ctx context.Context) (full bool, err erro
 	if err != nil {
 		return reply.full, err
 	}
-	in := newSpool(f.s.o.Dir, f.s.o.Room)
+	in := newSpool(f.s.o.Dir, f.s.o.DiskSpare)
 	defer context.AfterFunc(ctx, in.close)() // unblocks its reader and writer
 	f.received.Store(0)
 	f.stream.Store(0)

@@ -7,25 +7,33 @@ import (
 	"sync"
 )
 
-// spool buffers received bytes: first in memory, then in an unlinked file. It has one writer and one reader.
+// spool buffers received bytes: first in memory, then in unlinked files. It has one writer and one reader.
+//
+// The reader needs the disk for what it applies. So the files leave as much space as they take, and each is closed as
+// soon as it has been read.
 type spool struct {
 	dir       string
-	maxMemory int         // bytes in memory
-	hasSpace  func() bool // reports whether the disk has space
+	maxMemory int          // bytes in memory
+	spare     func() int64 // returns the bytes that may be added to the disk
 
-	mu       sync.Mutex // guards the fields below
-	changed  *sync.Cond
-	memory   []byte
-	file     *os.File
-	from, to int64 // unread range of the file, which follows memory
-	err      error // set by the writer: no more data follows
-	broken   error // set by the reader: no more data is wanted
+	mu      sync.Mutex // guards the fields below
+	changed *sync.Cond
+	memory  []byte
+	files   []*spoolFile // follow memory
+	onDisk  int64        // their total size
+	err     error        // set by the writer: no more data follows
+	broken  error        // set by the reader: no more data is wanted
+}
+
+type spoolFile struct {
+	*os.File
+	read, size int64
 }
 
 const spoolMemory = 32 << 20
 
-func newSpool(dir string, hasSpace func() bool) *spool {
-	s := &spool{dir: dir, maxMemory: spoolMemory, hasSpace: hasSpace}
+func newSpool(dir string, spare func() int64) *spool {
+	s := &spool{dir: dir, maxMemory: spoolMemory, spare: spare}
 	s.changed = sync.NewCond(&s.mu)
 	return s
 }
@@ -34,18 +42,23 @@ func newSpool(dir string, hasSpace func() bool) *spool {
 func (s *spool) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.broken == nil && len(s.memory)+len(b) > s.maxMemory && (len(s.memory) > 0 || s.from < s.to) && !s.hasSpace() {
+	defer s.changed.Broadcast()
+	for s.broken == nil {
+		switch {
+		case len(s.files) == 0 && (len(s.memory) == 0 || len(s.memory)+len(b) <= s.maxMemory):
+			s.memory = append(s.memory, b...)
+			return len(b), nil
+		case s.onDisk+int64(len(b)) <= s.spare():
+			return s.writeFile(b)
+		}
 		s.changed.Wait()
 	}
-	if s.broken != nil {
-		return 0, s.broken
-	}
-	if s.from == s.to && len(s.memory)+len(b) <= s.maxMemory {
-		s.memory = append(s.memory, b...)
-		s.changed.Broadcast()
-		return len(b), nil
-	}
-	if s.file == nil {
+	return 0, s.broken
+}
+
+// writeFile appends to the last file, or starts another. Their size grows with the total, so that there are few.
+func (s *spool) writeFile(b []byte) (int, error) {
+	if len(s.files) == 0 || s.files[len(s.files)-1].size >= max(int64(s.maxMemory), s.onDisk/8) {
 		file, err := os.CreateTemp(s.dir, "follow-*")
 		if err != nil {
 			return 0, err
@@ -53,11 +66,12 @@ func (s *spool) Write(b []byte) (int, error) {
 		if err := os.Remove(file.Name()); err != nil {
 			return 0, errors.Join(err, file.Close())
 		}
-		s.file = file
+		s.files = append(s.files, &spoolFile{File: file})
 	}
-	n, err := s.file.WriteAt(b, s.to)
-	s.to += int64(n)
-	s.changed.Broadcast()
+	last := s.files[len(s.files)-1]
+	n, err := last.Write(b)
+	last.size += int64(n)
+	s.onDisk += int64(n)
 	return n, err
 }
 
@@ -77,16 +91,22 @@ func (s *spool) close() {
 	defer s.mu.Unlock()
 	s.broken = io.ErrClosedPipe
 	s.changed.Broadcast()
-	if s.file != nil {
-		_ = s.file.Close() // unlinked and discarded
+	for len(s.files) > 0 {
+		s.dropFile()
 	}
+}
+
+func (s *spool) dropFile() {
+	_ = s.files[0].Close() // unlinked and discarded
+	s.onDisk -= s.files[0].size
+	s.files = s.files[1:]
 }
 
 // Read blocks until data is available.
 func (s *spool) Read(b []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.memory) == 0 && s.from == s.to && s.err == nil && s.broken == nil {
+	for len(s.memory) == 0 && len(s.files) == 0 && s.err == nil && s.broken == nil {
 		s.changed.Wait()
 	}
 	defer s.changed.Broadcast()
@@ -100,12 +120,11 @@ func (s *spool) Read(b []byte) (n int, err error) {
 			s.memory = nil
 		}
 		return n, nil
-	case s.from < s.to:
-		n, err = s.file.ReadAt(b[:min(int64(len(b)), s.to-s.from)], s.from)
-		s.from += int64(n)
-		if s.from == s.to {
-			s.from, s.to = 0, 0
-			err = s.file.Truncate(0)
+	case len(s.files) > 0:
+		f := s.files[0]
+		n, err = f.ReadAt(b[:min(int64(len(b)), f.size-f.read)], f.read)
+		if f.read += int64(n); f.read == f.size {
+			s.dropFile()
 		}
 		return n, err
 	default:

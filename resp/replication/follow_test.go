@@ -8,7 +8,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/resp/command"
@@ -19,7 +21,7 @@ import (
 func TestSpool(t *testing.T) {
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		s := newSpool(t.TempDir(), func() bool { return seed%2 == 0 })
+		s := newSpool(t.TempDir(), func() int64 { return int64(seed%3) * 1000 })
 		s.maxMemory = 100
 		var want []byte
 		for i := range 300 {
@@ -45,6 +47,33 @@ func TestSpool(t *testing.T) {
 			t.Error("a closed spool takes more")
 		}
 	}
+}
+
+// The reader needs the disk too. With a constant lag, it would otherwise be filled by what has already been read.
+func TestSpoolLeavesSpaceForItsReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const disk, total = 4000, 100_000
+		var s *spool
+		s = newSpool(t.TempDir(), func() int64 { return disk - s.onDisk })
+		defer s.close()
+		s.maxMemory = 100
+		var written atomic.Int64
+		go func() {
+			for written.Load() < total {
+				n, _ := s.Write(make([]byte, 50))
+				written.Add(int64(n))
+			}
+		}()
+		for read := int64(0); read < total; read += 50 {
+			synctest.Wait()
+			if lag := written.Load() - read; s.onDisk > disk/2+50 || (lag < disk/3 && written.Load() < total) {
+				t.Fatalf("after %d bytes, %d are buffered and %d on disk", read, lag, s.onDisk)
+			}
+			if _, err := io.ReadFull(s, make([]byte, 50)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 }
 
 func TestMastersOf(t *testing.T) {
