@@ -47,6 +47,15 @@ func Part(o *object.Object, from, end object.CellName, most int) (part *object.O
 	return part, next
 }
 
+// PartIsLive reports whether a part, or a whole object, has an element that has not expired. A part has no index of its
+// fields' deadlines, so WithoutExpiredFields does not apply to it.
+func PartIsLive(part *object.Object, now int64) bool {
+	return !part.Expired(now) && slices.ContainsFunc(part.Cells, func(c object.Cell) bool {
+		k := c.Name.Kind()
+		return k != object.None && (k != object.Hash || !hasExpired(part, &c, now))
+	})
+}
+
 // CopyMore adds another part to a key whose first part was written by Copy.
 func CopyMore(e *object.Edit, o *object.Object, later func()) {
 	for i, k := range slices.Backward(o.Kinds()) {

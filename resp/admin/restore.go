@@ -107,9 +107,6 @@ func importCommand(record *backup.Record, keep bool) [][]byte {
 	return args
 }
 
-// progressName is the setting that holds the progress of a restore.
-const progressName = "restore/progress"
-
 // BACKUP SETTINGS [name value …] → [name, value …], or OK
 func backupSettings(r *command.Request) {
 	shared := r.Handler.Accounts.Shared
@@ -129,7 +126,7 @@ func backupSettings(r *command.Request) {
 		return
 	}
 	// Settings are restored last, because they may change the password of the restoring user.
-	changes := []metadata.Change{{Name: progressName, Deleted: true}}
+	changes := []metadata.Change{{Name: command.RestoreProgress, Deleted: true}}
 	for i := 2; i < len(r.Args); i += 2 {
 		changes = append(changes, metadata.Change{Name: string(r.Args[i]), Value: append([]byte{}, r.Args[i+1]...)})
 	}
@@ -144,12 +141,12 @@ func backupSettings(r *command.Request) {
 func backupProgress(r *command.Request) {
 	shared := r.Handler.Accounts.Shared
 	if len(r.Args) == 2 {
-		text, _ := shared.Get(progressName)
+		text, _ := shared.Get(command.RestoreProgress)
 		r.Reply.Bulk(text)
 		return
 	}
-	change := metadata.Change{Name: progressName, Value: append([]byte{}, r.Args[2]...), Deleted: len(r.Args[2]) == 0}
-	if err := shared.Apply(change); err != nil {
+	text := append([]byte{}, r.Args[2]...)
+	if err := shared.Apply(metadata.Change{Name: command.RestoreProgress, Value: text, Deleted: len(text) == 0}); err != nil {
 		r.Fail("ERR " + err.Error())
 		return
 	}

@@ -253,10 +253,23 @@ func (r *Request) Flush(db int) error {
 		return err
 	}
 	if r.Txn == nil {
-		return r.Handler.Cluster.Flush(db)
+		return r.Handler.Flush(db)
 	}
 	r.Txn.Flush(db)
 	return nil
+}
+
+// RestoreProgress is the shared setting that holds the progress of a restore.
+const RestoreProgress = "restore/progress"
+
+// Flush runs a flush. An interrupted restore cannot be resumed afterwards, since it would skip the removed keys.
+func (h *Handler) Flush(db int) error {
+	if _, restoring := h.Accounts.Shared.Get(RestoreProgress); restoring {
+		if err := h.Accounts.Shared.Delete(RestoreProgress); err != nil {
+			return err
+		}
+	}
+	return h.Cluster.Flush(db)
 }
 
 // SwapDatabases exchanges two databases.

@@ -106,9 +106,8 @@ func importKey(c *command.Call) {
 	}
 	key := c.Key(1)
 	if options.nx || options.more {
-		present := c.Access.Object(key)
-		unfinished := kind.Unfinished(present)
-		if (options.more && !unfinished) || (options.nx && present != nil && !unfinished) {
+		unfinished := kind.Unfinished(c.Access.Raw(key)) && !c.Access.Expired(key) // its fields may all have expired
+		if !unfinished && (options.more || c.Access.Object(key) != nil) {
 			c.Reply.Int(0)
 			return
 		}

@@ -92,6 +92,29 @@ func (all Journal) After(m *Manifest, until causal.Time) (chain Journal, err err
 	return chain, nil
 }
 
+// Latest returns which of some backups, in order of time, leads to the latest state. That is the last, unless it has no
+// journal and that of an earlier one goes past it.
+func (a Archive) Latest(ctx context.Context, backups []*Manifest) (*Manifest, error) {
+	last := backups[len(backups)-1]
+	for _, m := range slices.Backward(backups) {
+		if m.Journal.Run == 0 {
+			continue
+		}
+		if m == last {
+			break
+		}
+		all, err := a.Journal(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(all, func(s Segment) bool { return s.follows(m) && s.UpTo.Wall().After(last.Time) }) {
+			return m, nil
+		}
+		break
+	}
+	return last, nil
+}
+
 // verifyJournal checks the segments that follow the backups.
 func (a Archive) verifyJournal(ctx context.Context, backups []*Manifest, out *Checked) error {
 	all, err := a.Journal(ctx)

@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
-
 	"github.com/kindredkv/kindred/cluster/backup"
 	"github.com/kindredkv/kindred/server/archive"
 )
@@ -234,8 +232,13 @@ func (c *BackupCommand) copyAll(
 	for _, e := range kept {
 		out.Keep(earlier, e)
 	}
-	from := &copier{Server: &c.Server, ctx: ctx, holders: h.holders, out: out, conns: map[*holder]*client{}}
+	from := &copier{Server: &c.Server, ctx: ctx, holders: h.holders, out: out, conns: map[*holder]*snapshotConn{}}
 	defer from.close()
+	settings, err := from.settings()
+	if err != nil {
+		return err
+	}
+	m.Settings = settings
 	reporter := newReporter()
 	for all := len(rest); len(rest) > 0; {
 		done, err := from.copy(rest[:min(len(rest), roundBuckets)])
@@ -256,19 +259,8 @@ func (c *BackupCommand) copyAll(
 		}
 	}
 	for _, node := range h.holders {
-		if node.lost {
-			continue
-		}
-		m.Nodes, m.Version = append(m.Nodes, node.ID), node.Version
-		if m.Settings == nil {
-			settings, err := redis.ByteSlices(from.call(node, "BACKUP", "SETTINGS"))
-			if err != nil {
-				return err
-			}
-			m.Settings = []archive.Setting{}
-			for i := 0; i+1 < len(settings); i += 2 {
-				m.Settings = append(m.Settings, archive.Setting{Name: string(settings[i]), Value: settings[i+1]})
-			}
+		if !node.lost {
+			m.Nodes, m.Version = append(m.Nodes, node.ID), node.Version
 		}
 	}
 	return out.Finish(m)

@@ -228,6 +228,33 @@ func (c *client) doSlow(command string, args ...any) (any, error) {
 	return reply, nil
 }
 
+// snapshotConn reads from a node's snapshot. Its commands can be repeated.
+type snapshotConn struct {
+	*Server
+	address string
+	conn    *client
+}
+
+// do runs a command. It reconnects once if an earlier connection was closed, as a node does with idle ones.
+func (c *snapshotConn) do(command string, args ...any) (reply any, err error) {
+	if c.conn != nil {
+		if reply, err = c.conn.doSlow(command, args...); err == nil || !isNoConnection(err) || errors.Is(err, errLate) {
+			return reply, err
+		}
+		c.close()
+	}
+	if c.conn, err = c.connectTo(c.address); err != nil {
+		return nil, err
+	}
+	return c.conn.doSlow(command, args...)
+}
+
+func (c *snapshotConn) close() {
+	if c.conn != nil {
+		c.conn.close()
+	}
+}
+
 // keepHeld renews the snapshots' leases until stop is closed.
 func (s *Server) keepHeld(h *clusterSnapshot, stop <-chan struct{}) {
 	ticker := time.NewTicker(10 * time.Second)

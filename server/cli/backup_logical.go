@@ -87,14 +87,14 @@ type dumpWriter struct {
 // restoredInPipeline is how many RESTORE commands are sent before their replies are read.
 const restoredInPipeline = 256
 
-// add restores one key, unless the options exclude it or it has expired.
+// add restores one key, unless it has expired.
 func (w *dumpWriter) add(r backup.Record) error {
 	d, err := archive.DumpOf(r)
 	if err != nil {
 		return err
 	}
 	db := int(d.Key.DB)
-	if !w.selects(db, d.Key.Name) || (d.Deadline != 0 && d.Deadline <= time.Now().UnixMilli()) {
+	if d.Deadline != 0 && d.Deadline <= time.Now().UnixMilli() {
 		return nil
 	}
 	if db != w.db || w.pending == restoredInPipeline {

@@ -60,14 +60,10 @@ func (s *stream) fetch(ctx context.Context, from *Server) {
 			return false
 		}
 	}
-	c, err := from.connectTo(s.node.address)
-	if err != nil {
-		deliver(streamPage{err: err})
-		return
-	}
+	c := &snapshotConn{Server: from, address: s.node.address}
 	defer c.close()
 	for next := int64(0); ; {
-		reply, err := redis.Values(c.doSlow("BACKUP", "PAGE", s.node.snapshot, next, s.kind(), s.buckets))
+		reply, err := redis.Values(c.do("BACKUP", "PAGE", s.node.snapshot, next, s.kind(), s.buckets))
 		var records []byte
 		if err == nil {
 			_, err = redis.Scan(reply, &next, &records)
@@ -110,7 +106,7 @@ type copier struct {
 	ctx     context.Context
 	holders []*holder
 	out     *archive.Writer
-	conns   map[*holder]*client // separate connections, for parts of large objects
+	conns   map[*holder]*snapshotConn // separate connections, for parts of large objects
 }
 
 // open starts the streams for some buckets. A bucket whose replicas are equal is read from one node, chosen by slot to
@@ -384,17 +380,27 @@ func (c *copier) pieces(f found, offset, size int, take func([]byte) error) erro
 	return nil
 }
 
+// settings returns the cluster-wide settings, from the first node that responds.
+func (c *copier) settings() (all []archive.Setting, err error) {
+	var pairs [][]byte
+	for _, node := range c.holders {
+		if pairs, err = redis.ByteSlices(c.call(node, "BACKUP", "SETTINGS")); err == nil {
+			break
+		}
+	}
+	all = []archive.Setting{}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		all = append(all, archive.Setting{Name: string(pairs[i]), Value: pairs[i+1]})
+	}
+	return all, err
+}
+
 // call runs a command on a node, on a connection separate from the streams.
 func (c *copier) call(node *holder, command string, args ...any) (any, error) {
-	conn := c.conns[node]
-	if conn == nil {
-		var err error
-		if conn, err = c.connectTo(node.address); err != nil {
-			return nil, err
-		}
-		c.conns[node] = conn
+	if c.conns[node] == nil {
+		c.conns[node] = &snapshotConn{Server: c.Server, address: node.address}
 	}
-	return conn.doSlow(command, args...)
+	return c.conns[node].do(command, args...)
 }
 
 func (c *copier) close() {

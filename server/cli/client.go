@@ -13,7 +13,6 @@ import (
 // client is a connection to a node. It is not safe for concurrent use.
 type client struct {
 	conn    redis.Conn
-	raw     net.Conn // the connection underlying conn
 	address string
 }
 
@@ -58,6 +57,9 @@ func (c *client) info(sections ...any) (map[string]string, error) {
 // errClosedByNode is how explain reports io.EOF.
 var errClosedByNode = errors.New("the node closed the connection: if its port uses TLS, use --tls")
 
+// errLate is how explain reports a timeout.
+var errLate = errors.New("no answer in time, see -t")
+
 // nodeError is an error of one node.
 type nodeError struct {
 	address string
@@ -88,7 +90,7 @@ func explain(address string, err error) error {
 	case errors.Is(err, io.EOF):
 		err = errClosedByNode
 	case errors.As(err, &timeout) && timeout.Timeout():
-		err = errors.New("no answer in time, see -t")
+		err = errLate
 	case errors.As(err, &op):
 		err = op.Err
 	}

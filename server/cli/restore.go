@@ -77,7 +77,7 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 		return err
 	}
 	defer node.close()
-	m, err := pick(all, c.At, originOf(node, members), c.From)
+	m, err := c.pick(ctx, from, all, originOf(node, members))
 	if err != nil {
 		return err
 	}
@@ -103,36 +103,39 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 func (a *restoreResult) write(out io.Writer) error {
 	_, err := fmt.Fprintf(out, "%s: %s written, %d kept, %s restored\n",
 		a.Backup, plural(int(a.Written), "key"), a.Kept, plural(a.Settings, "shared setting"))
+	if err == nil && a.Resumed {
+		_, err = fmt.Fprintln(out, "An interrupted restore was resumed. Its keys are not counted.")
+	}
 	if err == nil && a.Continuous {
 		_, err = fmt.Fprintf(out, "The keys are as of %s.\n", timeText(time.UnixMilli(a.Time)))
 	}
 	return err
 }
 
-// pick selects a backup by name, or the newest one at or before a time.
-func pick(all []*archive.Manifest, at string, target archive.Origin, where string) (*archive.Manifest, error) {
+// pick selects a backup by name, or the one that gives the latest state up to a time.
+func (c *RestoreCommand) pick(
+	ctx context.Context, from archive.Archive, all []*archive.Manifest, target archive.Origin,
+) (*archive.Manifest, error) {
 	for _, m := range all {
-		if m.Name == at {
+		if m.Name == c.At {
 			return m, nil
 		}
 	}
-	all, err := candidates(all, target, where)
+	all, err := candidates(all, target, c.From)
 	if err != nil {
 		return nil, err
 	}
-	if at == "" {
-		return all[len(all)-1], nil
-	}
-	limit, err := parseAt(at)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range slices.Backward(all) {
-		if !m.Time.After(limit) {
-			return m, nil
+	if c.At != "" {
+		limit, err := parseAt(c.At)
+		if err != nil {
+			return nil, err
 		}
+		if all[0].Time.After(limit) {
+			return nil, fmt.Errorf("the oldest backup is from %s", all[0].Time.UTC().Format(time.RFC3339))
+		}
+		all = slices.DeleteFunc(slices.Clone(all), func(m *archive.Manifest) bool { return m.Time.After(limit) })
 	}
-	return nil, fmt.Errorf("the oldest backup is from %s", all[0].Time.UTC().Format(time.RFC3339))
+	return from.Latest(ctx, all)
 }
 
 func parseAt(at string) (time.Time, error) {

@@ -65,7 +65,13 @@ func (r *restorer) loadReplay(from archive.Archive, until causal.Time) error {
 		return nil
 	})
 	for unit := 0; err == nil && unit < r.reader.Units(); unit++ {
-		err = r.reader.Unit(r.ctx, unit, (&assembler{changedKeys: p}).add)
+		whole := &restJoiner{visit: (&assembler{changedKeys: p}).add}
+		err = r.reader.Unit(r.ctx, unit, func(record backup.Record) error {
+			if !p.keys[record.Key] {
+				return nil
+			}
+			return whole.add(record)
+		})
 	}
 	if err != nil {
 		return err
@@ -110,33 +116,22 @@ func (p *changedKeys) close() {
 	}
 }
 
-// assembler joins the records of a backup into objects, and merges those of the changed keys.
+// assembler joins the parts of the changed keys into objects, and merges those.
 type assembler struct {
 	*changedKeys
-	part  backup.Record
 	cells []object.Cell
 }
 
 func (a *assembler) add(r backup.Record) error {
-	if !a.keys[r.Key] {
-		return nil
-	}
-	if r.Form != backup.Rest {
-		a.part = backup.Record{Form: r.Form, Size: r.Size}
-	}
-	a.part.Object = append(a.part.Object, r.Object...)
-	if len(a.part.Object) < a.part.Size {
-		return nil
-	}
-	o, err := object.Decode(a.part.Object)
+	o, err := object.Decode(slices.Clone(r.Object))
 	if err != nil {
 		return err
 	}
 	a.cells = append(a.cells, o.Cells...)
-	if a.part.Form == backup.First || a.part.Form == backup.More {
+	if r.Form == backup.First || r.Form == backup.More {
 		return nil
 	}
-	slices.SortFunc(a.cells, func(x, y object.Cell) int { return cmp.Compare(x.Name, y.Name) })
+	slices.SortFunc(a.cells, compareCells)
 	o.Cells, a.cells = slices.CompactFunc(a.cells, func(x, y object.Cell) bool { return x.Name == y.Name }), nil
 	return a.apply(journal.Change{Key: r.Key, Encoding: object.Append(nil, o)})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,18 +28,14 @@ const (
 // restoreWriter writes units through one node, and fails over to another.
 type restoreWriter struct {
 	*restorer
-	ctx   context.Context
-	next  int // the member to connect to
-	node  *client
-	batch []byte
-	// For an object that continues in Rest records: the bytes remaining in the object, and in the current argument.
-	left, argument int
-	passing        bool       // whether that object is being restored
-	long           object.Key // its key
-	skipped        object.Key // the key whose remaining parts are skipped
-	rejected       error      // names the keys of the unit that the cluster will never accept
-	written, kept  int64
-	wholeStrings   bool // the cluster takes no backup.Range
+	ctx           context.Context
+	next          int // the member to connect to
+	node          *client
+	batch         []byte
+	skipped       object.Key // the key whose remaining parts are skipped
+	rejected      error      // names the keys of the unit that the cluster will never accept
+	written, kept int64
+	wholeStrings  bool // the cluster takes no backup.Range
 }
 
 func (w *restoreWriter) close() {
@@ -53,7 +48,7 @@ func (w *restoreWriter) close() {
 // unit writes a unit. Writes are idempotent, so a failed attempt is retried from the beginning.
 func (w *restoreWriter) unit(unit int) error {
 	for begun, try := time.Now(), 0; ; try++ {
-		w.batch, w.left, w.written, w.kept, w.skipped, w.rejected = w.batch[:0], 0, 0, 0, object.Key{}, nil
+		w.batch, w.written, w.kept, w.skipped, w.rejected = w.batch[:0], 0, 0, object.Key{}, nil
 		err := w.connectAny()
 		if err == nil {
 			err = w.writeUnit(unit)
@@ -88,7 +83,8 @@ func (w *restoreWriter) unit(unit int) error {
 
 // writeUnit makes one attempt at a unit.
 func (w *restoreWriter) writeUnit(unit int) error {
-	visit, finish := w.record, w.flush
+	live := &liveFilter{visit: w.record, now: func() int64 { return time.Now().UnixMilli() }}
+	visit, finish := (&restJoiner{visit: live.add}).add, w.flush
 	if w.manifest.Logical {
 		dumps := &dumpWriter{restoreWriter: w, db: -1}
 		visit, finish = dumps.add, dumps.drain
@@ -100,7 +96,7 @@ func (w *restoreWriter) writeUnit(unit int) error {
 		err = w.replay.records(visit)
 	} else {
 		err = w.reader.Unit(w.ctx, unit, func(r backup.Record) error {
-			if w.replay.keys[r.Key] {
+			if w.replay.keys[r.Key] || !w.selects(w.clientDB(r.Key), r.Key.Name) {
 				return nil
 			}
 			return visit(r)
@@ -146,22 +142,15 @@ func (w *restoreWriter) connectAny() (err error) {
 	return err
 }
 
-// record processes the next record of a unit.
+// record writes the next record of a unit, which has its whole encoding.
 func (w *restoreWriter) record(r backup.Record) error {
-	if r.Form == backup.Rest {
-		return w.rest(r.Object)
-	}
-	db := w.clientDB(r.Key)
-	w.passing = w.wants(db, &r)
-	if !w.passing {
+	key := r.Key
+	r.Key.DB = uint8(w.clientDB(key))
+	switch {
+	case key == w.skipped && r.Form != backup.Whole && r.Form != backup.First:
 		return nil
-	}
-	w.long, r.Key.DB = r.Key, uint8(db)
-	if r.Size > len(r.Object) && r.Form != backup.Range {
-		if err := w.flush(); err != nil {
-			return err
-		}
-		return w.begin(r)
+	case r.Size > backup.PageBytes && r.Form != backup.Range:
+		return w.long(key, r)
 	}
 	w.batch = r.Append(w.batch)
 	// Last must not run after an earlier part has failed: a retry would keep the key as if it were complete.
@@ -175,25 +164,6 @@ func (w *restoreWriter) record(r backup.Record) error {
 func (c *RestoreCommand) selects(db int, name string) bool {
 	return !command.IsCheckpoint(db, name) && (len(c.DB) == 0 || slices.Contains(c.DB, db)) &&
 		(len(c.Match) == 0 || slices.ContainsFunc(c.Match, func(p string) bool { return glob.Match(p, name) }))
-}
-
-// wants reports whether to write a record. Deleted and expired keys are skipped.
-func (w *restoreWriter) wants(db int, r *backup.Record) bool {
-	if !w.selects(db, r.Key.Name) {
-		return false
-	}
-	if r.Form == backup.More || r.Form == backup.Last || r.Form == backup.Range {
-		return r.Key != w.skipped
-	}
-	if r.Size > len(r.Object) {
-		return true
-	}
-	o, err := object.Decode(r.Object)
-	gone := err == nil && (o.Tombstone() || o.Expired(time.Now().UnixMilli()))
-	if gone {
-		w.skipped = r.Key
-	}
-	return !gone
 }
 
 // flush writes the current batch.
@@ -232,72 +202,20 @@ func (w *restoreWriter) take(reply any, err error) error {
 	return nil
 }
 
-// begin starts the command for an object that spans several records. The object is streamed, never buffered whole.
-func (w *restoreWriter) begin(r backup.Record) error {
-	head := r.AppendHead(nil)
-	total := len(head) + r.Size
-	arguments := (total + maxArgument - 1) / maxArgument
-	text := fmt.Appendf(nil, "*%d\r\n$6\r\nBACKUP\r\n$5\r\nWRITE\r\n$%d\r\n%s", 3+arguments, len(w.mode()), w.mode())
-	w.argument, w.left = 0, total
-	if err := w.send(text); err != nil {
+// long writes a long record in a command of its own, and skips its key if the cluster will never accept it.
+func (w *restoreWriter) long(key object.Key, r backup.Record) error {
+	if err := w.flush(); err != nil {
 		return err
 	}
-	if err := w.pass(head); err != nil {
-		return err
+	args := []any{"WRITE", w.mode(), r.AppendHead(nil)}
+	for piece := range slices.Chunk(r.Object, maxArgument) {
+		args = append(args, piece)
 	}
-	return w.pass(r.Object)
-}
-
-// rest continues the object of the previous record.
-func (w *restoreWriter) rest(piece []byte) error {
-	if !w.passing {
-		return nil
-	}
-	if len(piece) > w.left {
-		return backup.ErrMalformed
-	}
-	if err := w.pass(piece); err != nil || w.left > 0 {
-		return err
-	}
-	if err := w.send([]byte("\r\n")); err != nil {
-		return err
-	}
-	err := w.take(redis.ReceiveWithTimeout(w.node.conn, restoreTimeout))
+	err := w.take(w.node.doSlow("BACKUP", args...))
 	if r, refused := errors.AsType[refusal](err); refused && strings.HasPrefix(r.why, "ERR ") {
-		w.skipped = w.long
-		w.rejected = errors.Join(w.rejected, fmt.Errorf("%.100q was not restored: %s", w.long.Name, plain(r.why)))
+		w.skipped = key
+		w.rejected = errors.Join(w.rejected, fmt.Errorf("%.100q was not restored: %s", key.Name, plain(r.why)))
 		return nil
 	}
 	return err
-}
-
-// pass sends bytes of the object, in as many arguments as it takes.
-func (w *restoreWriter) pass(b []byte) error {
-	for len(b) > 0 {
-		if w.argument == 0 {
-			w.argument = min(w.left, maxArgument)
-			if err := w.send([]byte("\r\n$" + strconv.Itoa(w.argument) + "\r\n")); err != nil {
-				return err
-			}
-		}
-		part := b[:min(len(b), w.argument)]
-		if err := w.send(part); err != nil {
-			return err
-		}
-		b = b[len(part):]
-		w.argument -= len(part)
-		w.left -= len(part)
-	}
-	return nil
-}
-
-// send writes directly to the connection.
-func (w *restoreWriter) send(b []byte) error {
-	if err := w.node.raw.SetWriteDeadline(time.Now().Add(slowTimeout)); err != nil {
-		return explain(w.node.address, err)
-	}
-	if _, err := w.node.raw.Write(b); err != nil {
-		return explain(w.node.address, err)
-	}
-	return nil
 }

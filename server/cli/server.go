@@ -120,16 +120,11 @@ func (a *ClientFlags) dialer() (dialFunc, error) {
 func (a *ClientFlags) dial(open dialFunc, address, password string) (*client, error) {
 	options := []redis.DialOption{
 		redis.DialConnectTimeout(a.Timeout), redis.DialReadTimeout(a.Timeout), redis.DialWriteTimeout(a.Timeout),
-		redis.DialUsername(a.User), redis.DialPassword(password),
+		redis.DialUsername(a.User), redis.DialPassword(password), redis.DialNetDial(open),
 	}
-	c := &client{address: address}
-	options = append(options, redis.DialNetDial(func(network, address string) (_ net.Conn, err error) {
-		c.raw, err = open(network, address)
-		return c.raw, err
-	}))
-	var err error
-	if c.conn, err = redis.Dial("tcp", address, options...); err != nil {
+	conn, err := redis.Dial("tcp", address, options...)
+	if err != nil {
 		return nil, err
 	}
-	return c, nil
+	return &client{conn: conn, address: address}, nil
 }

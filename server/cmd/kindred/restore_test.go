@@ -1,0 +1,119 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// Fields and keys that expire after a backup neither take others with them nor replace anything.
+func TestRestoreSkipsWhatHasExpired(t *testing.T) {
+	t.Parallel()
+	n, folder := serve(t, ""), t.TempDir()
+	c, element := n.client(), strings.Repeat("x", 10_000)
+	for i := range 500 {
+		c.do("HSET", "parts", strconv.Itoa(i), element)
+	}
+	fields := strings.Fields(strings.Trim(c.do("HKEYS", "parts"), "[]"))
+	c.do("SET", "long", strings.Repeat(element, 200))
+	c.do("HSET", "small", "f", "old")
+	soon := strconv.FormatInt(time.Now().Add(5*time.Second).UnixMilli(), 10)
+	c.do(append([]string{"HPEXPIREAT", "parts", soon, "FIELDS", "499"}, fields[:499]...)...)
+	c.do("HPEXPIREAT", "small", soon, "FIELDS", "1", "f")
+	c.want("1", "PEXPIREAT", "long", soon)
+	c.want("1", "EXPIREAT", "parts", "4000000000")
+	n.cli(0, "backup", folder)
+	await(t, "the deadline passes", func() bool { return c.do("EXISTS", "long", "small") == "0" })
+
+	c.want("1", "DEL", "parts")
+	c.want("OK", "MSET", "long", "new", "small", "new")
+	wantText(t, n.cli(0, "restore", folder, "--replace").out, "1 key written, 0 kept")
+	c.want("["+fields[499]+"]", "HKEYS", "parts")
+	c.want("4000000000", "EXPIRETIME", "parts")
+	c.want("[new new]", "MGET", "long", "small")
+}
+
+func TestRestoreResumesUnlessTheKeysWereFlushed(t *testing.T) {
+	t.Parallel()
+	from, to, folder := serve(t, ""), serve(t, ""), t.TempDir()
+	source, c := from.client(), to.client()
+	source.want("OK", "SELECT", "1")
+	source.want("OK", "SET", "k", "v")
+	from.cli(0, "backup", folder)
+	c.want("OK", "SELECT", "1")
+
+	// interrupt leaves the progress of a restore that has written its only unit.
+	interrupt := func() {
+		var progress string
+		kindred(t, "restore", folder, "-s", passing(t, to, "WRITE", func() { progress = c.do("BACKUP", "PROGRESS") }))
+		c.want("OK", "BACKUP", "PROGRESS", strings.Replace(progress, `"done":0`, `"done":1`, 1))
+	}
+	for _, flush := range [][]string{{"FLUSHALL"}, {"FLUSHDB"}, {"EVAL", "return redis.call('flushall')", "0"}} {
+		interrupt()
+		c.want("OK", flush...)
+		wantText(t, to.cli(0, "restore", folder).out, "1 key written")
+		c.want("OK", "FLUSHALL")
+	}
+	interrupt()
+	wantText(t, to.cli(0, "restore", folder).out, "0 keys written", "resumed")
+}
+
+// A manual backup has no journal, so the continuous one before it reaches further.
+func TestRestoreLooksPastAManualBackup(t *testing.T) {
+	t.Parallel()
+	from, to, folder := serve(t, ""), serve(t, ""), t.TempDir()
+	c, archiver := from.client(), startArchiver(from, folder)
+	await(t, "a backup", func() bool { return archiver.logged(": copied ") })
+	restores := func(value string) {
+		t.Helper()
+		to.cli(0, "restore", folder, "--replace")
+		to.client().want(value, "GET", "k")
+	}
+	c.want("OK", "SET", "k", "backed up")
+	from.cli(0, "backup", folder)
+	c.want("OK", "SET", "k", "archived")
+	archiver.signal(os.Interrupt)
+	archiver.wait()
+	restores("archived")
+
+	c.want("OK", "SET", "k", "after the journal")
+	from.cli(0, "backup", folder)
+	restores("after the journal")
+}
+
+// A node closes idle connections after `timeout`, which is no reason to give it up.
+func TestBackupReconnects(t *testing.T) {
+	t.Parallel()
+	from, folder := serve(t, ""), t.TempDir()
+	c := from.client()
+	for i := range 3 {
+		c.want("OK", "SET", fmt.Sprint("long", i), strings.Repeat("x", 3<<20))
+	}
+	var closed atomic.Int32
+	server := proxy(t, from, func(in, out net.Conn) {
+		go forward(in, out, func(replies []byte) []byte { return replies })
+		calls := 0
+		forward(out, in, func(request []byte) []byte {
+			if strings.Contains(string(request), "PART") || strings.Contains(string(request), "PIECE") {
+				calls++
+			}
+			if calls == 2 {
+				closed.Add(1)
+				_ = in.Close()
+				return nil
+			}
+			return request
+		})
+	})
+	kindred(t, "backup", folder, "-s", server)
+	if closed.Load() == 0 {
+		t.Error("no connection was closed")
+	}
+	c.want("OK", "FLUSHALL")
+	wantText(t, from.cli(0, "restore", folder).out, "3 keys written")
+}
