@@ -170,7 +170,7 @@ func Start(o Options) (*Node, error) {
 // initPeers creates the peer table, which at first contains only this node.
 func (n *Node) initPeers(o *Options) error {
 	self := &o.Membership.Self
-	lacks, err := rebalance.DetectIncomplete(o.Store, self)
+	lacks, err := rebalance.DetectIncomplete(o.Store, o.Membership.Storage, self)
 	if err != nil {
 		return err
 	}

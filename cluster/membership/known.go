@@ -22,24 +22,35 @@ type known struct {
 	sum       uint64 // hash of encoded
 }
 
+// Saved returns the records that an earlier run has saved.
+func Saved(from Storage) (Records, error) {
+	k, err := loadKnown(from)
+	return k.records, err
+}
+
+func loadKnown(from Storage) (k known, err error) {
+	var e encoded
+	if k.encoded, err = from.Load(); k.encoded != nil && err == nil {
+		e, err = decode(k.encoded)
+	}
+	if err != nil {
+		return k, fmt.Errorf("load member records: %w", err)
+	}
+	k.cluster, k.records = e.Cluster, Records{}
+	k.records.Merge(e.Records)
+	if e.Databases != nil {
+		k.databases = *e.Databases
+	}
+	return k, nil
+}
+
 // load reads the saved state and adds a newer version of this node's record.
 func (m *Membership) load() error {
-	kept, err := m.options.Storage.Load()
+	k, err := loadKnown(m.options.Storage)
 	if err != nil {
-		return fmt.Errorf("load member records: %w", err)
+		return err
 	}
-	k := known{records: Records{}}
-	if kept != nil {
-		e, err := decode(kept)
-		if err != nil {
-			return fmt.Errorf("load member records: %w", err)
-		}
-		k.records.Merge(e.Records)
-		k.cluster = e.Cluster
-		if e.Databases != nil {
-			k.databases = *e.Databases
-		}
-	}
+	restarted := k.encoded != nil
 	self := m.options.Self
 	if before, ok := k.records[self.ID]; ok {
 		configured := self
@@ -55,7 +66,7 @@ func (m *Membership) load() error {
 	k.own = self
 	k.records[self.ID] = self
 	// Initial members that have each other as seeds get no id until they connect.
-	if k.cluster == 0 && self.State == ring.Member && len(k.records) == 1 && (kept != nil || len(m.options.Join) == 0) {
+	if k.cluster == 0 && self.State == ring.Member && len(k.records) == 1 && (restarted || len(m.options.Join) == 0) {
 		k.cluster = newClusterID(true)
 	}
 	k.hello = encodeHello(&k.own, k.cluster)

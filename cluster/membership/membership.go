@@ -235,8 +235,8 @@ func (m *Membership) Change(compose func(Records) ([]Record, error)) error {
 			return nil, err
 		}
 		for i := range changed {
-			r := &changed[i]
-			r.Version = records[r.ID].Version + 1
+			r, previous := &changed[i], records[changed[i].ID]
+			r.Version = r.versionAfter(&previous)
 			if err := r.validate(); err != nil {
 				return nil, err
 			}

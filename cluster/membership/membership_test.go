@@ -289,7 +289,7 @@ func TestConcurrentChanges(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if got := n.record(1); got.Weight != 1+changes || got.Version != 1+changes {
+		if got := n.record(1); got.Weight != 1+changes || got.Version != 1+changes*ringStep {
 			t.Errorf("after %d changes it is %+v", changes, got)
 		}
 		if err := n.Set(id(2), func(r Record) Record { return r }); err == nil {

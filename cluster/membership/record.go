@@ -70,6 +70,8 @@ type Flags struct {
 	InMemory bool `json:"inMemory,omitempty"`
 	// AutoRemoved means that no operator asked for the node's removal, so it joins again when it learns of it.
 	AutoRemoved bool `json:"autoRemoved,omitempty"`
+	// ReadyStamp is the ring.Table.ChangeStamp of the change that Ready refers to, or 0 if that is unknown.
+	ReadyStamp uint64 `json:"readyStamp,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -118,6 +120,23 @@ func (r *Record) Advance(phase ring.Phase) {
 	r.Removal = 0
 }
 
+// IsReady reports whether the node has done its part in the change of a table.
+func (r *Record) IsReady(t *ring.Table) bool {
+	return r.Ready == t.ChangeID() && (r.ReadyStamp == 0 || r.ReadyStamp == t.ChangeStamp())
+}
+
+// ringStep is what a change of a node's place in the ring adds to the version of its record. A node adds 1 at every
+// start, and must not thereby undo a change that it has yet to learn of.
+const ringStep = 1 << 20
+
+// versionAfter returns the version with which r replaces the node's previous record.
+func (r *Record) versionAfter(previous *Record) uint64 {
+	if r.Node() != previous.Node() {
+		return previous.Version + ringStep
+	}
+	return previous.Version + 1
+}
+
 // Left reports whether the node left gracefully, having handed off all its data.
 func (r *Record) Left() bool { return r.State == ring.Removed && r.Ready != 0 }
 
@@ -131,10 +150,9 @@ func (r *Record) adopt(o *Record) {
 	}
 }
 
-// newer reports whether r replaces o. Two rules take precedence over versions. Removal is final, because a node that
-// was down when it was removed increments its version at every start. Joining loses to every other state, because a
-// member that restarts with an empty store believes that it is joining. Different records with the same version, which
-// arise only from faults, are ordered by content so that all nodes converge.
+// newer reports whether r replaces o. Two rules take precedence over versions. Removal is final. Joining loses to
+// every other state, because a member that restarts with an empty store believes that it is joining. Different records
+// with the same version, which arise only from faults, are ordered by content so that all nodes converge.
 func (r *Record) newer(o *Record) bool {
 	if removed := r.State == ring.Removed; removed != (o.State == ring.Removed) {
 		return removed

@@ -40,7 +40,7 @@ func (b *Rebalancer) unready(table *ring.Table, gains map[ring.NodeID]*engine.Sl
 		up := node.ID == b.peers.Self || b.peers.Up(string(node.ID))
 		r, _ := b.peers.Record(node.ID)
 		switch {
-		case r.Ready == table.ChangeID() || (gains[node.ID] == nil && !leaves):
+		case r.IsReady(table) || (gains[node.ID] == nil && !leaves):
 			if !up && !node.Gone() && node.State != ring.Joining {
 				down = append(down, node.ID)
 			}

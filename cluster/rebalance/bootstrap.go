@@ -27,6 +27,7 @@ const connectGrace = 500 * time.Millisecond
 // bootstrapState is a node's progress in one ring change.
 type bootstrapState struct {
 	id     uint64                          // of the change; 0 for a node that lost its store
+	stamp  uint64                          // its ring.Table.ChangeStamp
 	gains  map[ring.NodeID]*engine.SlotSet // the slots that each node gains; computed lazily
 	done   map[ring.NodeID]*engine.SlotSet
 	cursor map[ring.NodeID]uint64 // the next page, by primary
@@ -54,9 +55,10 @@ func (b *Rebalancer) changeLoop() {
 	for b.peers.Context().Err() == nil {
 		updates := b.peers.Updates()
 		table := b.peers.Ring()
-		if !table.Changing() || table.Settling() || f.id != table.ChangeID() {
+		if !table.Changing() || table.Settling() || f.id != table.ChangeID() || f.stamp != table.ChangeStamp() {
 			b.transfers.reset()
 			f = newBootstrapState(table.ChangeID())
+			f.stamp = table.ChangeStamp()
 		}
 		pause := time.Hour
 		own, _ := b.peers.Record(b.peers.Self)
@@ -70,6 +72,9 @@ func (b *Rebalancer) changeLoop() {
 		case b.peers.Joining() && !b.peers.HasMember():
 			pause = peers.RetryInterval
 			b.maybeFound()
+		case own.State == ring.Leaving && !table.Changing():
+			pause = peers.RetryInterval
+			b.stayIfLast(table)
 		case table.Settling():
 			if !b.finalHandoff(table) {
 				pause = peers.RetryInterval
@@ -116,7 +121,7 @@ func (b *Rebalancer) doPart(f *bootstrapState, table *ring.Table) bool {
 	if b.peers.Ring() != table {
 		return false
 	}
-	if r, _ := b.peers.Record(b.peers.Self); r.Ready == f.id {
+	if r, _ := b.peers.Record(b.peers.Self); r.IsReady(table) {
 		return true
 	}
 	if b.peers.Joining() {
@@ -124,13 +129,13 @@ func (b *Rebalancer) doPart(f *bootstrapState, table *ring.Table) bool {
 			return false // the store has failed
 		}
 	}
-	return b.announceReady(f.id) == nil
+	return b.announceReady(table) == nil
 }
 
 // ready reports whether all nodes that gain slots have bootstrapped.
 func (b *Rebalancer) ready(table *ring.Table, gains map[ring.NodeID]*engine.SlotSet) bool {
 	for id := range gains {
-		if r, ok := b.peers.Record(id); !ok || r.Ready != table.ChangeID() {
+		if r, ok := b.peers.Record(id); !ok || !r.IsReady(table) {
 			return false
 		}
 	}
@@ -138,9 +143,10 @@ func (b *Rebalancer) ready(table *ring.Table, gains map[ring.NodeID]*engine.Slot
 }
 
 // announceReady gossips that this node has done its part in a change. The store of a joining node is then complete.
-func (b *Rebalancer) announceReady(change uint64) error {
+func (b *Rebalancer) announceReady(table *ring.Table) error {
 	return b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
-		r.Ready, r.Incomplete = change, r.Incomplete && r.State != ring.Joining
+		r.Ready, r.ReadyStamp = table.ChangeID(), table.ChangeStamp()
+		r.Incomplete = r.Incomplete && r.State != ring.Joining
 		return r
 	})
 }
@@ -223,8 +229,8 @@ func (b *Rebalancer) finalHandoff(table *ring.Table) bool {
 	if !b.handOffAll(table, table.Surviving) {
 		return false
 	}
-	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() { // its store was replaced
-		if err := b.announceReady(table.ChangeID()); err != nil {
+	if r, _ := b.peers.Record(b.peers.Self); !r.IsReady(table) { // its store was replaced
+		if err := b.announceReady(table); err != nil {
 			return false
 		}
 	}

@@ -136,6 +136,24 @@ func (b *Rebalancer) fixStaleRecords(table *ring.Table) {
 	}
 }
 
+// stayIfLast cancels this node's leave, which cannot run because no member would remain. It would block later changes.
+// The wait is for the records of other nodes in the same change.
+func (b *Rebalancer) stayIfLast(table *ring.Table) {
+	if b.peers.TableAge(table) < claimantTimeout {
+		return
+	}
+	err := b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
+		if b.peers.Ring() == table {
+			b.logger.Warn("this node does not leave, because it is the last member")
+			r.State, r.Change, r.Phase = ring.Member, 0, ring.Filling
+		}
+		return r
+	})
+	if err != nil {
+		b.logger.Error("this node's leave could not be canceled", "error", err)
+	}
+}
+
 // ServeRingVersion responds with the ring version, or with 0 if this node has not done its part in a change: it is
 // leaving and has not finished its handoff, or the change is settling and earlier writes are still in flight.
 func (b *Rebalancer) ServeRingVersion() []byte {

@@ -62,7 +62,7 @@ func (b *Rebalancer) Status() Status {
 			ID: string(node.ID), State: displayState(node),
 			Alive: node.ID == b.peers.Self || b.peers.Up(string(node.ID)),
 			Waits: !takes && node.Open(),
-			Ready: table.Settling() || node.Gone() || r.Ready == table.ChangeID(),
+			Ready: table.Settling() || node.Gone() || r.IsReady(table),
 		}
 		for slot := range object.Slot(object.Slots) {
 			if set := gains[node.ID]; set != nil && set.Has(slot) {

@@ -170,6 +170,15 @@ func (t *Table) Settling() bool { return t.change.settling }
 // regardless of queued changes.
 func (t *Table) ChangeID() uint64 { return t.id }
 
+// ChangeStamp is a hash of Active. It tells the current change from an earlier one between the same placements.
+func (t *Table) ChangeStamp() uint64 {
+	var numbers []byte
+	for _, n := range t.change.active {
+		numbers = binary.BigEndian.AppendUint64(numbers, n)
+	}
+	return max(1, xxh3.Hash(numbers))
+}
+
 // Active returns the numbers of the changes in progress. The slice must not be modified.
 func (t *Table) Active() []uint64 { return t.change.active }
 
