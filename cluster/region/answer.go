@@ -64,6 +64,7 @@ func (s *Service) answer(q *question) (a *answer, err error) {
 		err = s.findMoved(q.Rule, a)
 	case opApply:
 		a.Gaps, err = s.merge(q.Source, q.body)
+		a.Full = s.o.Store.DiskNearlyFull()
 	case opCopy:
 		err = eachKey(q, a, func(key object.Key, _ *answer) error {
 			return s.o.Copy(s.o.Peers.Context(), ring.NodeID(q.Source), key)

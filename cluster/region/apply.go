@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -15,9 +16,14 @@ import (
 // chunkRecords is how many records go to the replicas at a time. The keys of their transactions are locked meanwhile.
 const chunkRecords = 512
 
+// copier copies a large object from the other region, and returns the coverage reached.
+type copier func(largeCopy) Coverage
+
 // apply stores records on the primaries of their keys, and returns the coverage reached. Where gaps keep a key below
-// want, it fetches the whole object.
-func (s *source) apply(ctx context.Context, records []journal.Record, want Coverage) (Coverage, error) {
+// want, it fetches the whole object. If full disks do, it stores the other changes, and returns engine.ErrDiskFull.
+func (s *source) apply(
+	ctx context.Context, records []journal.Record, want Coverage, copyLarge copier,
+) (stored Coverage, full error) {
 	stored, gaps := Complete, map[object.Key]bool{}
 	for chunk := range slices.Chunk(s.t.sharedOnly(slices.Clone(records)), chunkRecords) {
 		var d *delivery
@@ -27,9 +33,12 @@ func (s *source) apply(ctx context.Context, records []journal.Record, want Cover
 		for i, key := range d.keys {
 			c := s.coverageOf(d.table, key.Slot(), func(id ring.NodeID) bool { return d.has(id, i) })
 			switch {
-			case c < want && len(d.gaps[i]) > 0:
+			case c < want && slices.ContainsFunc(d.gaps[i], d.hasSpace):
 				gaps[key] = true
-			case c == Partial && d.refusal != nil: // a full disk, for example: the link waits, and says why
+			case c < want && len(d.gaps[i]) > 0:
+				stored = min(stored, c)
+				full = fmt.Errorf("node %.8s of this region: %w", d.gaps[i][0], engine.ErrDiskFull)
+			case c == Partial && d.refusal != nil: // the link waits, and says why
 				return Partial, d.refusal
 			default:
 				stored = min(stored, c)
@@ -37,10 +46,13 @@ func (s *source) apply(ctx context.Context, records []journal.Record, want Cover
 		}
 	}
 	if len(gaps) == 0 || mutant.Breaks("region-skips-fetch") {
-		return stored, nil
+		return stored, full
 	}
-	fetched, err := s.fetch(ctx, slices.Collect(maps.Keys(gaps)))
-	return min(stored, fetched), err
+	fetched, err := s.fetch(ctx, slices.Collect(maps.Keys(gaps)), copyLarge)
+	if err != nil {
+		return Partial, err
+	}
+	return min(stored, fetched), full
 }
 
 // transactionKeys returns the distinct keys of the records with several changes.
@@ -67,6 +79,8 @@ type delivery struct {
 func (d *delivery) has(node ring.NodeID, change int) bool {
 	return d.answers[node] != nil && !slices.Contains(d.gaps[change], node)
 }
+
+func (d *delivery) hasSpace(node ring.NodeID) bool { return !d.answers[node].Full }
 
 // share is the part of a delivery for one node.
 type share struct {

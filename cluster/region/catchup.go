@@ -1,16 +1,11 @@
 package region
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/journal"
-	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -39,7 +34,7 @@ func (s *source) scan(ctx context.Context) error {
 	var c Coverage
 	var p position
 	s.update(func() {
-		c = s.position.planScan(s.possible, s.rescans, 2*s.o.Store.MaxDrift())
+		c = s.position.planScan(s.possibleScan(), s.rescans, 2*s.o.Store.MaxDrift())
 		p = s.position
 	})
 	if c == Partial {
@@ -67,6 +62,15 @@ func (s *source) scan(ctx context.Context) error {
 	return nil
 }
 
+// possibleScan returns the coverage that a scan can have now. While a replica here does not store pages, clients need
+// not wait for it. mu must be held.
+func (s *source) possibleScan() Coverage {
+	if s.pageFailed && s.position.Acknowledged.stalled() {
+		return min(s.possible, Acknowledged)
+	}
+	return s.possible
+}
+
 func (s *source) applyPage(ctx context.Context, m *response, want Coverage) error {
 	records, err := journal.Decode(m.Body)
 	if err != nil {
@@ -79,12 +83,12 @@ func (s *source) applyPage(ctx context.Context, m *response, want Coverage) erro
 		}
 		rest = rest[n:]
 	}
-	stored, err := s.apply(ctx, records, want)
-	if err != nil {
-		return err
+	stored, err := s.apply(ctx, records, want, s.copyLarge)
+	if want == Complete {
+		s.update(func() { s.pageFailed = stored < want })
 	}
 	if stored < want {
-		return errors.New("too few replicas have stored a page")
+		return cmp.Or(err, errors.New("too few replicas have stored a page"))
 	}
 	s.update(func() {
 		s.position.watermark(want).Scan.Next = m.Next
@@ -94,7 +98,7 @@ func (s *source) applyPage(ctx context.Context, m *response, want Coverage) erro
 }
 
 // fetch reads whole objects from the region, and stores them.
-func (s *source) fetch(ctx context.Context, keys []object.Key) (Coverage, error) {
+func (s *source) fetch(ctx context.Context, keys []object.Key, copyLarge copier) (Coverage, error) {
 	stored := Complete
 	var large []largeCopy
 	err := s.stream(ctx, s.member, request{Method: methodFetch, Body: encodeKeys(keys...)}, func(m *response) error {
@@ -102,50 +106,13 @@ func (s *source) fetch(ctx context.Context, keys []object.Key) (Coverage, error)
 		if err != nil {
 			return err
 		}
-		c, err := s.apply(ctx, records, Partial)
+		c, err := s.apply(ctx, records, Partial, nil)
 		stored, large = min(stored, c, m.Coverage), append(large, m.Large...)
 		return err
 	})
 	for _, l := range large {
-		stored = min(stored, s.copyLarge(l))
+		stored = min(stored, copyLarge(l))
 	}
 	s.update(func() { s.link.Repaired += int64(len(keys)) })
 	return stored, err
-}
-
-// copyLarge has one primary copy an object from the other region, and the others from that primary.
-func (s *source) copyLarge(l largeCopy) Coverage {
-	table, from := s.o.Peers.Ring(), s.id+"/"+string(l.Holder)
-	var have []ring.NodeID
-	for _, node := range replicasOf(table, l.Key.Slot()) {
-		a, err := s.ask(node, question{Op: opCopy, Source: from, body: encodeKeys(l.Key)})
-		if err == nil && a.Ring == table.Version() {
-			have, from = append(have, node), string(node)
-		}
-	}
-	if s.topology.Load().archived {
-		s.o.Journal.Add(journal.Omitted, []journal.Change{{Key: l.Key}})
-	}
-	return s.coverageOf(table, l.Key.Slot(), func(id ring.NodeID) bool { return slices.Contains(have, id) })
-}
-
-// Call is Peers.Call for the copying of large objects. It also reaches the nodes of other regions, as "region/node".
-func (s *Service) Call(id string, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
-	region, node, _ := strings.Cut(id, "/")
-	to, remote := s.topology.Load().other(region)
-	if !remote || node == "" {
-		s.o.Peers.Call(id, kind, payload, timeout, done)
-		return
-	}
-	s.o.Peers.Go(func() {
-		m, err := s.call(s.o.Peers.Context(), to, request{Method: methodCopy, Node: node, Body: payload})
-		done(transport.Reply{Payload: m.Body, Err: err})
-	})
-}
-
-func (s *Service) passCopy(holder ring.NodeID, request []byte) ([]byte, error) {
-	if holder == s.o.Peers.Self {
-		return s.o.ServeCopy(holder, request)
-	}
-	return s.o.Peers.Request(holder, peers.KindCopies, request, 5*s.timeout())
 }

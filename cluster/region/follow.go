@@ -26,16 +26,18 @@ type source struct {
 	*gateway
 	member
 	rescans map[string]causal.Time
+	copying copyBuffers
 
 	// Guarded by gateway.mu.
-	position position
-	link     Link
-	applied  causal.Time // the cursor, or further within a batch
-	active   time.Time   // when applied last moved
-	resumed  time.Time   // when the link last came up
-	possible Coverage    // of a scan
-	failure  string      // why the link is down
-	obstacle string      // why the latest scan failed
+	position   position
+	link       Link
+	applied    causal.Time // the cursor, or further within a batch
+	active     time.Time   // when applied last moved
+	resumed    time.Time   // when the link last came up
+	possible   Coverage    // of a scan
+	failure    string      // why the link is down
+	obstacle   string      // why the latest scan failed
+	pageFailed bool        // the latest page of a complete scan was not stored
 }
 
 func (g *gateway) newSource(m member, saved positions) *source {
@@ -166,8 +168,11 @@ func (s *source) applyBatch(ctx context.Context, m *response) error {
 		if err != nil {
 			return err
 		}
-		c, err := s.apply(ctx, rest[:n], Acknowledged)
-		if err != nil {
+		if s.copying.divert(rest[:n]) {
+			stored = Partial
+		}
+		c, err := s.apply(ctx, rest[:n], Acknowledged, s.copyBesideStream)
+		if err != nil && !errors.Is(err, engine.ErrDiskFull) { // the deletes that follow may be what frees the disk
 			return err
 		}
 		stored, rest = min(stored, c), rest[n:]

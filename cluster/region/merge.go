@@ -48,7 +48,7 @@ func (g *group) Run(access *engine.Access) {
 	}
 }
 
-// commit runs the group, and empties it.
+// commit runs the group, and empties it. A change for which there is no space fails only its own task or transaction.
 func (g *group) commit(store *engine.Store) (err error) {
 	ended, finished := make(chan struct{}), true
 	if g.atomic {
@@ -62,7 +62,9 @@ func (g *group) commit(store *engine.Store) (err error) {
 		<-ended
 	}
 	for _, t := range g.tasks {
-		err = cmp.Or(err, t.Err)
+		if !errors.Is(t.Err, engine.ErrDiskFull) {
+			err = cmp.Or(err, t.Err)
+		}
 	}
 	clear(g.index)
 	*g = group{index: g.index}
@@ -70,7 +72,7 @@ func (g *group) commit(store *engine.Store) (err error) {
 }
 
 // merge applies another region's records to the store in order, each atomically. It returns the indexes of the changes
-// that build on something that the store lacks.
+// that build on something that the store lacks, or for which it has no space.
 func (s *Service) merge(source string, body []byte) (gaps []int, err error) {
 	records, err := journal.Decode(body)
 	if err != nil || len(records) == 0 {
@@ -107,7 +109,7 @@ func (s *Service) merge(source string, body []byte) (gaps []int, err error) {
 	err = g.commit(s.o.Store)
 	for i, m := range all {
 		s.publishExpiry(m)
-		if m.Gap {
+		if m.Gap || m.Err != nil {
 			gaps = append(gaps, i)
 		}
 	}

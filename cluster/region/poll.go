@@ -69,6 +69,7 @@ type answer struct {
 	UpTo      causal.Time     `json:",omitzero"`
 	Next      engine.Cursor   `json:",omitzero"`
 	Gaps      []int           `json:",omitzero"` // the indexes of the changes that it could not apply
+	Full      bool            `json:",omitzero"` // its disk is nearly full
 	Digests   []causal.Digest `json:",omitzero"`
 	Positions positions       `json:",omitzero"`
 	Name      string          `json:",omitzero"`
