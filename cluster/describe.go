@@ -102,6 +102,11 @@ func (n *Node) Preference(slot object.Slot) (primaries, fallbacks []string) {
 	return primaries, fallbacks
 }
 
+// IsPrimary reports whether this node is a primary of a slot.
+func (n *Node) IsPrimary(slot object.Slot) bool {
+	return slices.Contains(n.peers.Ring().Primaries(slot), n.peers.Self)
+}
+
 // Share returns the weight and zone that this node will have after the current ring change.
 func (n *Node) Share() (weight int, zone string) {
 	r, _ := n.peers.Record(n.peers.Self)

@@ -276,7 +276,8 @@ func TestPipelinedSubscriptionsShareRoundTrips(t *testing.T) {
 		if rounds := time.Since(began) / roundTrip; rounds > 2 {
 			t.Errorf("%d round trips", rounds)
 		}
-		if c.Nodes[1].Channels().Receivers(pubsub.Message{Kind: pubsub.Channel, Channel: []byte("c99")}) != 1 {
+		last := pubsub.Message{Kind: pubsub.Channel, Channel: []byte("c99")}
+		if n, _ := c.Nodes[1].Channels().Receivers(last); n != 1 {
 			t.Error("the replies have overtaken the subscriptions")
 		}
 	})
@@ -323,4 +324,19 @@ func TestMessagesOutlastFaultsBetweenNodes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A script may store a message that nobody receives, so a node that it knows nothing of must not count.
+func TestScriptLearnsThatNobodyReceives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClients(t, DefaultConfig())
+		defer c.Close()
+		c.slowLinks(hop)
+		const script = "redis.call('incr', KEYS[1]) return redis.call('publish', ARGV[1], 'm')"
+		for i := range 3 {
+			time.Sleep(time.Minute) // until the node has stopped following the others
+			c.wantReply(t, 0, "(integer) 0", "EVAL", script, "1", "n", "unheard")
+			c.wantReply(t, 0, itoa(i+1), "GET", "n")
+		}
+	})
 }

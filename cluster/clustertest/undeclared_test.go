@@ -133,3 +133,17 @@ func (c *clients) wantReply(t *testing.T, node int, want string, args ...string)
 		t.Errorf("%.60q at node %d: %q, want %q", args, node, got, want)
 	}
 }
+
+// Each run of a request gets the same random numbers. Otherwise a contended script would never settle on its keys.
+func TestScriptsNameKeysByChanceUnderContention(t *testing.T) {
+	const script = `local n = redis.call('incr', KEYS[1])
+		redis.call('set', 'q:'..math.random(1e9)..':'..math.random(1e9), n) return redis.status_reply('OK')`
+	inEachMode(t, func(t *testing.T, c *clients) {
+		c.inParallel(6, func(_, node int) {
+			for range 5 {
+				c.wantReply(t, node, "OK", "EVAL", script, "1", "q")
+			}
+		})
+		c.wantReply(t, 0, "(integer) 31", "DBSIZE")
+	})
+}

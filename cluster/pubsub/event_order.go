@@ -34,6 +34,7 @@ type EventEntry struct {
 	settled bool
 	blocked bool // the entry before it has yet to be published
 	events  []Event
+	run     func() // instead of events: see AddFunc
 	next    *EventEntry
 }
 
@@ -44,13 +45,22 @@ func NewEventOrder(publish func([]Event)) *EventOrder {
 
 // Add queues the events of a command that is running. They are not copied. Settle must follow.
 func (o *EventOrder) Add(slot object.Slot, events []Event) *EventEntry {
-	e := &EventEntry{slot: slot, events: events}
+	return o.add(&EventEntry{slot: slot, events: events})
+}
+
+// AddFunc is Add for a function that publishes messages. All of those are in one order, since a publisher's messages
+// keep theirs on any channels.
+func (o *EventOrder) AddFunc(run func()) *EventEntry {
+	return o.add(&EventEntry{slot: object.Slots, run: run})
+}
+
+func (o *EventOrder) add(e *EventEntry) *EventEntry {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if last := o.slots[slot]; last != nil {
+	if last := o.slots[e.slot]; last != nil {
 		last.next, e.blocked = e, true
 	}
-	o.slots[slot] = e
+	o.slots[e.slot] = e
 	return e
 }
 
@@ -60,12 +70,17 @@ func (o *EventOrder) Settle(e *EventEntry, effective bool) {
 	defer o.mu.Unlock()
 	e.settled = true
 	if !effective {
-		e.events = nil
+		e.events, e.run = nil, nil
 	}
 	for ; e.settled && !e.blocked; e = e.next {
 		if len(e.events) > 0 {
 			o.mu.Unlock()
 			o.publish(e.events)
+			o.mu.Lock()
+		}
+		if e.run != nil {
+			o.mu.Unlock()
+			e.run()
 			o.mu.Lock()
 		}
 		if e.next == nil {

@@ -29,9 +29,10 @@ type peer struct {
 	epoch, acked uint64
 	filter       topicFilter
 	until        time.Time
-	used         time.Time // when something was last published
-	polling      bool      // a poll is in flight
-	next         time.Time // the earliest time for the next poll after a failed one
+	used         time.Time     // when something was last published
+	polling      bool          // a poll is in flight
+	first        chan struct{} // not nil during a poll that begins to follow the node
+	next         time.Time     // the earliest time for the next poll after a failed one
 }
 
 // wants reports whether the node may have subscribers for a message, which it may if its subscriptions are unknown. It
@@ -44,6 +45,9 @@ func (p *peer) wants(k Kind, channel []byte) bool {
 	wanted := p.until.IsZero() || (connected && !now.Before(p.until)) || p.filter.Wants(k, channel)
 	startPoll := connected && !p.polling && !now.Before(p.next)
 	p.polling = p.polling || startPoll
+	if startPoll && p.until.IsZero() {
+		p.first = make(chan struct{})
+	}
 	p.mu.Unlock()
 	if startPoll {
 		p.follow()
@@ -80,6 +84,10 @@ func (p *peer) applyUpdate(r transport.Reply, polledAt time.Time) (again bool, e
 	now := p.s.o.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.first != nil {
+		close(p.first)
+		p.first = nil
+	}
 	var n update
 	err = r.Err
 	if err == nil && r.Status != statusOK {

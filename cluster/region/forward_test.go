@@ -107,3 +107,14 @@ func TestLocalCommandsDoNotQueueBehindOtherRegions(t *testing.T) {
 		}
 	})
 }
+
+// The home's session does not track what a script reads.
+func TestForwardedScriptInvalidatesItsKeys(t *testing.T) {
+	simulate(t, func(w *world) {
+		_, far := w.homeAndFar(1)
+		got := far.replies("HELLO 3; CLIENT TRACKING ON; EVAL_RO return(redis.call('get',KEYS[1])) 1 h:a")
+		if !strings.Contains(got, ">2\r\n$10\r\ninvalidate\r\n*1\r\n$3\r\nh:a\r\n") {
+			t.Errorf("%q", got)
+		}
+	})
+}

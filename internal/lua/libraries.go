@@ -85,10 +85,20 @@ var mathFunctions = Functions{
 // seed seeds the generator like POSIX srand48, as Redis's math.randomseed does.
 func (s *State) seed(n uint64) { s.randomState = n<<16 | 0x330e }
 
-// random returns a number in [0, 1) from the sequence of POSIX lrand48. The seed is random unless the script set one.
+// SetSeed determines the numbers of math.random until Renew or math.randomseed. 0 leaves them to chance.
+func (s *State) SetSeed(seed uint64) {
+	s.generator.Seed(seed, 0)
+	s.hasSeed = seed != 0
+}
+
+// random returns a number in [0, 1). After math.randomseed it is from the sequence of POSIX lrand48, whose seeds are
+// too few to tell runs apart: ids made of several numbers would repeat after some 80,000 scripts.
 func (s *State) random() float64 {
 	if s.randomState == 0 {
-		s.seed(uint64(rand.Uint32()))
+		if !s.hasSeed {
+			s.SetSeed(rand.Uint64())
+		}
+		return float64(s.generator.Uint64()%math.MaxInt32) / math.MaxInt32
 	}
 	s.randomState = (s.randomState*0x5deece66d + 0xb) & (1<<48 - 1)
 	return float64(s.randomState>>17%math.MaxInt32) / math.MaxInt32

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"math/rand/v2"
 	"sync/atomic"
 	"unsafe"
 )
@@ -19,7 +20,9 @@ type State struct {
 	// stop is the reason to abort the running script, or nil.
 	stop   atomic.Pointer[Stopped]
 	nested int // nesting depth of the VM loop
-	// randomState is the state of math.random, or 0 if it is unseeded.
+	// randomState is the state of math.random after math.randomseed. While it is 0, generator is used.
+	generator   rand.PCG
+	hasSeed     bool
 	randomState uint64
 	memory
 	keeping
@@ -176,7 +179,7 @@ func (s *State) Resume() {
 
 // Renew makes the state ready for the next run. It keeps the globals, and whether it is stopped.
 func (s *State) Renew() {
-	s.nested, s.randomState = 0, 0
+	s.nested, s.randomState, s.hasSeed = 0, 0, false
 	t := s.main
 	if len(t.stack) > 16*window || t.runs > 0 {
 		s.main = s.makeThread(4 * window)

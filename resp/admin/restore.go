@@ -146,7 +146,8 @@ func backupProgress(r *command.Request) {
 		return
 	}
 	text := append([]byte{}, r.Args[2]...)
-	if err := shared.Apply(metadata.Change{Name: command.RestoreProgress, Value: text, Deleted: len(text) == 0}); err != nil {
+	change := metadata.Change{Name: command.RestoreProgress, Value: text, Deleted: len(text) == 0}
+	if err := shared.Apply(change); err != nil {
 		r.Fail("ERR " + err.Error())
 		return
 	}

@@ -93,6 +93,8 @@ type Cluster interface {
 	Presence(node string) cluster.Presence
 	// Preference is the preference list of a slot, as node ids.
 	Preference(slot object.Slot) (primaries, fallbacks []string)
+	// IsPrimary reports whether this node is a primary of a slot.
+	IsPrimary(slot object.Slot) bool
 	// Where returns what each node in the key's preference list holds.
 	Where(ctx context.Context, key object.Key) []keyspace.Replica
 	// Tokens returns a node's tokens in order. node may be a prefix of its id.

@@ -105,6 +105,24 @@ func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][
 	h.push(out)
 }
 
+// RunsElsewhere invalidates the declared keys of forwarded scripts after their reply.
+func (h *Sessions) RunsElsewhere(s *frontend.Session, commands [][][]byte) {
+	if h.Untracked(s) {
+		return
+	}
+	var out pushes
+	h.Caches.mu.Lock()
+	for _, args := range commands {
+		if spec := h.Table().Find(args); spec.IsScript {
+			for _, i := range spec.KeyPositions(args) {
+				out.add([]*trackingClient{tracked(s)}, string(args[i]))
+			}
+		}
+	}
+	h.Caches.mu.Unlock()
+	h.push(out)
+}
+
 // ReadAfterWait is called after the read that unblocks a client. Invalidations sent while it was blocked precede the
 // reply, so keys that changed meanwhile are invalidated again after it.
 func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [][]byte) {

@@ -147,6 +147,8 @@ func (c *fakeCluster) Channels() *pubsub.Service { return c.channels }
 
 func (c *fakeCluster) Changes() *feed.KeyFeed { return c.feed }
 
+func (c *fakeCluster) IsPrimary(object.Slot) bool { return true }
+
 func (c *fakeCluster) TracksWrites(object.Slot) bool { return !c.deaf }
 
 func (c *fakeCluster) Monitor() *feed.Monitor { return c.monitor }

@@ -39,6 +39,8 @@ type Call struct {
 	Arena *ArgArena
 	// Quota, if not 0, stops the run before its total allocations exceed this many bytes. See Run.QuotaExceeded.
 	Quota int
+	// Seed determines the numbers of math.random. If it is 0, they differ from run to run.
+	Seed uint64
 }
 
 // ArgArena holds the arguments of commands. They remain valid until Clear.

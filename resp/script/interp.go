@@ -83,6 +83,7 @@ func (w *interp) begin(c *Call) {
 		w.state.Renew()
 	}
 	w.call, w.proto, w.aborted, w.quotaExceeded = c, 2, false, false
+	w.state.SetSeed(c.Seed)
 	w.json = defaultJSON
 	w.arena = c.Arena
 	if w.arena == nil {

@@ -245,3 +245,15 @@ func TestShebang(t *testing.T) {
 		}
 	}
 }
+
+// With the 32-bit seeds of lrand48, about ten of these ids would repeat.
+func TestRandomIDsOfManyRunsDiffer(t *testing.T) {
+	e, seen := NewEngine(limited), map[string]bool{}
+	for i := range 300_000 {
+		id := run(t, e, "return math.random(1e9)..math.random(1e9)")
+		if seen[id] {
+			t.Fatalf("run %d repeats %s", i, id)
+		}
+		seen[id] = true
+	}
+}

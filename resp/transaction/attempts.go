@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +24,7 @@ type txnFunc struct {
 	misses int // runs that have missed keys
 	// savedKeys holds the transaction's keys during a rehearsal, which runs without them: see rehearsal.go.
 	savedKeys []object.Key
+	afterRun  func() // runner.reserve
 }
 
 // errMoreKeys discards a run so that it is repeated, usually because it used keys that were not locked. Unlike
@@ -32,7 +34,7 @@ var errMoreKeys = errors.New("the transaction must run again")
 // errUnstableKeys fails a transaction that keeps finding new keys.
 var errUnstableKeys = errors.New("the commands come to other keys each time they are run")
 
-// maxMisses is how many runs of a script may miss keys. Its names may come from the clock or from math.random, so it
+// maxMisses is how many runs of a script may miss keys. Its names may come from the clock, so it
 // then runs like a slow script, of which only the commands are repeated.
 const maxMisses = 8
 
@@ -53,6 +55,7 @@ func (b *txnFunc) Run(access *engine.Access) {
 		access.Abort(errMoreKeys)
 	}
 	b.leases.end(access.Refused() == nil)
+	b.afterRun()
 }
 
 // run resets the per-run state and calls the function.
@@ -65,6 +68,7 @@ func (b *txnFunc) run(access *engine.Access) {
 	b.databases = b.h.Cluster.Databases()
 	b.leases.end(false) // left by a trial run that restarted
 	b.beginQueries()
+	b.scripting.seeds.Seed(b.scripting.seed, 0)
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
 	if b.session.Replay {
@@ -96,13 +100,14 @@ type runner struct {
 	runs      int       // so far
 	done      func(error)
 	onRan     func() // ran, bound once
+	reserved  *reservation
 }
 
 var runnerPool sync.Pool
 
 func newRunner() *runner {
 	a := &runner{}
-	a.onRan = a.ran
+	a.onRan, a.fn.afterRun = a.ran, a.reserve
 	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.AtFirstPrimary }
 	a.onCommit, a.onExtend = a.committed, a.extend
 	return a
@@ -150,6 +155,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
 	a.txn.Quorum, a.txn.Func, a.txn.By = r.Quorum, b, r.Handler.Author(from)
 	a.txn.Keys, a.txn.OnCommit, a.txn.Extend, b.scripting = a.keyBuf[:0], a.onCommit, a.onExtend, &a.scripting
+	a.scripting.seed = rand.Uint64()
 	return a
 }
 
@@ -157,7 +163,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 func (a *runner) release() {
 	a.r, a.done, a.many, a.runs, a.began, a.session = nil, nil, nil, 0, time.Time{}, frontend.Session{}
 	has, atFirstPrimary := a.fn.has, a.fn.atFirstPrimary
-	a.fn = txnFunc{}
+	a.fn = txnFunc{afterRun: a.fn.afterRun}
 	a.fn.has, a.fn.atFirstPrimary = has, atFirstPrimary
 	a.txn.Reset()
 	clear(a.keyBuf[:])
@@ -167,6 +173,9 @@ func (a *runner) release() {
 
 // committed publishes the events, statistics and messages of the run that took effect.
 func (a *runner) committed() {
+	if a.reserved != nil {
+		a.reserved.committed = true
+	}
 	a.r.Handler.Cluster.PublishEvents(a.fn.events)
 	a.r.Handler.Stats.AddCalls(a.scripting.calls...)
 	if len(a.fn.used) > 0 {
@@ -248,21 +257,26 @@ func (a *runner) run() (completed bool, err error) {
 			return false, nil
 		}
 		if err, again := a.outcome(); !again {
-			return true, err
+			return a.publishReserved(), err
 		}
 	}
 }
 
 // ran continues after a run that completed asynchronously.
 func (a *runner) ran() {
+	completed := false
 	err, again := a.outcome()
 	if again {
-		var completed bool
 		completed, err = a.run()
-		if !completed {
-			return
-		}
+	} else {
+		completed = a.publishReserved()
 	}
+	if completed {
+		a.complete(err)
+	}
+}
+
+func (a *runner) complete(err error) {
 	done := a.done
 	a.release()
 	done(err)

@@ -141,6 +141,7 @@ func Forward(r *command.Request, commands [][][]byte) bool {
 	if !ran {
 		return false
 	}
+	r.Handler.Tracker.RunsElsewhere(r.Session, commands)
 	if s := r.Session; r.Spec().FullName() == "exec" {
 		followSelect(s, s.Transaction.Commands, reply)
 		command.EndMulti(s)

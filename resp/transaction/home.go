@@ -72,6 +72,7 @@ func NewRemote(
 		remote.replies++
 	}
 	f.Commands = appendCommands(f.Commands, commands...)
+	r.Handler.Tracker.RunsElsewhere(r.Session, commands)
 	*c = cluster.Command{Args: r.Args, Quorum: r.Quorum, Forwarded: f, Reply: c.Reply[:0]}
 	for _, args := range commands {
 		if spec := r.Handler.Table().Find(args); spec.IsScript {

@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
@@ -72,7 +73,7 @@ func (s *Txn) ScriptReply() *resp.Writer { return &s.scripting.reply }
 // RunScript sets the buffers and limits of call, and calls run to execute it. A SELECT in the script does not outlast
 // it.
 func (s *Txn) RunScript(call *script.Call, run func()) {
-	call.Arena = &s.scripting.args
+	call.Arena, call.Seed = &s.scripting.args, s.scripting.seeds.Uint64()
 	memory := ScriptMemory
 	if s.interruptible {
 		call.Quota, memory = quickMemory, quickMemory
@@ -128,7 +129,11 @@ func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.q
 
 // scripting is the state shared by a transaction's scripts, which run sequentially.
 type scripting struct {
-	queries queryCache
+	queries  queryCache
+	followed bool // has waited for the subscriptions of other nodes
+	// seeds gives each script the same random numbers in every run, so that it names the same keys.
+	seeds   rand.PCG
+	seed    uint64
 	request command.Request // of the running script
 	began   time.Time       // when the running script of a batch began; zero outside batches
 	calls   scriptCalls
@@ -139,6 +144,7 @@ type scripting struct {
 // clear resets the state when the transaction has ended.
 func (s *scripting) clear() {
 	s.queries, s.request, s.began = queryCache{}, command.Request{}, time.Time{}
+	s.followed = false
 	s.args.Clear()
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -159,6 +160,7 @@ func (s *Txn) AbortIfNotInSlot(spec *command.Spec, args [][]byte) bool {
 func (s *Txn) evalInSlot(c *command.Call, spec *command.Spec, args [][]byte) {
 	began := s.h.Now()
 	s.scripting, s.interruptible, s.inSlot = &scripting{began: began}, true, true
+	s.scripting.seeds.Seed(rand.Uint64(), 0)
 	if !s.h.MemoryFull() && !s.h.DiskFull() {
 		s.Do(&c.Reply, spec, args)
 		if s.Access.Stopped() {

@@ -186,7 +186,11 @@ func runFuncOptimistic(
 	r *command.Request, keys []object.Key, readOnly bool, precondition func(*Txn) bool, fn func(*Txn),
 ) (last deferred, err error) {
 	record := &recording{}
-	for range optimisticTries {
+	tries := optimisticTries
+	if storedElsewhere(r, keys) {
+		tries = 0
+	}
+	for range tries {
 		began := r.Handler.Now()
 		last, err = tryOptimistic(r, record, keys, readOnly, precondition, fn)
 		if errors.Is(err, errUnrecorded) {
@@ -210,6 +214,24 @@ func runFuncOptimistic(
 		last = s.deferredOps
 	})
 	return last, err
+}
+
+// storedElsewhere reports whether one of the keys exists, but not in this node's store. A trial run would not find it,
+// and might never end.
+func storedElsewhere(r *command.Request, keys []object.Key) bool {
+	var checks []*cluster.Command
+	for _, key := range keys {
+		if !r.Handler.Cluster.IsPrimary(key.Slot()) {
+			c := r.Command([]byte("type"), []byte(key.Name))
+			c.DB, c.Silent = key.DB, true
+			checks = append(checks, c)
+		}
+	}
+	if len(checks) == 0 {
+		return false
+	}
+	r.Execute(checks...)
+	return slices.ContainsFunc(checks, func(c *cluster.Command) bool { return string(c.Reply) != "+none\r\n" })
 }
 
 // tryOptimistic makes one attempt: a trial run of fn, then a replay of its commands in a transaction.

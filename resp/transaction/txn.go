@@ -8,7 +8,6 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/pubsub"
-	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -108,7 +107,7 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	}
 	switch {
 	case spec.Publishes():
-		s.publish(w, spec, args)
+		return s.publish(w, spec, args)
 	case spec.ChangesDatabases(), spec.IsScript, looksUpScripts(spec):
 		s.Do(w, spec, args)
 	case queriesCluster(spec):
@@ -122,23 +121,6 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 		s.Do(w, spec, args)
 	}
 	return true
-}
-
-// publish schedules a message for after the commit. The reply estimates the number of receivers.
-func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) {
-	if s.h.Cluster.Regions().LivesElsewhere(args[1]) {
-		w.Error(command.ErrorText(region.ErrChannel))
-		return
-	}
-	channels := s.h.Cluster.Channels()
-	m := spec.Message(command.CopyOf(args))
-	w.Int(channels.Receivers(m))
-	s.footprint.other += sizeOfCopy(args)
-	after := &s.afterCommit
-	if !s.deferredOps.empty() {
-		after = &s.deferredOps.messages
-	}
-	*after = append(*after, func() { channels.Publish(m, nil) })
 }
 
 // hasKeysOf reports whether all keys of a request were known in advance. A SWAPDB since then makes them other keys.
