@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/internal/throttle"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/replication"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -54,21 +57,53 @@ func (n *Node) planImport(c *config.Config) (importState, error) {
 	return importDue, n.store.SaveMeta(metaImporting, []byte(found))
 }
 
+// importSetting is the shared setting that exists during an import, so that nodes which join reply LOADING too.
+const importSetting = "restore/import"
+
+// shareImport announces this node's import, and follows that of any node. It returns what is left to do.
+func (n *Node) shareImport(found string, state importState) (importState, error) {
+	shared := n.cluster.Register()
+	shared.Subscribe(importSetting, func(changes []metadata.Change) {
+		n.handler.Load(!changes[len(changes)-1].Deleted)
+	})
+	importer, announced := shared.Get(importSetting)
+	switch {
+	case state == noImport && string(importer) == n.cluster.ID(): // it has stopped just after its import
+		return state, shared.Delete(importSetting)
+	case state == noImport:
+		return state, nil
+	case state == importInterrupted && !announced && len(n.cluster.Status().Nodes) > 1:
+		// An earlier version has let their clients write.
+		n.log.Error("the import of Redis data was interrupted, and other nodes have joined since: load it with "+
+			"kindred import", "file", found)
+		return noImport, n.store.SaveMeta(metaImporting, nil)
+	}
+	return state, shared.Set(importSetting, []byte(n.cluster.ID()))
+}
+
+// undoImport removes what an earlier attempt has written. It waits for the nodes that have joined since.
+func (n *Node) undoImport(stop context.Context, state importState) error {
+	for state == importInterrupted {
+		err := n.cluster.Flush(-1)
+		if err == nil {
+			break
+		}
+		n.log.Warn("the import is waiting", "error", err)
+		if throttle.Sleep(stop, time.Second) != nil {
+			return errStopped
+		}
+	}
+	return n.cluster.Register().DeleteAll(eval.FunctionPrefix)
+}
+
 // importRedis imports the Redis files in the node's directory, while clients get LOADING. An interrupted import is
 // redone from the beginning.
 func (n *Node) importRedis(stop context.Context, found string, state importState) error {
 	if state == noImport {
 		return nil
 	}
-	if state == importInterrupted {
-		if len(n.cluster.Status().Nodes) > 1 { // their clients may have written
-			n.log.Error("the import of Redis data was interrupted, and other nodes have joined since: load it with "+
-				"kindred import", "file", found)
-			return n.store.SaveMeta(metaImporting, nil)
-		}
-		if err := n.cluster.Flush(-1); err != nil {
-			return err
-		}
+	if err := n.undoImport(stop, state); err != nil {
+		return err
 	}
 	if found == "" {
 		n.log.Warn("the Redis data of an unfinished import is gone: starting without it")
@@ -79,7 +114,10 @@ func (n *Node) importRedis(stop context.Context, found string, state importState
 	if err := n.store.Sync(); err != nil {
 		return err
 	}
-	return n.store.SaveMeta(metaImporting, nil)
+	if err := n.store.SaveMeta(metaImporting, nil); err != nil {
+		return err
+	}
+	return n.cluster.Register().Delete(importSetting)
 }
 
 // stopNow stops a node with the minimum grace period.

@@ -149,6 +149,9 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	n.handler.Cluster = n.cluster
 	n.joined.Store(true)
 	undo = append(undo, func() { _ = n.cluster.Close() })
+	if importing, err = n.shareImport(c.RedisData(), importing); err != nil {
+		return fail(err)
+	}
 	if err := n.shareUsers(stop, c); err != nil {
 		return fail(err)
 	}
@@ -161,12 +164,10 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	n.startReplication(c)
 	n.reconcileShare(c)
 	n.live.Guard(n.check)
-	n.handler.Load(importing != noImport)
 	n.serve(listeners)
 	if err := n.importRedis(stop, c.RedisData(), importing); err != nil {
 		return nil, errors.Join(err, n.stopNow())
 	}
-	n.handler.Load(false)
 	return n, nil
 }
 

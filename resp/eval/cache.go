@@ -20,8 +20,9 @@ import (
 // Scripts are cluster-wide: a script loaded by SCRIPT LOAD, or run twice by EVAL, is stored in the metadata register
 // that all nodes share. Each node caches the compiled form of the scripts it runs.
 const (
-	scriptPrefix   = "script/"
-	functionPrefix = "function/"
+	scriptPrefix = "script/"
+	// FunctionPrefix begins the names of libraries.
+	FunctionPrefix = "function/"
 )
 
 // maxScripts and maxScriptBytes limit a node's cache of compiled scripts. An evicted script is recompiled on demand if
@@ -81,7 +82,7 @@ func (s *scripts) share(r *metadata.Register) {
 			}
 		}
 	})
-	r.Subscribe(functionPrefix, func(changes []metadata.Change) {
+	r.Subscribe(FunctionPrefix, func(changes []metadata.Change) {
 		for _, c := range changes {
 			s.replaced.Store(c.Name, true)
 		}
@@ -319,11 +320,11 @@ func (h *Scripts) Remember(spec *command.Spec, text []byte) {
 
 // Libraries returns the source of each function library by name. The caller must not modify it.
 func (h *Scripts) Libraries() (codes map[string][]byte) {
-	for _, setting := range h.scripts.shared.List(functionPrefix) {
+	for _, setting := range h.scripts.shared.List(FunctionPrefix) {
 		if codes == nil {
 			codes = map[string][]byte{}
 		}
-		codes[setting.Name[len(functionPrefix):]] = setting.Value
+		codes[setting.Name[len(FunctionPrefix):]] = setting.Value
 	}
 	return codes
 }

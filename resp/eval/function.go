@@ -76,8 +76,8 @@ func (s *scripts) reload(old *loadedLibraries, host script.Host) *loadedLibrarie
 		version: s.version.Load(),
 		byName:  map[string]*script.Library{}, functions: map[string]function{}, folded: map[string]function{},
 	}
-	for _, setting := range s.shared.List(functionPrefix) {
-		l := old.byName[setting.Name[len(functionPrefix):]]
+	for _, setting := range s.shared.List(FunctionPrefix) {
+		l := old.byName[setting.Name[len(FunctionPrefix):]]
 		_, replaced := s.replaced.LoadAndDelete(setting.Name)
 		if l == nil || replaced || l.Code != string(setting.Value) {
 			var err error
@@ -171,7 +171,7 @@ func (s *scripts) addLibraries(
 			return nil, err
 		}
 		libraries, names = append(libraries, l), append(names, l.Name)
-		changes = append(changes, metadata.Change{Name: functionPrefix + l.Name, Value: []byte(code)})
+		changes = append(changes, metadata.Change{Name: FunctionPrefix + l.Name, Value: []byte(code)})
 	}
 	if !flush && s.repeats.consumeAll(r, libraries) {
 		return libraries, nil
@@ -181,7 +181,7 @@ func (s *scripts) addLibraries(
 	}
 	if flush {
 		defer s.repeats.discardOwn()
-		return libraries, s.shared.Replace(functionPrefix, changes...)
+		return libraries, s.shared.Replace(FunctionPrefix, changes...)
 	}
 	defer s.repeats.discardOwn(names...)
 	return libraries, s.shared.Apply(changes...)

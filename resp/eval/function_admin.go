@@ -120,7 +120,7 @@ func functionDelete(r *command.Request) {
 		}
 		return
 	}
-	if err := s.shared.Delete(functionPrefix + name); err != nil {
+	if err := s.shared.Delete(FunctionPrefix + name); err != nil {
 		failShared(r, err)
 		return
 	}
@@ -139,7 +139,7 @@ func functionFlush(r *command.Request) {
 		return
 	}
 	s := &Of(r.Handler).scripts
-	if err := s.shared.DeleteAll(functionPrefix); err != nil {
+	if err := s.shared.DeleteAll(FunctionPrefix); err != nil {
 		failShared(r, err)
 		return
 	}

@@ -28,7 +28,7 @@ const repeatWindow = time.Minute
 // follow starts recording changes to the shared libraries.
 func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 	p.codes, p.made = map[string][]byte{}, nil
-	shared.Subscribe(functionPrefix, func(changes []metadata.Change) {
+	shared.Subscribe(FunctionPrefix, func(changes []metadata.Change) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		at := now()
@@ -65,7 +65,7 @@ func (p *repeats) consume(r *command.Request, library, code string) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	name := functionPrefix + library
+	name := FunctionPrefix + library
 	made, ok := p.made[name]
 	if !ok || r.Handler.Now().Sub(made) > repeatWindow || string(p.codes[name]) != code {
 		return false
@@ -92,6 +92,6 @@ func (p *repeats) discardOwn(libraries ...string) {
 		clear(p.made)
 	}
 	for _, l := range libraries {
-		delete(p.made, functionPrefix+l)
+		delete(p.made, FunctionPrefix+l)
 	}
 }

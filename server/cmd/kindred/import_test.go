@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -125,4 +126,35 @@ func TestAnUnfinishedImportJoinsNoCluster(t *testing.T) {
 	wantText(t, refused(t, "--dir", dir, "--port", port, "--gossip-port", strconv.Itoa(other.port)), "in use")
 	wantText(t, refused(t, "--dir", dir, "--port", port, "--join", other.address(0)), "start without join")
 	serve(t, dir).client().want("v", "GET", "k")
+}
+
+// A node that joins during an import serves nothing, so the import can be repeated, with its functions.
+func TestImportAtStartupIsRepeatedAfterAJoin(t *testing.T) {
+	t.Parallel()
+	const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
+	dir, port := t.TempDir(), freePort(t)
+	write := func(last ...string) {
+		t.Helper()
+		aof := encode("SET", "k", "v") + encode("FUNCTION", "LOAD", library) + encode(last...)
+		if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), []byte(aof), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("EVAL", "while true do end", "0")
+	importer := launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
+	await(t, "the import begins", func() bool { return importer.logged("importing Redis data") })
+	otherPort := freePort(t)
+	other := launch(t, otherPort, "", "--port", strconv.Itoa(otherPort), "--dir", t.TempDir(),
+		"--join", importer.address(0))
+	await(t, "the other node is ready", func() bool { return other.logged("ready for clients") })
+	c := other.client()
+	await(t, "it has joined", func() bool { return strings.Count(c.do("RING", "STATUS"), "joining") == 0 })
+	wantText(t, c.do("GET", "k"), "LOADING")
+
+	importer.kill()
+	write("SET", "last", "v")
+	launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
+	await(t, "the import ends", func() bool { return c.do("GET", "last") == "v" })
+	c.want("v", "GET", "k")
+	c.want("1", "FCALL", "one", "0")
 }
