@@ -35,8 +35,8 @@ func (n *Node) AwaitSeeds(ctx context.Context) bool {
 const pullRetry = 100 * time.Millisecond
 
 // AwaitRegister waits until this node has the shared settings: it has pulled them from a member, or is the only member.
-// A joining peer does not count, since it may know as little as this node. The result is false if ctx ends or the node
-// stops first.
+// A peer that joins or has lost its store does not count, since it may know as little as this node. The result is false
+// if ctx ends or the node stops first.
 func (n *Node) AwaitRegister(ctx context.Context) bool {
 	pulling, stop := context.WithCancel(n.peers.Context())
 	defer stop()
@@ -92,7 +92,7 @@ func (n *Node) RefreshRegister() bool {
 
 // pullRegister tries to pull the shared settings from a member until ctx ends, and reports success to pulled.
 func (n *Node) pullRegister(ctx context.Context, member ring.NodeID, pulled chan<- struct{}) {
-	for n.register.Pull(string(member)) != nil {
+	for !n.hasItsStore(member) || n.register.Pull(string(member)) != nil {
 		if throttle.Sleep(ctx, pullRetry) != nil {
 			return
 		}
@@ -100,6 +100,18 @@ func (n *Node) pullRegister(ctx context.Context, member ring.NodeID, pulled chan
 	select {
 	case pulled <- struct{}{}:
 	case <-ctx.Done():
+	}
+}
+
+// hasItsStore asks a member whether its store is complete. Gossip may still describe its previous one.
+func (n *Node) hasItsStore(member ring.NodeID) bool {
+	agreed := make(chan bool, 1)
+	n.peers.Agree(member, func(same bool) { agreed <- same })
+	select {
+	case same := <-agreed:
+		return same && !n.peers.IsBootstrapping(member)
+	case <-n.peers.Context().Done():
+		return false
 	}
 }
 

@@ -103,3 +103,28 @@ func TestJoiningNodesAwaitTheSettingsOfAMember(t *testing.T) {
 		}
 	})
 }
+
+// Nor must two members that have lost their stores together.
+func TestEmptyMembersAwaitTheSettingsOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		c.repeat(0, 2000, "SET k# v")
+		c.handoffRate.Store(0)
+		for _, i := range []int{1, 2} {
+			c.Stop(i)
+			c.Wipe(i)
+		}
+		c.Start(1)
+		c.Start(2)
+		c.AwaitConnected()
+		c.Stop(0)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if c.Nodes[1].AwaitRegister(ctx) {
+			t.Error("a node counts on the settings of one that has lost them")
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/clustertest"
 	"github.com/kindredkv/kindred/cluster/region"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 func TestAddCopiesEverything(t *testing.T) {
@@ -42,6 +43,14 @@ func TestAddCopiesEverything(t *testing.T) {
 		c.expect("RPUSH huge last; ACL DELUSER ann", "1")
 		a.await("LINDEX huge -1", "last")
 		a.await("ACL USERS", "[default]")
+		users := a.handler(a.Nodes[0]).Users()
+		if err := command.MarkFileUsers(a.Nodes[0].Register(), users); err != nil {
+			w.t.Fatal(err)
+		}
+		w.settle()
+		if len(c.Nodes[0].Register().List("userline/")) != len(users) {
+			w.t.Error("another region would apply the line of a user again")
+		}
 	})
 }
 

@@ -36,7 +36,8 @@ const (
 // The prefixes of the settings that clients change.
 const userSetting, functionSetting, scriptSetting = "user/", "function/", "script/"
 
-var sharedPrefixes = []string{"region/", userSetting, functionSetting, scriptSetting}
+// The markers of configured users go with the users, so that an outdated file in any region brings none back.
+var sharedPrefixes = []string{"region/", "userline/", userSetting, functionSetting, scriptSetting}
 
 // MaxRegions is the most regions that can be linked.
 const MaxRegions = 8

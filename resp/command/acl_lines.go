@@ -35,16 +35,16 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 	return h.changeUsers(nil, func(shared *metadata.Register) error {
 		var changes []metadata.Change
 		if password := h.Settings().RequirePass; password != "" {
-			configured := h.Accounts.withPassword(h.Accounts.Commands.NewDefault(), password)
-			if _, seen := shared.Get(lineName(configured)); !seen {
-				changes = append(changes, metadata.Change{Name: lineName(configured)})
+			marker := h.Accounts.passwordMarker(password)
+			if _, seen := shared.Get(marker.Name); !seen {
+				changes = append(changes, marker)
 				if h.Accounts.baseShared.Load() {
 					changes = append(changes, setUser(h.Accounts.withPassword(h.Accounts.base.User(), password)))
 				}
 			}
 		}
 		for _, u := range users {
-			if _, seen := shared.Get(lineName(u)); !seen {
+			if _, seen := shared.Get(lineName(u)); !seen || h.replacesRequirePass(u) {
 				changes = append(changes, setUser(u), metadata.Change{Name: lineName(u)})
 			} else if _, is := h.account(u.Name); is == nil || is.Text() != u.Text() {
 				h.Logger.Warn("ignoring the configured rules of a user: the cluster has already applied them and "+
@@ -60,6 +60,19 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 		h.warnOfUnlisted(users, shared)
 		return nil
 	})
+}
+
+// passwordMarker returns the marker for a value of requirepass.
+func (a *accounts) passwordMarker(password string) metadata.Change {
+	return metadata.Change{Name: lineName(a.withPassword(a.Commands.NewDefault(), password))}
+}
+
+// replacesRequirePass reports whether a line is all that gives the default user a password. Its marker may be that of
+// an earlier requirepass, which is not shared.
+func (h *Handler) replacesRequirePass(u *acl.User) bool {
+	a := &h.Accounts
+	return u.Name == acl.Default && !u.NoPass() && !a.baseShared.Load() && h.Settings().RequirePass == "" &&
+		a.withPassword(u, "").Text() == a.Commands.NewDefault().Text()
 }
 
 // warnOfUnlisted names the users that came from a file, and that this node's files omit. Redis would drop them.
@@ -83,6 +96,6 @@ func (h *Handler) warnOfUnlisted(listed []*acl.User, shared *metadata.Register) 
 func (h *Handler) SetPassword(r *Request, password string) error {
 	return h.changeUsers(r.Session, func(shared *metadata.Register) error {
 		u := h.Accounts.withPassword(h.Accounts.base.User(), password)
-		return shared.Apply(setUser(u), metadata.Change{Name: lineName(u)})
+		return shared.Apply(setUser(u), metadata.Change{Name: lineName(u)}, h.Accounts.passwordMarker(password))
 	})
 }

@@ -110,6 +110,35 @@ func TestPresumedDefaultUser(t *testing.T) {
 	}
 }
 
+// A start with requirepass leaves the same marker as the line that CONFIG REWRITE or ACL SAVE writes for it.
+func TestPasswordMovesFromRequirepassToALine(t *testing.T) {
+	before, after, _ := twoNodes(t)
+	before.settings.RequirePass = "pw"
+	if err := before.ConfiguredUsers(nil); err != nil {
+		t.Fatal(err)
+	}
+	users := []*acl.User{before.DefaultUser()}
+	after.PresumeUsers(users)
+	if err := after.ConfiguredUsers(users); err != nil || after.Open() {
+		t.Errorf("open %v, error %v", after.Open(), err)
+	}
+}
+
+func TestRewrittenPasswordStaysRevoked(t *testing.T) {
+	a, b, _ := twoNodes(t)
+	s := a.session()
+	a.run(s, "acl setuser default -flushall")
+	for _, password := range []string{"old", "new"} {
+		if err := a.SetPassword(&command.Request{Session: s}, password); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.settings.RequirePass = "old"
+	if err := a.ConfiguredUsers(nil); err != nil || !b.DefaultUser().AcceptsPassword([]byte("new")) {
+		t.Errorf("a restart has changed the password; error %v", err)
+	}
+}
+
 func TestPresumedDefaultUserKeepsRequirepass(t *testing.T) {
 	n, _, _ := twoNodes(t)
 	n.settings.RequirePass = "pw"
