@@ -53,7 +53,7 @@ type Service struct {
 	linksMu  sync.Mutex // guards outboxes, and changes of peers
 	outboxes uint64     // counts those ever made
 
-	mu        sync.RWMutex // guards the fields below; held during delivery
+	mu        sync.RWMutex // guards the fields below; locked during delivery, so that all clients see one order
 	table     topicTable
 	followers followers
 }
@@ -195,8 +195,8 @@ func (s *Service) PublishLocal(m Message) (receivers int64, here bool) {
 func (s *Service) deliver(m Message) (receivers int64) {
 	s.o.Begin()
 	defer s.o.End()
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.deliverLocked(m)
 }
 
@@ -220,8 +220,8 @@ func (s *Service) receive(from ring.NodeID, seq *sequence, messages []Message) (
 		}
 	}
 	receivers = make([]int64, len(messages))
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for i, m := range messages {
 		receivers[i] = s.deliverLocked(m)
 	}
