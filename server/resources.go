@@ -12,7 +12,16 @@ import (
 )
 
 // shards returns the number of store shards. More than one per two CPUs would compete with the connections they serve.
-func shards() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+// Each also keeps up to 3 MB of partly filled slabs, which a small maxmemory cannot spare.
+func shards(c *config.Config) int {
+	n := runtime.GOMAXPROCS(0) / 2
+	if c.MaxMemory > 0 {
+		n = min(n, int(c.MaxMemory/minShardBytes))
+	}
+	return max(1, n)
+}
+
+const minShardBytes = 128 << 20
 
 // syncsVotes reports whether the log is synced all the time, while the event loop goes on.
 func syncsVotes(c *config.Config) bool { return c.Dir != "" && len(c.SerialKeys) > 0 }
