@@ -39,10 +39,13 @@ var (
 	ErrDiskFull = record.ErrDiskFull
 )
 
-// Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
-// share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
+// Do runs tasks in the shards of their slots. Tasks of one key run in submission order, as do tasks of one call that
+// share a slot. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.
 func (s *Store) Do(tasks []*Task, done func()) bool { return s.shards.Do(tasks, done) }
+
+// DoInOrder is Do for tasks that must all take effect in order. done must not be nil.
+func (s *Store) DoInOrder(tasks []*Task, done func()) bool { return s.shards.DoInOrder(tasks, done) }
 
 // Run is Do, but waits for the tasks.
 func (s *Store) Run(tasks ...*Task) { s.shards.Run(tasks...) }

@@ -103,7 +103,7 @@ func (b *standaloneBatch) run(modes Mode) bool {
 		b.txn.Tasks, b.txn.Keys = tasks, len(b.commands[0].Known)
 		return b.c.Store.Transact(&b.txn, b.resume)
 	case modes&(Write|Atomic) != 0:
-		return b.c.Store.Do(tasks, b.resume)
+		return b.c.Store.DoInOrder(tasks, b.resume)
 	default:
 		return b.c.Store.Read(tasks, b.resume)
 	}

@@ -42,6 +42,7 @@ func open(t *testing.T, shards int) (*apply.Shards, *txn.Base) {
 		Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, MaxShardScan: 100,
 	}
 	all := apply.New(base, shards)
+	all.WhileHeld = func(f func()) { f() }
 	t.Cleanup(func() {
 		all.Close()
 		if err := db.Close(); err != nil {

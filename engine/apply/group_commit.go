@@ -58,7 +58,11 @@ func (g *commitGroup) run() {
 		part := rest[:g.prefetch(rest)]
 		rest = rest[len(part):]
 		for _, tx := range part {
-			tx.setErr(g.runTxn(tx))
+			if tx.sequence {
+				tx.ran = g.runSequence(tx.Tasks)
+			} else {
+				tx.setErr(g.runTxn(tx))
+			}
 		}
 		g.runner.Prefetch().Clear()
 	}
@@ -114,6 +118,11 @@ func (g *commitGroup) prefetch(txns []*Txn) (n int) {
 	p.ReadCold(g.all.base.DB)
 	if dry := g.runner.DryRuns(); dry != nil {
 		p.EachKey(dry.AddKey)
+		for _, tx := range txns[:n] {
+			for i := 0; tx.sequence && i < min(len(tx.Tasks), maxPrefetch) && !tx.Tasks[i].Large; i++ {
+				dry.AddFunc(tx.Tasks[i].Func)
+			}
+		}
 		dry.Run()
 	}
 	p.Warm(g.all.base.DB, txn.Mark{}, p.End())

@@ -80,7 +80,11 @@ func (sh *shard) release() {
 		sh.draining = true
 	}
 	sh.mu.Unlock()
-	if !idle {
+	switch {
+	case idle:
+	case len(sh.all.shards) > 1 && sh.all.base.DB.SyncsEach():
+		go sh.drain(-1) // in turn, each shard would sync the log
+	default:
 		sh.drain(drainRounds)
 	}
 }
@@ -208,10 +212,7 @@ func (sh *shard) runTask(t *Task, now int64) {
 		sh.deferSlow(t)
 		return
 	}
-	err := sh.runner.Run(t.Func, txn.Options{
-		Now: now, Scope: (*taskScope)(t), AnyFallback: t.FallbackFor != nil, MayRestart: mayRestart,
-		Unforced: t.Unforced,
-	})
+	err := sh.runner.Run(t.Func, t.options(now, mayRestart))
 	if err == txn.ErrRestart {
 		sh.deferSlow(t)
 	} else {
@@ -220,13 +221,9 @@ func (sh *shard) runTask(t *Task, now int64) {
 	sh.runner.End()
 }
 
-// commitTask commits what a runner has prepared for a task, unless its run failed with err.
+// commitTask is Task.commit in this shard.
 func (sh *shard) commitTask(t *Task, r *txn.Runner, err error) {
-	t.resetChanges()
-	if err == nil {
-		err = r.Commit(&sh.commit)
-	}
-	t.Err = err
+	t.commit(r, &sh.commit, err)
 	sh.endSlowRun(t)
 }
 

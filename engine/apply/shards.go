@@ -7,6 +7,7 @@
 //   - Small commands of a standalone store need no task: inplace.go.
 //   - A task that would delay others runs on the slow path, outside its shard: slowpath.go.
 //   - A transaction over several slots acquires their shards: txn.go, txn_shards.go, group_commit.go and group_wait.go.
+//   - So does a pipeline whose order spans shards: sequence.go.
 //   - A large transaction locks its keys instead: txn_large.go.
 //   - An object too large for one message is streamed cell by cell: copy.go.
 package apply
@@ -62,10 +63,14 @@ func (all *Shards) shard(slot object.Slot) *shard { return all.shards[all.index(
 
 func (all *Shards) index(slot object.Slot) int { return int(slot) * len(all.shards) / object.Slots }
 
-// Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
-// share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
+// Do runs tasks in the shards of their slots. Tasks of one key run in submission order, as do tasks of one call that
+// share a slot. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.
 func (all *Shards) Do(tasks []*Task, done func()) bool {
+	return all.submit(tasks, &submission{done: done})
+}
+
+func (all *Shards) submit(tasks []*Task, g *submission) bool {
 	if len(tasks) == 0 {
 		return true
 	}
@@ -75,7 +80,6 @@ func (all *Shards) Do(tasks []*Task, done func()) bool {
 		}
 		return true
 	}
-	g := &submission{done: done}
 	g.left.Store(int32(len(tasks)) + 1)
 	for _, t := range tasks {
 		t.submission = g

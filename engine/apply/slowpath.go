@@ -12,8 +12,8 @@ import (
 // slowRun is a task on the slow path. A function that copies megabytes or scans most of a large collection would delay
 // the shard's other keys, so it is stopped and runs optimistically. A task that is known to be large starts there.
 //
-//  1. The shard records the function's keys. Tasks on those keys wait, as do later tasks of the same submission and
-//     slot.
+//  1. The shard records the function's keys. Tasks on those keys wait, as do later tasks of the same submission, if
+//     they are in its slot or were submitted by DoInOrder.
 //  2. A goroutine runs the function and prepares its changes, including new trees and changed pages.
 //  3. The task returns to the shard, which commits it if its keys are unchanged. Otherwise it restarts; this can happen
 //     because transactions and tasks that declare no keys do not wait.
@@ -66,7 +66,9 @@ func (sh *shard) waitForSlowRun(t *Task) bool {
 	}
 	for _, follows := range []func(*slowRun) bool{
 		func(b *slowRun) bool {
-			same := func(other *Task) bool { return other.submission == t.submission && other.Slot == t.Slot }
+			same := func(other *Task) bool {
+				return other.submission == t.submission && (other.Slot == t.Slot || t.submission.inOrder)
+			}
 			return same(b.task) || slices.ContainsFunc(b.waiting, same)
 		},
 		func(b *slowRun) bool { return b.blocks(t) },

@@ -42,8 +42,9 @@ type Task struct {
 
 // submission tracks the tasks of one call of Do.
 type submission struct {
-	left atomic.Int32
-	done func()
+	left    atomic.Int32
+	done    func()
+	inOrder bool // no task overtakes one on the slow path
 }
 
 func (t *Task) finish() {
@@ -58,6 +59,22 @@ func refuse(tasks []*Task, why error) {
 		t.Err, t.Changes = why, nil
 		t.finish()
 	}
+}
+
+func (t *Task) options(now int64, mayRestart bool) txn.Options {
+	return txn.Options{
+		Now: now, Scope: (*taskScope)(t), AnyFallback: t.FallbackFor != nil, MayRestart: mayRestart,
+		Unforced: t.Unforced,
+	}
+}
+
+// commit commits what a runner has prepared for the task, unless its run failed with err.
+func (t *Task) commit(r *txn.Runner, into *txn.GroupCommit, err error) {
+	t.resetChanges()
+	if err == nil {
+		err = r.Commit(into)
+	}
+	t.Err = err
 }
 
 func (t *Task) resetChanges() {

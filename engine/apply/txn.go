@@ -28,6 +28,9 @@ type Txn struct {
 	// Keys is the number of its keys, or 0 if that is unknown.
 	Keys int
 
+	sequence bool // the tasks run themselves, and Func and Part are nil: see sequence.go
+	ran      int  // how many of them have
+
 	shards     shardSet
 	done       func()
 	err        error       // why it changed nothing
@@ -44,7 +47,7 @@ func (all *Shards) Transact(tx *Txn, done func()) bool {
 		return true
 	}
 	tx.shards.declare(all, tx)
-	if tx.declaresManyKeys() {
+	if !tx.sequence && tx.declaresManyKeys() {
 		all.restart(tx)
 		return false
 	}
@@ -64,6 +67,10 @@ func (all *Shards) settle(tx *Txn) bool {
 		return false
 	case txn.ErrNeedsShard:
 		return all.newGroup(tx).start() && all.settle(tx)
+	case nil:
+		if tx.sequence && tx.ran < len(tx.Tasks) {
+			return all.resumeSequence(tx.Tasks[tx.ran:], tx.done)
+		}
 	}
 	return true
 }

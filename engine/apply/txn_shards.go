@@ -20,7 +20,7 @@ type shardSet struct {
 // declare starts the set with what a transaction knows in advance.
 func (s *shardSet) declare(all *Shards, tx *Txn) {
 	s.all, s.list = all, s.list[:0]
-	if tx.Part == nil && len(all.shards) > 1 {
+	if tx.Part == nil && !tx.sequence && len(all.shards) > 1 {
 		for key := range tx.Tasks[0].Func.(txn.Keyed).Keys {
 			s.list = withShard(s.list, all.shard(key.Slot()))
 		}

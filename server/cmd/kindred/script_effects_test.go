@@ -2,9 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,10 +11,7 @@ import (
 func TestScriptsPublishInCommitOrder(t *testing.T) {
 	t.Parallel()
 	const clients, each = 16, 500
-	port := freePort(t)
-	n := launchIn(t, port, func(c *exec.Cmd) { c.Env = append(os.Environ(), "GOMAXPROCS=8") },
-		"--port", strconv.Itoa(port), "--dir", t.TempDir(), "--notify-keyspace-events", "K$g")
-	n.ready()
+	n := serveOnManyThreads(t, "--notify-keyspace-events", "K$g")
 	messages, events := n.client(), n.client()
 	messages.do("SUBSCRIBE", "count")
 	events.do("SUBSCRIBE", "__keyspace@0__:flag")
