@@ -3,7 +3,6 @@ package antientropy
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -39,36 +38,7 @@ var errRestarted = fmt.Errorf("%w: it has restarted", errPeerGone)
 
 // send sends this node's objects of the differing keys to the peer, a page at a time.
 func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Difference) error {
-	for len(found) > 0 {
-		if err := r.limiter.Wait(ctx); err != nil {
-			return err
-		}
-		page, added := NewPage(0), uint64(0)
-		for ; len(found) > 0; found = found[1:] {
-			own, err := r.o.Store.Whole(found[0].Key)
-			if errors.Is(err, engine.ErrTooLarge) && r.o.Copies != nil {
-				err = r.push(ctx, peer, found[0].Key)
-			}
-			if err != nil {
-				return err
-			}
-			if own == nil {
-				continue
-			}
-			if !page.Add(added+1, found[0].Key, own) {
-				break
-			}
-			added++
-		}
-		if added == 0 {
-			return nil
-		}
-		if _, err := r.call(ctx, peer, kindCover, page.Bytes()); err != nil {
-			return err
-		}
-		r.stats.pushed.Add(added)
-	}
-	return nil
+	return r.sendPages(ctx, peer, kindCover, found, func(int, *object.Object) bool { return true })
 }
 
 // hold makes a peer sync and confirm that it is a primary of the slots in the given ring version. It returns the epoch

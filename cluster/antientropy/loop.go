@@ -21,6 +21,7 @@ type job struct {
 	// The outcome:
 	busy       time.Duration   // time spent on comparison requests, by both nodes
 	productive bool            // enough keys were repaired, relative to those compared
+	failure    error           // the first of repairs, after which only deletes are repaired
 	skipped    *engine.SlotSet // slots with skipped buckets
 }
 

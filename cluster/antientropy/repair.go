@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func (r *Repairer) exchange(ctx context.Context, j *job) error {
 			err = r.verify(ctx, slot)
 		}
 	}
-	return err
+	return cmp.Or(j.failure, err)
 }
 
 // roundTrip sends a comparison request and handles its response.
@@ -66,11 +67,8 @@ func (r *Repairer) roundTrip(ctx context.Context, j *job, x *Exchange, kind uint
 	return x.Handle(response)
 }
 
-// reconcile repairs differing keys, after a pause that lets writes in flight arrive:
-//
-//  1. The peer's objects are fetched for the keys that are unchanged on both nodes.
-//  2. They are merged locally.
-//  3. The result is sent to the peer if it is missing any of it.
+// reconcile repairs differing keys, after a pause that lets writes in flight arrive. A full disk refuses the same keys
+// in every exchange, and needs the deletes that follow them. So after a failure this node's tombstones are still sent.
 func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) error {
 	if len(found) == 0 {
 		return nil
@@ -83,36 +81,43 @@ func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) er
 			return err
 		}
 		n := min(len(found), objectsAtOnce)
-		still, err := r.unchanged(found[:n])
+		still, err := r.unchanged(found[:n], j.failure != nil)
 		if err != nil {
 			return err
 		}
-		if len(still) == 0 {
-			found = found[n:]
-			continue
-		}
-		if still, err = r.catchUp(ctx, j.peer, still); err != nil {
+		switch rest, err := r.repairSome(ctx, j.peer, still); {
+		case err == nil:
+			found = found[n-len(rest):]
+			copy(found, rest)
+		case j.failure != nil:
 			return err
+		default:
+			j.failure = err
 		}
-		if len(still) == 0 {
-			found = found[n:]
-			continue
-		}
-		done, err := r.syncKeys(ctx, j.peer, still)
-		if err != nil {
-			return err
-		}
-		found = append(still[done:], found[n:]...)
 	}
 	return nil
 }
 
+// repairSome repairs at least one of some keys, and returns the others:
+//
+//  1. The peer's objects are fetched for the keys that are unchanged on both nodes.
+//  2. They are merged locally.
+//  3. The result is sent to the peer if it is missing any of it.
+func (r *Repairer) repairSome(ctx context.Context, peer ring.NodeID, keys []Difference) (rest []Difference, err error) {
+	if keys, err = r.catchUp(ctx, peer, keys); err != nil || len(keys) == 0 {
+		return nil, err
+	}
+	done, err := r.syncKeys(ctx, peer, keys)
+	return keys[done:], err
+}
+
 // unchanged returns the keys whose local digest has not changed and that are not in doubt.
-func (r *Repairer) unchanged(found []Difference) ([]Difference, error) {
+func (r *Repairer) unchanged(found []Difference, onlyTombstones bool) ([]Difference, error) {
 	var still []Difference
 	key := func(i int) object.Key { return found[i].Key }
 	err := r.o.Store.PeekEach(len(found), key, func(i int, own *object.Object) {
-		if digestOf(own) == found[i].Own && !r.o.InDoubt(key(i)) {
+		wanted := !onlyTombstones || (own != nil && own.Tombstone())
+		if wanted && digestOf(own) == found[i].Own && !r.o.InDoubt(key(i)) {
 			still = append(still, found[i])
 		}
 	})
@@ -228,27 +233,34 @@ func (r *Repairer) merge(peer ring.NodeID, items []*PageItem) error {
 	return nil
 }
 
-// sendMissing sends the objects that the peer does not cover, a page at a time. It waits for the throttle before
-// building each page, so that the page is current when it is sent.
+// sendMissing sends the objects that the peer does not cover.
 func (r *Repairer) sendMissing(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) error {
-	for i := 0; i < len(theirs); {
+	return r.sendPages(ctx, peer, kindMerge, keys, func(i int, own *object.Object) bool {
+		return theirs[i].state != objectMoved && !covers(theirs[i].object, own)
+	})
+}
+
+// sendPages sends this node's objects of some keys, if they are wanted or too large to tell. Nothing waits between the
+// reading and the sending of a page, because reaping relies on the age of messages.
+func (r *Repairer) sendPages(
+	ctx context.Context, peer ring.NodeID, kind uint8, keys []Difference, wanted func(i int, own *object.Object) bool,
+) error {
+	var large []object.Key
+	for i := 0; i < len(keys); {
 		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		page, added := NewPage(0), uint64(0)
-		for ; i < len(theirs); i++ {
-			if theirs[i].state == objectMoved {
-				continue
-			}
+		for ; i < len(keys); i++ {
 			own, err := r.o.Store.Whole(keys[i].Key)
 			if errors.Is(err, engine.ErrTooLarge) {
-				err = r.push(ctx, peer, keys[i].Key)
-				own = nil
+				large = append(large, keys[i].Key)
+				continue
 			}
 			if err != nil {
 				return err
 			}
-			if covers(theirs[i].object, own) {
+			if own == nil || !wanted(i, own) {
 				continue
 			}
 			if !page.Add(added+1, keys[i].Key, own) {
@@ -259,18 +271,26 @@ func (r *Repairer) sendMissing(ctx context.Context, peer ring.NodeID, keys []Dif
 		if added == 0 {
 			continue
 		}
-		if _, err := r.call(ctx, peer, kindMerge, page.Bytes()); err != nil {
+		if _, err := r.call(ctx, peer, kind, page.Bytes()); err != nil {
 			return err
 		}
 		r.stats.pushed.Add(added)
+	}
+	for _, key := range large {
+		if err := r.push(ctx, peer, key); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 // push makes a peer fetch an object that is too large for a message, and charges it to the throttle.
 func (r *Repairer) push(ctx context.Context, peer ring.NodeID, key object.Key) error {
+	if r.o.Copies == nil {
+		return engine.ErrTooLarge
+	}
 	own, err := r.o.Store.Peek(key)
-	if err != nil || own == nil || r.o.Copies == nil {
+	if err != nil || own == nil {
 		return err
 	}
 	if sent, err := r.o.Copies.Push(ctx, peer, key); !sent || err != nil {

@@ -102,3 +102,23 @@ func TestRefusedWriteThatIsLostIsForgotten(t *testing.T) {
 		c.want(3, "quorum r 2 -- get k", "old")
 	})
 }
+
+// Deleting keys is the remedy for a full disk, so the new keys that a node refuses must not hold up its deletes.
+func TestFullNodeGetsTheDeletesThatItMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.RepairRate = 3, 8<<20
+		c := newClients(t, config)
+		defer c.Close()
+		c.repeat(0, 1000, "<quorum w 3 -- set old# v;>")
+		c.Stop(2)
+		c.repeat(0, 1000, "<del old#;>")
+		c.repeat(0, 5000, "<set new# v;>")
+		c.SetFree(2, 1<<20)
+		c.Start(2)
+		store := c.Nodes[2].Store
+		c.Await("without its old keys", func() bool { return store.Keys(nil) == store.Tombstones(nil) })
+		c.SetFree(2, 1<<30)
+		c.Await("repaired", func() bool { return store.Keys(nil)-store.Tombstones(nil) == 5000 })
+	})
+}

@@ -111,7 +111,7 @@ func TestEmptyMembersAwaitTheSettingsOfAnother(t *testing.T) {
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()
-		c.repeat(0, 2000, "SET k# v")
+		c.repeat(0, 2000, "<set k# v;>")
 		c.handoffRate.Store(0)
 		for _, i := range []int{1, 2} {
 			c.Stop(i)
