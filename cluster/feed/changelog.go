@@ -73,7 +73,7 @@ func (s *ChangeLog) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	if err := json.Unmarshal(payload, &q); err != nil {
 		return nil, fmt.Errorf("poll of the change log: %w", err)
 	}
-	if s.o.AwaitWrites != nil {
+	if s.o.AwaitWrites != nil && !q.Continues {
 		s.o.AwaitWrites()
 	}
 	s.mu.Lock()

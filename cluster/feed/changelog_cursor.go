@@ -69,8 +69,9 @@ func (c *Cursor) Poll(replica *Replica, confirmed map[ring.NodeID]Confirmed) ([]
 		batch := &all[i]
 		batch.Node = c.nodes[i]
 		for first, end := true, uint64(0); first || c.positions[i] < end; first = false {
-			a, err := c.poll(i,
-				logRequest{Position: c.positions[i], Replica: replica, Confirmed: confirmed[batch.Node]})
+			a, err := c.poll(i, logRequest{
+				Position: c.positions[i], Continues: !first, Replica: replica, Confirmed: confirmed[batch.Node],
+			})
 			if err != nil {
 				return err
 			}

@@ -31,6 +31,8 @@ type logRequest struct {
 	// Open begins the cursor at the end of the log, and Close ends it.
 	Open, Close bool
 	Position    uint64
+	// Continues marks the later pages of a round, which need not wait for writes.
+	Continues bool
 	// Replica is nil while the replica is not connected.
 	Replica *Replica
 	Confirmed

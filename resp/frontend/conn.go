@@ -67,6 +67,7 @@ type conn struct {
 	holding   atomic.Int64             // total bytes charged to Server.memory
 	copied    atomic.Int64             // bytes of the handler's copy of the batch
 	queued    atomic.Int64             // copy of out.unsent
+	allowance atomic.Int64             // see Session.Allow
 	blocks    atomic.Int64             // copy of len(out.blocks)
 	query     atomic.Int64             // bytes of input when the batch began
 	hungUp    atomic.Int64             // when the client closed its sending side, in Unix ms, or 0
@@ -259,7 +260,7 @@ func (c *conn) outputChanged() {
 	c.blocks.Store(int64(len(c.out.blocks)))
 	c.charge(&c.chargedOut, c.out.held)
 	l := c.server.limits.Load()
-	bound := l.output(c.class.Load())
+	bound := c.outputLimit(l)
 	switch {
 	case bound.Hard > 0 && unsent > bound.Hard, unsent > maxUnauthenticatedOutput && l.NeedsAuth && !c.trusted.Load():
 		c.kill(byOutput)
@@ -294,7 +295,7 @@ func (s *Session) OutputExceeded() bool {
 	l := c.server.limits.Load()
 	now := s.buffered()
 	waiting := now + c.queued.Load()
-	hard := l.output(c.class.Load()).Hard
+	hard := c.outputLimit(l).Hard
 	if (hard > 0 && waiting > hard) || (now > maxPooledReply && c.server.memory.Load()+now > l.MaxMemory) {
 		c.kill(byOutput)
 		return true

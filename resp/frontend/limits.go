@@ -58,6 +58,25 @@ func (l *Limits) output(class uint32) OutputLimit {
 	}
 }
 
+// outputLimit returns the limit of a connection's class, raised by its allowance.
+func (c *conn) outputLimit(l *Limits) OutputLimit {
+	limit, allowance := l.output(c.class.Load()), c.allowance.Load()
+	if limit.Hard > 0 {
+		limit.Hard += allowance
+	}
+	if limit.Soft > 0 {
+		limit.Soft += allowance
+	}
+	return limit
+}
+
+// Allow lets the client's pending output exceed its limits by so many bytes.
+func (s *Session) Allow(bytes int64) {
+	if s.conn != nil {
+		s.conn.allowance.Store(bytes)
+	}
+}
+
 // DefaultLimits returns Redis's defaults, plus a bound on the total memory of all connections.
 func DefaultLimits() Limits {
 	return Limits{

@@ -87,7 +87,7 @@ func (s *Session) Push(message []byte) {
 		return
 	}
 	l := c.server.limits.Load()
-	if hard := l.output(c.class.Load()).Hard; hard > 0 && waiting+c.queued.Load() > hard {
+	if hard := c.outputLimit(l).Hard; hard > 0 && waiting+c.queued.Load() > hard {
 		c.kill(byOutput)
 		return
 	}

@@ -48,7 +48,7 @@ func (c *conn) checkTimeouts(l *Limits, now time.Time) {
 	}
 	idle := now.Sub(time.UnixMilli(c.lastUsed.Load()))
 	soft, class := c.softSince.Load(), c.class.Load()
-	bound := l.output(class)
+	bound := c.outputLimit(l)
 	switch {
 	case soft != 0 && bound.SoftFor > 0 && now.Sub(time.UnixMilli(soft)) > bound.SoftFor:
 		c.kill(byOutput)

@@ -105,19 +105,23 @@ func (m *mirror) shed(limit int64) error {
 	if limit > 0 && m.staleBytes > max(limit, maxQueued) {
 		return fmt.Errorf("%w: the names of the keys that it lacks exceed client-output-buffer-limit", errFarBehind)
 	}
+	var reads []*queued
 	for m.queue.bytes > maxQueued {
 		r := m.queue.pop()
+		if r.read {
+			reads = append(reads, r)
+			continue
+		}
 		marker, _ := flushMarkerOf(r)
 		if _, begun := m.flushes[marker.ID]; r.Kind == changelog.Flush || (marker.End && begun) {
 			return errFarBehind
 		}
 		for i := 0; r.Kind != changelog.Message && i < len(r.Changes); i++ {
-			c := &r.Changes[i]
-			if r.read {
-				delete(m.reading, c.Key)
-			}
-			m.invalidate(c.Key, c.After.Time)
+			m.invalidate(r.Changes[i].Key, r.Changes[i].After.Time)
 		}
+	}
+	for _, r := range reads {
+		m.queue.push(r)
 	}
 	return nil
 }
@@ -241,8 +245,12 @@ func (m *mirror) consumes(r *queued, source object.Key) bool {
 	})
 }
 
-// toRead returns up to limit stale keys. Each must be given to gotRead or to failedRead.
+// toRead returns up to limit stale keys. Each must be given to gotRead or to failedRead. It returns none before the
+// earlier ones have been sent: a read waits at the head of the queue, so new ones would hold up all others for good.
 func (m *mirror) toRead(limit int) (keys []object.Key) {
+	if len(m.reading) > 0 {
+		return nil
+	}
 	for key := range m.stale {
 		if len(keys) == limit {
 			break

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -155,6 +156,45 @@ func TestMirrorShedsWhatASlowReplicaHasNotTaken(t *testing.T) {
 		t.Fatalf("%d bytes are queued, %v", m.mirror.queue.bytes, err)
 	}
 	m.finish(r)
+}
+
+// countingSink counts changes, and is full after some in each round.
+type countingSink struct{ total, room int }
+
+func (s *countingSink) change(*changelog.Change)          { s.total, s.room = s.total+1, s.room-1 }
+func (s *countingSink) command([]byte)                    {}
+func (s *countingSink) copy(_, _ object.Key, _ bool) bool { return false }
+func (s *countingSink) full() bool                        { return s.room <= 0 }
+
+// Stale keys are mostly old, so their reads go to the head of the queue, which new writes keep full.
+func TestMirrorCatchesUpUnderLoad(t *testing.T) {
+	const stale, rounds = 20 * readBatch, 100
+	r, m, to := rand.New(rand.NewPCG(1, 0)), newMirror(), &countingSink{}
+	change := func(key object.Key, at int, effect []byte) changelog.Change {
+		return changelog.Change{Key: key, Effect: effect, After: changelog.Version{Time: causal.Time(at), Digest: 1}}
+	}
+	for i := range stale {
+		m.invalidate(object.Key{Name: strconv.Itoa(i)}, 1)
+	}
+	large := make([]byte, maxQueued/2)
+	for round := range rounds {
+		write := change(object.Key{DB: 1, Name: "busy"}, stale+round, large)
+		write.Before = 1
+		m.receive([]feed.LogBatch{{Records: []changelog.Record{
+			{Kind: changelog.Write, Time: write.After.Time, Changes: []changelog.Change{write}},
+		}}}, true)
+		if err := m.shed(0); err != nil {
+			t.Fatal(err)
+		}
+		to.room = 2 * readBatch
+		m.advance(to)
+		for _, key := range m.toRead(readBatch) {
+			m.gotRead(change(key, 1+r.IntN(stale-1), []byte("v")))
+		}
+	}
+	if to.total < stale {
+		t.Errorf("%d of %d stale keys were sent", to.total, stale)
+	}
 }
 
 func TestMirrorBoundsItsStaleKeys(t *testing.T) {

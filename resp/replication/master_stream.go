@@ -43,6 +43,9 @@ type stream struct {
 	out                output
 	heldSince, flushed time.Time
 	reader             reader
+	// longestRead is the size of the largest key that was sent again. Like the snapshot, that does not count towards the
+	// output limit: the replica would be disconnected for it after every snapshot.
+	longestRead int64
 
 	mirrorMu sync.Mutex // guards mirror
 	mirror   *mirror
@@ -197,6 +200,7 @@ func (s *stream) flush(commands []byte, passed []barrier) {
 func (s *stream) push(b []byte) {
 	s.link.append(b)
 	if s.link.session != nil && len(b) > 0 {
+		s.link.session.Allow(s.longestRead)
 		s.link.session.Push(b)
 		s.h.Stats.ReplOutput.Add(int64(len(b)))
 	}
@@ -216,7 +220,9 @@ func (s *stream) readStale() (ok bool) {
 	ok = true
 	for i := range values {
 		if v := &values[i]; v.err == nil {
-			s.mirror.gotRead(v.change())
+			c := v.change()
+			s.longestRead = max(s.longestRead, int64(len(c.Effect)))
+			s.mirror.gotRead(c)
 		} else {
 			s.mirror.failedRead(v.Key)
 			ok = false

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -111,4 +113,24 @@ func TestSlowReplicaIsDisconnectedAndRecovers(t *testing.T) {
 	replica.signal(syscall.SIGCONT)
 	c.replicated(1)
 	replica.client().want("last", "GET", "k")
+}
+
+// A key whose changes have left the queue is sent whole. A disconnect for that would lead to the same again.
+func TestKeyAboveTheOutputLimitIsSentAgain(t *testing.T) {
+	t.Parallel()
+	n := serve(t, "", "--client-output-buffer-limit", "replica 80mb 0 0")
+	c, element := n.client(), make([]byte, 1<<20)
+	_, _ = rand.Read(element) // so that it is not compressed
+	replica := startReplica(t, testkit.Redis7, n)
+	c.replicated(1)
+	replica.signal(syscall.SIGSTOP)
+	for i := range 150 {
+		c.want("1", "HSET", "large", strconv.Itoa(i), string(element))
+	}
+	replica.signal(syscall.SIGCONT)
+	c.replicated(1)
+	replica.client().want("150", "HLEN", "large")
+	if cuts := c.infoNumber("client_output_buffer_limit_disconnections"); cuts != 0 {
+		t.Errorf("the replica was disconnected %d times", cuts)
+	}
 }
