@@ -145,7 +145,16 @@ func (m *Membership) newerRecords(records []Record) []Record {
 		}
 		return m.refuses(&r)
 	}))
-	return newest.List()
+	free := maxRecords - len(m.known.records)
+	return slices.DeleteFunc(newest.List(), func(r Record) bool {
+		if _, has := m.known.records[r.ID]; has {
+			return false
+		}
+		if free--; free < 0 { // the saved records could not be read again
+			m.refusals.refused(foreignNode{r.Host, fmt.Sprintf("the cluster has had %d nodes, its limit", maxRecords)})
+		}
+		return free < 0
+	})
 }
 
 // publish gossips the changes and reports them to Events.

@@ -299,6 +299,25 @@ func TestConcurrentChanges(t *testing.T) {
 }
 
 // A node that was removed while it was down stays removed, however often it restarts.
+func TestNodesBeyondTheLimitAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := []Record{record(1)}
+		for len(all) < maxRecords-1 {
+			removed := record(len(all) + 1)
+			removed.State = ring.Removed
+			all = append(all, removed)
+		}
+		n := start(t, newWires(), 1, func(o *Options) { o.Storage = &disk{kept: Encode(all)} })
+		defer stop(n)
+		if err := n.Learn(Encode([]Record{record(maxRecords), record(maxRecords + 1)})); err != nil {
+			t.Fatal(err)
+		}
+		if saved, err := Saved(n.disk); len(saved) != maxRecords || !strings.Contains(n.log.String(), "its limit") {
+			t.Errorf("%d records are saved, %v; the log has %s", len(saved), err, n.log.String())
+		}
+	})
+}
+
 func TestRemovedNodeStaysRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
