@@ -15,8 +15,8 @@ func (s *Service) ReportTopics() {
 func (s *Service) DeliverRelayed(k Kind, name string, channel, payload []byte) {
 	s.o.Begin()
 	defer s.o.End()
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	m := Message{Channel: channel, Payload: payload}
 	if k == Shard {
 		m.Kind = Shard

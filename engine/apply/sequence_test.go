@@ -3,6 +3,7 @@ package apply_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
@@ -65,5 +66,40 @@ func doInOrder(all *apply.Shards, held bool, tasks []*apply.Task) {
 	}
 	if !finished {
 		<-done
+	}
+}
+
+// Under steady pipelines another commit group always waits for the shard. Its own queue must still get a turn.
+func TestCommitGroupsDoNotStarveAShard(t *testing.T) {
+	all, _ := open(t, 2)
+	var order []string
+	task := func(slot object.Slot, name string, then func()) *apply.Task {
+		return &apply.Task{Slot: slot, Func: funcOf(func(*txn.Access) {
+			order = append(order, name)
+			then()
+		})}
+	}
+	var running sync.WaitGroup
+	var pipeline func(left int)
+	pipeline = func(left int) {
+		running.Add(1)
+		first := task(0, "pipeline", func() {
+			if left == 10 {
+				running.Add(1)
+				all.Do([]*apply.Task{task(0, "queued", func() {})}, running.Done)
+			}
+			if left > 0 {
+				pipeline(left - 1)
+			}
+		})
+		last := &apply.Task{Slot: object.Slots - 1, Func: funcOf(func(*txn.Access) {})}
+		if finished := all.DoInOrder([]*apply.Task{first, last}, running.Done); finished {
+			running.Done()
+		}
+	}
+	pipeline(10)
+	running.Wait()
+	if at := slices.Index(order, "queued"); at != 1 {
+		t.Errorf("the queued task has waited for %d pipelines", at)
 	}
 }

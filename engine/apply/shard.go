@@ -98,9 +98,9 @@ func (sh *shard) drain(rounds int) {
 			sh.die()
 		}
 	}()
-	for ; ; rounds-- {
+	for first := true; ; first, rounds = false, rounds-1 {
 		sh.mu.Lock()
-		if sh.yield() {
+		if (!first || sh.idle()) && sh.yield() {
 			sh.mu.Unlock()
 			returned = true
 			return

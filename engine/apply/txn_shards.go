@@ -86,15 +86,14 @@ func (sh *shard) yield() bool {
 	return true
 }
 
-// relinquish undoes acquire.
+// relinquish undoes acquire. The queue and the waiting groups take turns, so that neither starves.
 func (sh *shard) relinquish() {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	switch {
-	case sh.yield():
-	case sh.dead || sh.idle():
-		sh.draining = false
-	default:
+	case !sh.dead && !sh.idle():
 		go sh.drain(-1)
+	case !sh.yield():
+		sh.draining = false
 	}
 }

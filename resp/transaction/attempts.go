@@ -24,7 +24,7 @@ type txnFunc struct {
 	misses int // runs that have missed keys
 	// savedKeys holds the transaction's keys during a rehearsal, which runs without them: see rehearsal.go.
 	savedKeys []object.Key
-	afterRun  func() // runner.reserve
+	runner    *runner
 }
 
 // errMoreKeys discards a run so that it is repeated, usually because it used keys that were not locked. Unlike
@@ -41,6 +41,7 @@ const maxMisses = 8
 // Run runs the function once, and discards the run if it missed keys or was, or needs, a rehearsal.
 func (b *txnFunc) Run(access *engine.Access) {
 	defer b.leases.end(false) // in case of a panic
+	b.runner.cancelReservation()
 	b.run(access)
 	b.misses += min(len(b.missed), 1)
 	switch {
@@ -55,7 +56,7 @@ func (b *txnFunc) Run(access *engine.Access) {
 		access.Abort(errMoreKeys)
 	}
 	b.leases.end(access.Refused() == nil)
-	b.afterRun()
+	b.runner.reserve()
 }
 
 // run resets the per-run state and calls the function.
@@ -107,7 +108,7 @@ var runnerPool sync.Pool
 
 func newRunner() *runner {
 	a := &runner{}
-	a.onRan, a.fn.afterRun = a.ran, a.reserve
+	a.onRan, a.fn.runner = a.ran, a
 	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.AtFirstPrimary }
 	a.onCommit, a.onExtend = a.committed, a.extend
 	return a
@@ -163,7 +164,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 func (a *runner) release() {
 	a.r, a.done, a.many, a.runs, a.began, a.session = nil, nil, nil, 0, time.Time{}, frontend.Session{}
 	has, atFirstPrimary := a.fn.has, a.fn.atFirstPrimary
-	a.fn = txnFunc{afterRun: a.fn.afterRun}
+	a.fn = txnFunc{runner: a}
 	a.fn.has, a.fn.atFirstPrimary = has, atFirstPrimary
 	a.txn.Reset()
 	clear(a.keyBuf[:])

@@ -22,7 +22,8 @@ func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	channels := s.h.Cluster.Channels()
 	m := spec.Message(command.CopyOf(args))
 	receivers, known := channels.Receivers(m)
-	if !known && !s.scripting.followed {
+	slow := s.inScript() && !s.interruptible && len(s.known) > 0 // without its keys, its rehearsal might not end
+	if !known && !s.scripting.followed && !slow {
 		if _, ok := s.cachedQuery("subscriptions", awaitSubscriptions); !ok {
 			return false
 		}
@@ -52,10 +53,9 @@ type reservation struct {
 	pending   atomic.Int32 // of publishReserved and the messages, whichever ends last completes the transaction
 }
 
-// reserve replaces the reservation of an earlier run.
+// reserve makes the reservation of a run that may commit.
 func (a *runner) reserve() {
 	b := &a.fn
-	a.cancelReservation()
 	if len(b.events)+len(b.afterCommit) == 0 || b.Access.Refused() != nil || !b.h.Cluster.Standalone() {
 		return
 	}
