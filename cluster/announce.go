@@ -32,5 +32,11 @@ func (n *Node) Presence(id string) Presence {
 	return Presence{r.Started, r.Announced}
 }
 
+// IsGone reports whether a node has been removed, or is being removed as permanently lost.
+func (n *Node) IsGone(id string) bool {
+	r, _ := n.peers.Record(ring.NodeID(id))
+	return r.State == ring.Removed || r.Gone()
+}
+
 // Updates returns a channel that is closed when the nodes, states or addresses in Status or Presence may have changed.
 func (n *Node) Updates() <-chan struct{} { return n.peers.Updates() }

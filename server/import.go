@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/eval"
@@ -64,19 +66,25 @@ const importSetting = "restore/import"
 func (n *Node) shareImport(found string, state importState) (importState, error) {
 	shared := n.cluster.Register()
 	shared.Subscribe(importSetting, func(changes []metadata.Change) {
-		n.handler.Load(!changes[len(changes)-1].Deleted)
+		last := changes[len(changes)-1]
+		n.handler.Load(!last.Deleted)
+		if importer := string(last.Value); !last.Deleted && importer != n.cluster.ID() {
+			n.running.Go(func() { n.awaitImporter(importer) })
+		}
 	})
+	nodes := n.cluster.Status().Nodes
+	mayHaveServed := func(node cluster.NodeStatus) bool { return node.Version != n.version }
 	importer, announced := shared.Get(importSetting)
 	switch {
 	case state == noImport && string(importer) == n.cluster.ID(): // it has stopped just after its import
 		return state, shared.Delete(importSetting)
 	case state == noImport:
 		return state, nil
-	case state == importInterrupted && !announced && len(n.cluster.Status().Nodes) > 1:
-		// An earlier version has let their clients write.
+	case state == importInterrupted && len(nodes) > 1 && (!announced || slices.ContainsFunc(nodes, mayHaveServed)):
+		// Earlier versions do not reply LOADING, so their clients may have written.
 		n.log.Error("the import of Redis data was interrupted, and other nodes have joined since: load it with "+
 			"kindred import", "file", found)
-		return noImport, n.store.SaveMeta(metaImporting, nil)
+		return noImport, n.endImport()
 	}
 	return state, shared.Set(importSetting, []byte(n.cluster.ID()))
 }
@@ -88,7 +96,7 @@ func (n *Node) undoImport(stop context.Context, state importState) error {
 		if err == nil {
 			break
 		}
-		n.log.Warn("the import is waiting", "error", err)
+		n.log.Warn("the import waits for the other nodes: start them, or use kindred remove --force", "error", err)
 		if throttle.Sleep(stop, time.Second) != nil {
 			return errStopped
 		}
@@ -114,10 +122,28 @@ func (n *Node) importRedis(stop context.Context, found string, state importState
 	if err := n.store.Sync(); err != nil {
 		return err
 	}
+	return n.endImport()
+}
+
+func (n *Node) endImport() error {
 	if err := n.store.SaveMeta(metaImporting, nil); err != nil {
 		return err
 	}
 	return n.cluster.Register().Delete(importSetting)
+}
+
+// awaitImporter ends another node's import if an operator removes that node.
+func (n *Node) awaitImporter(id string) {
+	n.log.Info("clients get LOADING until another node has imported Redis data, or is removed", "node", id)
+	for throttle.Sleep(n.life, time.Second) == nil && n.handler.Loading() {
+		if !n.cluster.IsGone(id) {
+			continue
+		}
+		n.log.Error("the node that imported Redis data was removed, so the data is incomplete", "node", id)
+		if err := n.cluster.Register().Delete(importSetting); err != nil {
+			n.log.Error("the import could not be ended", "error", err)
+		}
+	}
 }
 
 // stopNow stops a node with the minimum grace period.

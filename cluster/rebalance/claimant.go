@@ -139,7 +139,7 @@ func (b *Rebalancer) fixStaleRecords(table *ring.Table) {
 // stayIfLast cancels this node's leave, which cannot run because no member would remain. It would block later changes.
 // The wait is for the records of other nodes in the same change.
 func (b *Rebalancer) stayIfLast(table *ring.Table) {
-	if b.peers.TableAge(table) < claimantTimeout {
+	if b.peers.TableAge(table) < claimantTimeout || !slices.Contains(table.Primaries(0), b.peers.Self) {
 		return
 	}
 	err := b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {

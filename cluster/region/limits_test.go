@@ -27,7 +27,7 @@ func TestFullRegionReceivesDeletes(t *testing.T) {
 		b.setFree(0, 1<<20)
 		a.expect("SET new v", "OK")
 		time.Sleep(5 * time.Second) // fake time
-		a.expect("DEL old", "1")
+		a.expect("MSET x 1 y 2; DEL old", "1")
 		b.await("GET old", "nil")
 		if link := b.link(a); !strings.Contains(link.Cause, "disk") {
 			w.t.Errorf("the link does not name the disk: %+v", link)

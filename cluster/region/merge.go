@@ -89,7 +89,8 @@ func (s *Service) merge(source string, body []byte) (gaps []int, err error) {
 	var all []*journal.Merge
 	g := group{index: map[object.Key]int{}}
 	for _, r := range records {
-		if !g.accepts(&r) {
+		// On a full disk, one refusal would fail all records that share a transaction, deletes included.
+		if !g.accepts(&r) || (s.o.Store.DiskNearlyFull() && (g.atomic || len(r.Changes) > 1)) {
 			if err := g.commit(s.o.Store); err != nil {
 				return nil, err
 			}

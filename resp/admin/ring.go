@@ -9,7 +9,7 @@ import (
 
 func ringSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
-		s.Flags, s.Group, s.Since = command.Stale, "cluster", command.Kindred
+		s.Flags, s.Group, s.Since = command.Stale|command.Loading, "cluster", command.Kindred
 		return s
 	}
 	help := command.HelpSpec(command.Kindred, "cluster", 0)

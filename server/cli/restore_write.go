@@ -32,8 +32,8 @@ type restoreWriter struct {
 	next          int // the member to connect to
 	node          *client
 	batch         []byte
-	skipped       object.Key // the key whose remaining parts are skipped
-	rejected      error      // names the keys of the unit that the cluster will never accept
+	skipped       *object.Key // the key whose remaining parts are skipped
+	rejected      error       // names the keys of the unit that the cluster will never accept
 	written, kept int64
 	wholeStrings  bool // the cluster takes no backup.Range
 }
@@ -48,7 +48,7 @@ func (w *restoreWriter) close() {
 // unit writes a unit. Writes are idempotent, so a failed attempt is retried from the beginning.
 func (w *restoreWriter) unit(unit int) error {
 	for begun, try := time.Now(), 0; ; try++ {
-		w.batch, w.written, w.kept, w.skipped, w.rejected = w.batch[:0], 0, 0, object.Key{}, nil
+		w.batch, w.written, w.kept, w.skipped, w.rejected = w.batch[:0], 0, 0, nil, nil
 		err := w.connectAny()
 		if err == nil {
 			err = w.writeUnit(unit)
@@ -147,7 +147,7 @@ func (w *restoreWriter) record(r backup.Record) error {
 	key := r.Key
 	r.Key.DB = uint8(w.clientDB(key))
 	switch {
-	case key == w.skipped && r.Form != backup.Whole && r.Form != backup.First:
+	case w.skipped != nil && key == *w.skipped && r.Form != backup.Whole && r.Form != backup.First:
 		return nil
 	case r.Size > backup.PageBytes && r.Form != backup.Range:
 		return w.long(key, r)
@@ -213,7 +213,7 @@ func (w *restoreWriter) long(key object.Key, r backup.Record) error {
 	}
 	err := w.take(w.node.doSlow("BACKUP", args...))
 	if r, refused := errors.AsType[refusal](err); refused && strings.HasPrefix(r.why, "ERR ") {
-		w.skipped = key
+		w.skipped = &key
 		w.rejected = errors.Join(w.rejected, fmt.Errorf("%.100q was not restored: %s", key.Name, plain(r.why)))
 		return nil
 	}

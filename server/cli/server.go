@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -101,6 +102,27 @@ func (a *ClientFlags) connectTo(address string) (*client, error) {
 	return c, nil
 }
 
+// steadyConn applies the write timeout to each part of a long command, instead of to all of it.
+type steadyConn struct {
+	net.Conn
+	timeout time.Duration
+}
+
+func (c *steadyConn) Write(b []byte) (n int, err error) {
+	for part := range slices.Chunk(b, 64<<10) {
+		if c.timeout > 0 {
+			if err := c.SetWriteDeadline(time.Now().Add(c.timeout)); err != nil {
+				return n, err
+			}
+		}
+		written, err := c.Conn.Write(part)
+		if n += written; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
 // dialFunc opens a connection, with or without TLS.
 type dialFunc func(network, address string) (net.Conn, error)
 
@@ -120,7 +142,11 @@ func (a *ClientFlags) dialer() (dialFunc, error) {
 func (a *ClientFlags) dial(open dialFunc, address, password string) (*client, error) {
 	options := []redis.DialOption{
 		redis.DialConnectTimeout(a.Timeout), redis.DialReadTimeout(a.Timeout), redis.DialWriteTimeout(a.Timeout),
-		redis.DialUsername(a.User), redis.DialPassword(password), redis.DialNetDial(open),
+		redis.DialUsername(a.User), redis.DialPassword(password),
+		redis.DialNetDial(func(network, address string) (net.Conn, error) {
+			conn, err := open(network, address)
+			return &steadyConn{conn, a.Timeout}, err
+		}),
 	}
 	conn, err := redis.Dial("tcp", address, options...)
 	if err != nil {

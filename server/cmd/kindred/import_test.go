@@ -128,33 +128,61 @@ func TestAnUnfinishedImportJoinsNoCluster(t *testing.T) {
 	serve(t, dir).client().want("v", "GET", "k")
 }
 
-// A node that joins during an import serves nothing, so the import can be repeated, with its functions.
-func TestImportAtStartupIsRepeatedAfterAJoin(t *testing.T) {
-	t.Parallel()
+// writeImport writes an append-only file with a key, a library and a last command.
+func writeImport(t *testing.T, dir string, last ...string) {
+	t.Helper()
 	const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
-	dir, port := t.TempDir(), freePort(t)
-	write := func(last ...string) {
-		t.Helper()
-		aof := encode("SET", "k", "v") + encode("FUNCTION", "LOAD", library) + encode(last...)
-		if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), []byte(aof), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	aof := encode("SET", "k", "v") + encode("FUNCTION", "LOAD", library) + encode(last...)
+	if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), []byte(aof), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	write("EVAL", "while true do end", "0")
-	importer := launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
+}
+
+// joinAnImport starts a node whose import does not end, and another that joins it and serves nothing.
+func joinAnImport(t *testing.T, dir string) (importer, other *node) {
+	t.Helper()
+	writeImport(t, dir, "EVAL", "while true do end", "0")
+	port, otherPort := freePort(t), freePort(t)
+	importer = launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
 	await(t, "the import begins", func() bool { return importer.logged("importing Redis data") })
-	otherPort := freePort(t)
-	other := launch(t, otherPort, "", "--port", strconv.Itoa(otherPort), "--dir", t.TempDir(),
+	other = launch(t, otherPort, "", "--port", strconv.Itoa(otherPort), "--dir", t.TempDir(),
 		"--join", importer.address(0))
 	await(t, "the other node is ready", func() bool { return other.logged("ready for clients") })
 	c := other.client()
-	await(t, "it has joined", func() bool { return strings.Count(c.do("RING", "STATUS"), "joining") == 0 })
+	await(t, "it has joined", func() bool { return strings.Count(c.do("RING", "NODES"), " member ") == 2 })
 	wantText(t, c.do("GET", "k"), "LOADING")
+	return importer, other
+}
 
+func TestImportAtStartupIsRepeatedAfterAJoin(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	importer, other := joinAnImport(t, dir)
 	importer.kill()
-	write("SET", "last", "v")
-	launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
+	writeImport(t, dir, "SET", "last", "v")
+	launch(t, importer.port, "", "--port", strconv.Itoa(importer.port), "--dir", dir)
+	c := other.client()
 	await(t, "the import ends", func() bool { return c.do("GET", "last") == "v" })
 	c.want("v", "GET", "k")
 	c.want("1", "FCALL", "one", "0")
+}
+
+func TestNodesOfAnImportCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	for _, lost := range []string{"importer", "other"} {
+		dir := t.TempDir()
+		left, gone := joinAnImport(t, dir)
+		left.kill()
+		if lost == "importer" {
+			left, gone = gone, left
+		} else {
+			gone.kill()
+			writeImport(t, dir, "SET", "last", "v")
+			left = launch(t, left.port, "", "--port", strconv.Itoa(left.port), "--dir", dir)
+			await(t, "the import waits", func() bool { return left.logged("kindred remove --force") })
+		}
+		left.cli(0, "remove", "--force", gone.address(0))
+		c := left.client()
+		await(t, "it serves without the "+lost, func() bool { return c.do("SET", "new", "v") == "OK" })
+	}
 }
