@@ -173,9 +173,11 @@ func (wk *watchedKey) offers(kind object.Kind, count int64) (offers []offer) {
 			}
 		case w.kind == kind:
 			count -= w.offered
-			if !w.idle && !w.lost {
-				demands = append(demands, w.demands()...)
-			}
+		}
+	}
+	for _, w := range wk.watches {
+		if count > 0 && w.kind == kind && !(Key{Kind: kind}).shared() && !w.idle && !w.lost {
+			demands = append(demands, w.demands()...)
 		}
 	}
 	slices.SortStableFunc(demands, func(a, b demand) int { return a.since.Compare(b.since) })

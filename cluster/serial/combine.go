@@ -69,10 +69,12 @@ func (o *openDelivery) takes(how sharing, now time.Time) bool {
 
 // sendSubmitted sends the waiting submissions.
 func (s *Service) sendSubmitted() {
-	for all := s.submitted.take(nil); len(all) > 0; all = s.submitted.take(all) {
-		s.sendCommands(request{op: opRun}, time.Now(), all...)
+	if rest := s.submitted.consume(s.sendRuns); len(rest) > 0 {
+		s.resume(func() { s.submitted.consumeAll(rest, s.sendRuns) })
 	}
 }
+
+func (s *Service) sendRuns(all []*submission) { s.sendCommands(request{op: opRun}, time.Now(), all...) }
 
 // sendCommands sends each group's leader its commands, in requests like q.
 func (s *Service) sendCommands(q request, began time.Time, all ...*submission) {

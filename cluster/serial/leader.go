@@ -103,15 +103,28 @@ func (l *leader) post(event func()) {
 	if first := l.events.add(event); !first {
 		return
 	}
-	entered := l.s.enter()
-	if entered {
+	if l.enter() {
 		defer l.s.leave()
 	}
-	l.stopped = !entered
-	for all := l.events.take(nil); len(all) > 0; all = l.events.take(all) {
-		for _, event := range all {
-			event()
-		}
+	if rest := l.events.consume(runEvents); len(rest) > 0 {
+		go func() {
+			if l.enter() {
+				defer l.s.leave()
+			}
+			l.events.consumeAll(rest, runEvents)
+		}()
+	}
+}
+
+// enter is Service.enter for the consumer of the events.
+func (l *leader) enter() bool {
+	l.stopped = !l.s.enter()
+	return !l.stopped
+}
+
+func runEvents(all []func()) {
+	for _, event := range all {
+		event()
 	}
 }
 

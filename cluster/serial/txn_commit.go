@@ -18,23 +18,30 @@ func (a *attempt) request(o op, p *part) request {
 	return request{op: o, slots: p.slots, txn: a.id, token: p.token, quorum: a.quorum, by: a.by}
 }
 
-// lock locks all parts and reads their keys. It tries all at once, and then waits for the first that is busy.
+// minLockWindow is the least number of parts that are tried together.
+const minLockWindow = 8
+
+// lock locks all parts and reads their keys. It tries all at once, and then waits for the first that is busy. That
+// gives up the later ones, so from then on it tries only about twice as many as it has just locked.
 func (a *attempt) lock() error {
 	if a.added {
 		return a.lockAdded()
 	}
-	for slices.ContainsFunc(a.parts, (*part).unread) {
+	for window := len(a.parts); slices.ContainsFunc(a.parts, (*part).unread); a.joinWaiting() {
+		first := slices.IndexFunc(a.parts, (*part).unread)
+		tried := a.parts[first:min(first+max(window, minLockWindow), len(a.parts))]
 		if len(a.parts) > 1 {
-			if err := a.lockParts(opTryLock, a.parts); err != nil {
+			if err := a.lockParts(opTryLock, tried); err != nil {
 				return err
 			}
 		}
-		if first := slices.IndexFunc(a.parts, (*part).unread); first >= 0 {
-			if err := a.waitFor(first); err != nil {
+		window = 2 * len(tried)
+		if busy := slices.IndexFunc(tried, (*part).unread); busy >= 0 {
+			if err := a.waitFor(first + busy); err != nil {
 				return err
 			}
+			window = 2 * busy
 		}
-		a.joinWaiting()
 	}
 	return nil
 }
@@ -138,11 +145,15 @@ func (a *attempt) decide() (d decision, committed bool, err error) {
 	slots := slotsOf(a.Changes)
 	d = decision{a.id, slots[0], slots[1:]}
 	var prepares []request
-	needsReadIntents := a.needsReadIntents()
+	needsReadIntents, changesOf := a.needsReadIntents(), map[*part][]engine.Proposal{}
+	for _, c := range a.Changes {
+		if p := a.partOf[c.Slot]; c.Slot != d.home {
+			changesOf[p] = append(changesOf[p], c)
+		}
+	}
 	for _, p := range a.parts {
 		q := a.request(opPrepare, p)
-		q.home = d.home
-		q.changes = changesIn(a.Changes, func(slot object.Slot) bool { return slot != d.home && a.partOf[slot] == p })
+		q.home, q.changes = d.home, changesOf[p]
 		if needsReadIntents && p != a.partOf[d.home] { // which stays locked until the commit
 			reads := p.readIntents(q.changes)
 			q.changes, d.slots = append(q.changes, reads...), append(d.slots, slotsOf(reads)...)

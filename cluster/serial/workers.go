@@ -107,6 +107,26 @@ func (m *mailbox[T]) take(used []T) (items []T) {
 	return items
 }
 
+// inlineRounds is how many batches a consumer takes on its caller's goroutine. That is usually an event loop, and other
+// loops could keep the queue from ever being empty.
+const inlineRounds = 16
+
+// consume passes some batches to run. If it returns another, the caller must have a goroutine call consumeAll.
+func (m *mailbox[T]) consume(run func([]T)) (rest []T) {
+	rest = m.take(nil)
+	for round := 0; len(rest) > 0 && round < inlineRounds; round++ {
+		run(rest)
+		rest = m.take(rest)
+	}
+	return rest
+}
+
+func (m *mailbox[T]) consumeAll(batch []T, run func([]T)) {
+	for ; len(batch) > 0; batch = m.take(batch) {
+		run(batch)
+	}
+}
+
 // busy reports whether the consumer runs.
 func (m *mailbox[T]) busy() bool {
 	m.mu.Lock()
