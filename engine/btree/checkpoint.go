@@ -13,6 +13,7 @@ type Checkpoint struct {
 	// Stamp is saved with the version, and means nothing to this package.
 	Stamp uint64
 
+	old     []*Tree // File.old
 	retired []*node
 	tree    *Tree
 	freed   []PageID
@@ -28,15 +29,27 @@ func (f *File) Checkpoint() *Checkpoint {
 	f.taken = f.current.version
 	f.forgetUnpinned()
 	f.lastStored.Store(f.lastID.Load())
-	c := &Checkpoint{tree: f.Pin(), freed: f.freed, retired: f.retired}
+	c := &Checkpoint{tree: f.Pin(), freed: f.freed, old: slices.Clone(f.old), retired: f.retired}
 	if len(f.retired) > 0 {
-		c.Readers, f.retired = slices.Clone(f.old), nil
+		c.Readers, f.retired = c.old, nil
 	}
 	return c
 }
 
+// Time orders the checkpoints and archives of all files.
+type Time uint64
+
+// Now returns a later Time than any before.
+func Now() Time { return Time(versions.Add(1)) }
+
+// CanUse reports whether the rows of an earlier time will do for Archive. They do if a checkpoint had by then saved the
+// pages that Readers still share with the current version.
+func (c *Checkpoint) CanUse(rows Time) bool {
+	return !slices.ContainsFunc(c.Readers, func(t *Tree) bool { return t.savedAt == 0 || t.savedAt > rows })
+}
+
 // Archive frees the pages that only Readers need, so that a slow reader costs disk space instead of memory. from must
-// keep the rows as they were before the checkpoint, while any of Readers is pinned.
+// keep the rows as they were before the checkpoint, or at a time that it CanUse, while any of Readers is pinned.
 func (c *Checkpoint) Archive(from Source) {
 	placeholder := &page{archive: from}
 	for _, n := range c.retired {
@@ -95,6 +108,9 @@ func (f *File) EndCheckpoint(c *Checkpoint, saved bool) {
 	if saved && f.current != nil {
 		for _, n := range c.nodes {
 			n.saved.Store(true)
+		}
+		for _, t := range c.old {
+			t.savedAt = cmp.Or(t.savedAt, Now())
 		}
 		f.freed = slices.Clone(f.freed[len(c.freed):])
 	}

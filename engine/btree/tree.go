@@ -53,6 +53,7 @@ type Tree struct {
 	file    *File // nil for a tree that exists only in memory
 	version uint64
 	pins    atomic.Int32
+	savedAt Time // of the first checkpoint that was saved after this version was replaced; 0 until then
 
 	// Writable sets these.
 	successor        bool // it is certain to be committed, so it inherits the free space of the pages that it copies

@@ -106,6 +106,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 		}
 		pool := newPool(func() bool { return rng.IntN(3) > 0 })
 		f, want := pool.Open(1), map[string]string{}
+		archived, archivedAt := map[PageID][]byte(nil), Time(0)
 		changeAndShed := func(v version) {
 			for change(v, rng); rng.IntN(4) == 0; change(v, rng) {
 				v.tree.shed()
@@ -144,7 +145,10 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 				if rng.IntN(2) == 0 {
 					write()
 				}
-				c.Archive(source(maps.Clone(rows)))
+				if archived == nil || !c.CanUse(archivedAt) {
+					archived, archivedAt = maps.Clone(rows), Now()
+				}
+				c.Archive(source(archived))
 				if saved {
 					c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) },
 						func(id PageID, tail []byte) { rows[id] = slices.Concat(rows[id], tail) })

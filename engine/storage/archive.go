@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/btree"
@@ -8,9 +9,11 @@ import (
 )
 
 // archive is a snapshot of Pebble from which pinned versions of trees read the pages that a checkpoint has overwritten.
+// Each keeps a version of every row of the store that changes, so a slow reader goes on using the same one.
 type archive struct {
 	*disk.Snapshot
-	readers []*btree.Tree
+	taken   btree.Time
+	readers map[*btree.Tree]struct{}
 }
 
 // archivePages is called before a tree is written.
@@ -18,19 +21,27 @@ func (c *checkpoint) archivePages(version *btree.Checkpoint) {
 	if len(version.Readers) == 0 {
 		return
 	}
-	if c.archive == nil {
-		c.archive = &archive{Snapshot: c.db.disk.Snapshot()}
-		c.db.checkpoints.archives = append(c.db.checkpoints.archives, c.archive)
+	all := &c.db.checkpoints.archives
+	a := c.archive
+	if i := slices.IndexFunc(*all, func(a *archive) bool { return version.CanUse(a.taken) }); i >= 0 {
+		a = (*all)[i]
+	} else if a == nil {
+		a = &archive{taken: btree.Now(), readers: map[*btree.Tree]struct{}{}}
+		a.Snapshot = c.db.disk.Snapshot()
+		c.archive, *all = a, append(*all, a)
 	}
-	c.archive.readers = append(c.archive.readers, version.Readers...)
-	version.Archive(c.pagesIn(c.archive.Snapshot))
+	for _, t := range version.Readers {
+		a.readers[t] = struct{}{}
+	}
+	version.Archive(c.pagesIn(a.Snapshot))
 }
 
 // closeArchives closes the archives without readers, or all.
 func (db *DB) closeArchives(all bool) {
 	var open []*archive
 	for _, a := range db.checkpoints.archives {
-		if !all && slices.ContainsFunc(a.readers, (*btree.Tree).Pinned) {
+		maps.DeleteFunc(a.readers, func(t *btree.Tree, _ struct{}) bool { return !t.Pinned() })
+		if !all && len(a.readers) > 0 {
 			open = append(open, a)
 		} else if err := a.Close(); err != nil {
 			db.Fail(err)

@@ -115,9 +115,19 @@ func (db *DB) lag() float64 {
 	now, then := &db.data.Load().pool.Dirtied, &c.dirtied
 	replay := max(logged, (now.Entries.Load()-then.Entries.Load())*entryLogBytes) +
 		(now.Tails.Load()-then.Tails.Load())*tailLogBytes
-	limit := max(db.cacheBytes.Load()/dirtyShare, minDirty)
+	limit := db.dirtyLimit()
 	dirty := logged + now.Leaves.Load() - then.Leaves.Load() + max(0, now.Inner.Load()-then.Inner.Load()-limit*3/2)
 	return max(float64(replay)/float64(db.options.CheckpointBytes), float64(dirty)/float64(limit))
+}
+
+// dirtyLimit returns at how many unsaved bytes a checkpoint is due. They may all be pages of one tree, which is ingested
+// at once, so they must also fit on the disk.
+func (db *DB) dirtyLimit() int64 {
+	limit := db.cacheBytes.Load()
+	if s := db.disk.Space(); s.Headroom > 0 {
+		limit = min(limit, s.Headroom+max(s.Spare, 0))
+	}
+	return max(limit/dirtyShare, minDirty)
 }
 
 // Throttle starts the background work that commits have caused, and delays the caller if that lags.

@@ -125,7 +125,8 @@ func (s *Snapshot) readChunk(c *chunk, from *Key, stored *storedRows) (below dis
 	sealed := s.sealed
 	s.mu.Unlock()
 	if sealed != nil {
-		below.rows = sealed
+		// An iterator keeps its tables on disk although they have been compacted, so it is replaced now and then.
+		below = diskVersion{sealed, uint64(from.Group / (4 * blockGroups))}
 		stored.seek(below, from)
 	} else {
 		below = liveRows{dataset: s.data}.readChunk(c, from, stored)
