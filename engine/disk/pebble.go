@@ -73,6 +73,7 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 			},
 		},
 	}
+	o.CompactionConcurrencyRange = d.compactionConcurrency
 	o.Unsafe.AllowMissingWALDirs = true // format 5 has another spelling of the store's directory as its WALDir
 	o.Experimental.SpanPolicyFunc = splitByPrefix
 	useRowBlocks(o)
@@ -99,6 +100,16 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 		}
 	}
 	return o
+}
+
+// compactionConcurrency lets compactions that fall behind use a quarter of the processors. Each needs space for its
+// output, and the headroom is for one.
+func (d *Disk) compactionConcurrency() (lower, upper int) {
+	upper = runtime.GOMAXPROCS(0) / 4
+	if s := d.Space(); s.Headroom > 0 {
+		upper = min(upper, int(s.Spare/maxHeadroom))
+	}
+	return 1, max(1, upper)
 }
 
 // useRowBlocks turns off columnar blocks, which take 2.5 times the CPU to write. The footer of a table then has no

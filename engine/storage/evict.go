@@ -11,6 +11,7 @@ type cacheState struct {
 	coldBlocks  atomic.Int32 // those with a filter
 	filterBytes int64        // of all filters
 	stale       []Group      // a group of each block whose filter is missing or full
+	unfiltered  []Group      // a group of each block that has no filter for lack of memory
 	warming     *warming     // nil unless a block is being scanned
 	chunk       chunk        // of warming
 
@@ -23,7 +24,9 @@ type cacheState struct {
 
 // SetCacheBytes changes the limit on the records and pages that a store on disk keeps in memory.
 func (db *DB) SetCacheBytes(n int64) {
-	db.cacheBytes.Store(n)
+	if before := db.cacheBytes.Swap(n); n > before && db.disk != nil {
+		signal(db.maintain) // there may be room for filters now
+	}
 	db.admit()
 }
 

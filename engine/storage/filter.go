@@ -41,11 +41,12 @@ func (f *filter) add(hash uint64) (filled bool) {
 	return f.room == 0
 }
 
-func (d *dataset) newFilter(b *groupBlock) *filter {
+func (d *dataset) newFilter(id Group) *filter {
 	if d.cache.filterBytes > d.db.cacheBytes.Load()/filterShare {
+		d.cache.unfiltered = append(d.cache.unfiltered, id)
 		return &filter{}
 	}
-	f := &filter{built: true, bits: *z.NewBloomFilter(float64(max(b.keys(), 1)*filterBits), filterHashes)}
+	f := &filter{built: true, bits: *z.NewBloomFilter(float64(max(d.block(id).keys(), 1)*filterBits), filterHashes)}
 	f.room = f.size() * 8 / fullBits
 	return f
 }
@@ -66,7 +67,7 @@ func (d *dataset) setFilter(b *groupBlock, f *filter) {
 func (d *dataset) addCold(id Group, hash uint64) {
 	b := d.block(id)
 	if b.cold == nil {
-		d.setFilter(b, d.newFilter(b))
+		d.setFilter(b, d.newFilter(id))
 	}
 	if filled := b.cold.add(hash); filled {
 		d.cache.stale = append(d.cache.stale, id)
@@ -85,7 +86,7 @@ type warming struct {
 
 func (w *warming) addCold(d *dataset, hash uint64) {
 	if w.cold == nil {
-		w.cold = d.newFilter(d.block(w.next.Group))
+		w.cold = d.newFilter(w.next.Group)
 	}
 	if filled := w.cold.add(hash); filled {
 		d.cache.stale = append(d.cache.stale, w.next.Group)
@@ -96,6 +97,11 @@ func (w *warming) addCold(d *dataset, hash uint64) {
 func (d *dataset) warm() bool {
 	state := &d.cache
 	if state.warming == nil {
+		// The margin keeps a block from being scanned for a filter that it is refused again.
+		if n := len(state.unfiltered); n > 0 && len(state.stale) == 0 &&
+			state.filterBytes < d.db.cacheBytes.Load()/filterShare*3/4 {
+			state.stale, state.unfiltered = append(state.stale, state.unfiltered[n-1]), state.unfiltered[:n-1]
+		}
 		if len(state.stale) == 0 {
 			return false
 		}
