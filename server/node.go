@@ -152,11 +152,23 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	if importing, err = n.shareImport(c.RedisData(), importing); err != nil {
 		return fail(err)
 	}
-	if err := n.shareUsers(stop, c); err != nil {
+	if err := n.prepareToServe(stop, c); err != nil {
 		return fail(err)
 	}
+	n.serve(listeners)
+	if err := n.importRedis(stop, c.RedisData(), importing); err != nil {
+		return nil, errors.Join(err, n.stopNow())
+	}
+	return n, nil
+}
+
+// prepareToServe starts what depends on the cluster, and must run before the first client.
+func (n *Node) prepareToServe(stop context.Context, c *config.Config) error {
+	if err := n.shareUsers(stop, c); err != nil {
+		return err
+	}
 	if err := n.listenForRegions(c); err != nil {
-		return fail(err)
+		return err
 	}
 	n.awaitPeers(stop)
 	n.shareConfig()
@@ -164,11 +176,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	n.startReplication(c)
 	n.reconcileShare(c)
 	n.live.Guard(n.check)
-	n.serve(listeners)
-	if err := n.importRedis(stop, c.RedisData(), importing); err != nil {
-		return nil, errors.Join(err, n.stopNow())
-	}
-	return n, nil
+	return nil
 }
 
 // peersTimeout is how long a starting node waits for the remaining members, which may be down.

@@ -120,8 +120,8 @@ func (db *DB) lag() float64 {
 	return max(float64(replay)/float64(db.options.CheckpointBytes), float64(dirty)/float64(limit))
 }
 
-// dirtyLimit returns at how many unsaved bytes a checkpoint is due. They may all be pages of one tree, which is ingested
-// at once, so they must also fit on the disk.
+// dirtyLimit returns at how many unsaved bytes a checkpoint is due. They may all be pages of one tree, which is
+// ingested at once, so they must also fit on the disk.
 func (db *DB) dirtyLimit() int64 {
 	limit := db.cacheBytes.Load()
 	if s := db.disk.Space(); s.Headroom > 0 {

@@ -43,8 +43,8 @@ type stream struct {
 	out                output
 	heldSince, flushed time.Time
 	reader             reader
-	// longestRead is the size of the largest key that was sent again. Like the snapshot, that does not count towards the
-	// output limit: the replica would be disconnected for it after every snapshot.
+	// longestRead is the size of the largest key that was sent again. Like the snapshot, that does not count towards
+	// the output limit: the replica would be disconnected for it after every snapshot.
 	longestRead int64
 
 	mirrorMu sync.Mutex // guards mirror
