@@ -73,7 +73,7 @@ func (n *Node) shareImport(found string, state importState) (importState, error)
 		}
 	})
 	nodes := n.cluster.Status().Nodes
-	mayHaveServed := func(node cluster.NodeStatus) bool { return node.Version != n.version }
+	mayHaveServed := func(node cluster.NodeStatus) bool { return n.cluster.Presence(node.ID).Started == 0 }
 	importer, announced := shared.Get(importSetting)
 	switch {
 	case state == noImport && string(importer) == n.cluster.ID(): // it has stopped just after its import
@@ -81,7 +81,7 @@ func (n *Node) shareImport(found string, state importState) (importState, error)
 	case state == noImport:
 		return state, nil
 	case state == importInterrupted && len(nodes) > 1 && (!announced || slices.ContainsFunc(nodes, mayHaveServed)):
-		// Earlier versions do not reply LOADING, so their clients may have written.
+		// Versions that announce no start time do not reply LOADING, so their clients may have written.
 		n.log.Error("the import of Redis data was interrupted, and other nodes have joined since: load it with "+
 			"kindred import", "file", found)
 		return noImport, n.endImport()

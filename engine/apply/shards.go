@@ -182,6 +182,8 @@ func (all *Shards) SlowRuns() int { return int(all.slowCount.Load()) }
 func (all *Shards) Close() {
 	for {
 		before := all.slowCount.Load()
+		resume := all.Pause() // it follows the commit groups that wait
+		resume()
 		for _, sh := range all.shards {
 			_ = sh.control(func() {})
 		}
