@@ -253,7 +253,7 @@ func (r *Request) Flush(db int) error {
 		return err
 	}
 	if r.Txn == nil {
-		return r.Handler.Flush(db)
+		return r.RunFlush(db)
 	}
 	r.Txn.Flush(db)
 	return nil
@@ -262,12 +262,22 @@ func (r *Request) Flush(db int) error {
 // RestoreProgress is the shared setting that holds the progress of a restore.
 const RestoreProgress = "restore/progress"
 
-// Flush runs a flush. An interrupted restore cannot be resumed afterwards, since it would skip the removed keys.
-func (h *Handler) Flush(db int) error {
+// FollowFlushed is the shared setting that exists once a client has flushed the copy of a Redis that is being followed.
+const FollowFlushed = FollowPrefix + "flushed"
+
+// RunFlush runs a flush. The progress of a restore or of following a Redis then no longer describes the keys.
+func (r *Request) RunFlush(db int) (err error) {
+	h := r.Handler
 	if _, restoring := h.Accounts.Shared.Get(RestoreProgress); restoring {
-		if err := h.Accounts.Shared.Delete(RestoreProgress); err != nil {
-			return err
+		err = h.Accounts.Shared.Delete(RestoreProgress)
+	}
+	if err == nil && h.Follower != nil && r.Session.Account != h.Accounts.inner {
+		if target, _ := h.Follower.State(); target != nil {
+			err = h.Accounts.Shared.Set(FollowFlushed, []byte{1})
 		}
+	}
+	if err != nil {
+		return err
 	}
 	return h.Cluster.Flush(db)
 }

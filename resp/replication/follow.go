@@ -90,12 +90,16 @@ func Active(r *metadata.Register) bool {
 }
 
 // State returns the target, or nil, and the progress of each of its masters. Eviction counts as one skipped change
-// of the first.
+// of the first, and so does a client's flush.
 func (s *Follower) State() (*command.FollowTarget, []command.FollowProgress) {
 	t, all := s.saved()
-	if _, evicted := s.o.Register.Get(evictedName); evicted && len(all) > 0 {
-		all[0].Refused++
-		all[0].Reasons = append(all[0].Reasons, "keys were evicted (raise maxmemory, and start again with --replace)")
+	for _, loss := range [...]struct{ setting, reason string }{
+		{evictedName, "keys were evicted (raise maxmemory, and start again with --replace)"},
+		{command.FollowFlushed, "a client has flushed the copy (start again with --replace)"},
+	} {
+		if _, happened := s.o.Register.Get(loss.setting); happened && len(all) > 0 {
+			all[0].Refused, all[0].Reasons = all[0].Refused+1, append(all[0].Reasons, loss.reason)
+		}
 	}
 	return t, all
 }

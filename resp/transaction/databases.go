@@ -90,7 +90,7 @@ func finishDeferred(r *command.Request, d deferred) error {
 
 func (d deferred) runFlushes(r *command.Request) error {
 	for _, db := range d.flushes {
-		if err := r.Handler.Flush(db); err != nil {
+		if err := r.RunFlush(db); err != nil {
 			return err
 		}
 	}

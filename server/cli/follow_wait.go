@@ -93,10 +93,9 @@ func (c *FollowCommand) end(out io.Writer, node *client) error {
 		}
 	}
 	switch failure := result.failure(); {
-	case c.Force:
-	case failure != nil:
+	case failure != nil && !c.Force:
 		return fmt.Errorf("%w. To stop anyway, use --force", failure)
-	case !done:
+	case !done && !result.failed():
 		return fmt.Errorf("not caught up: %s. To stop anyway, use --now", result.line())
 	}
 	_, err = node.do("FOLLOW", "STOP", "FORCE")                                   // the checks above replace the node's

@@ -164,6 +164,23 @@ func TestFollowNamesWhatItSkips(t *testing.T) {
 	n.cli(0, "follow", "--stop", "--force")
 }
 
+func TestFlushMakesACopyIncomplete(t *testing.T) {
+	t.Parallel()
+	from, n := source(t, testkit.Redis7, t.TempDir()), serve(t, "")
+	n.cli(0, "follow", from.url(), "--wait")
+	from.client().all("FLUSHALL\nSET k v")
+	n.cli(0, "follow", "--wait")
+	n.client().want("OK", "FLUSHALL")
+	wantText(t, n.cli(2, "follow", from.url(), "--wait").err, "flushed")
+
+	// --force accepts what is missing, but still waits for what is on its way.
+	from.signal(syscall.SIGSTOP)
+	wantText(t, n.cli(1, "follow", "--stop", "--force", "-t", "1s").err, "not caught up")
+	from.signal(syscall.SIGCONT)
+	n.cli(0, "follow", from.url(), "--replace", "--wait")
+	n.client().want("v", "GET", "k")
+}
+
 func TestEvictionMakesACopyIncomplete(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
