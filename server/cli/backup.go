@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -86,13 +87,33 @@ func (c *BackupCommand) runOnce(ctx context.Context, to archive.Archive, out io.
 		KeysCopied: m.Keys, BytesCopied: m.Bytes, Bytes: m.TotalBytes, Logical: m.Logical,
 	}
 	if c.Keep > 0 {
-		pruned, err := to.Prune(ctx, m, c.Keep, time.Now())
+		pruned, err := c.prune(ctx, to, m)
 		if err != nil {
-			return fmt.Errorf("backup %s was written, but older ones were not removed: %w", m.Name, err)
+			err = fmt.Errorf("backup %s was written, but older ones were not removed: %w", m.Name, err)
+			if !c.Continuous {
+				return err
+			}
+			warn(err) // with the next backup, which is not due any sooner for this
 		}
 		result.Removed, result.Freed = pruned.Backups, pruned.Bytes
 	}
 	return c.show(out, result, result.write)
+}
+
+// prune removes old backups. A continuous backup also keeps all of the period that its scheduled ones cover: an
+// incident causes many others, which would displace those from before it.
+func (c *BackupCommand) prune(ctx context.Context, to archive.Archive, m *archive.Manifest) (archive.Pruned, error) {
+	keep, now := c.Keep, time.Now()
+	if c.Continuous {
+		all, err := to.Backups(ctx)
+		if err != nil {
+			return archive.Pruned{}, err
+		}
+		period := time.Duration(c.Keep-1) * c.Every
+		all = slices.DeleteFunc(all, func(m *archive.Manifest) bool { return now.Sub(m.Time) > period })
+		keep = max(keep, len(all)+1)
+	}
+	return to.Prune(ctx, m, keep, now)
 }
 
 func (a *backupResult) write(out io.Writer) error {

@@ -42,6 +42,7 @@ type journalReply struct {
 type archiver struct {
 	*BackupCommand
 	to      archive.Archive
+	given   Server // the flags, whose address may outlast those of the members
 	members []member
 	node    *client // nil without a connection
 
@@ -60,7 +61,7 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	if c.Every < time.Second {
 		return errors.New("--every takes a duration of at least a second, such as 1h")
 	}
-	a := &archiver{BackupCommand: c, to: to}
+	a := &archiver{BackupCommand: c, to: to, given: c.Server}
 	before, err := to.Backups(ctx)
 	if err = cmp.Or(err, a.reconnect()); err != nil {
 		return err
@@ -86,6 +87,7 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 
 // reconnect connects to any node, and turns the journal on.
 func (a *archiver) reconnect() error {
+	a.Server = a.given
 	node, members, err := a.discover()
 	for i := 0; err != nil && i < len(a.members); i++ {
 		a.Server.Server, a.Host, a.Port = a.members[i].address(), "", 0

@@ -47,8 +47,13 @@ type restoreResult struct {
 
 // restoreCheckpoint is the progress of a restore. It is stored in the cluster, so that any machine can resume.
 type restoreCheckpoint struct {
-	// What names the backup and the options.
+	// What names the options.
 	What string `json:"what"`
+	// Backup, Index and Until are what was chosen, since later backups and journal segments would change the choice.
+	Backup string      `json:"backup"`
+	Index  string      `json:"index"`
+	Until  causal.Time `json:"until,string"`
+	Saved  time.Time   `json:"saved"`
 	// Done is the number of leading units that are complete.
 	Done int `json:"done"`
 }
@@ -83,10 +88,10 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	}
 	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, members: members, reporter: newReporter()}
 	defer r.replay.close()
-	if err := r.open(from); err != nil {
+	if err := r.prepare(node, all); err != nil {
 		return err
 	}
-	if err := r.prepare(node); err != nil {
+	if err := r.open(from); err != nil {
 		return err
 	}
 	switch err := r.run(); {
@@ -95,8 +100,8 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	case err != nil:
 		return fmt.Errorf("%w\nrepeat the command with --keep or --replace", err)
 	}
-	r.result.Backup, r.result.Time = m.Name, r.replay.reached.UnixMilli()
-	r.result.Continuous = m.Journal.Run != 0
+	r.result.Backup, r.result.Time = r.manifest.Name, r.replay.reached.UnixMilli()
+	r.result.Continuous = r.manifest.Journal.Run != 0
 	return cmp.Or(c.show(out, &r.result, r.result.write), r.replay.incomplete())
 }
 
@@ -158,7 +163,9 @@ func (r *restorer) open(from archive.Archive) (err error) {
 		return err
 	}
 	until := causal.Time(math.MaxUint64)
-	if at, err := parseAt(r.At); err == nil {
+	if r.result.Resumed {
+		until = r.checkpoint.Until
+	} else if at, err := parseAt(r.At); err == nil {
 		until = causal.TimeAt(at.UnixMilli())
 	}
 	return r.loadReplay(from, until)
@@ -183,20 +190,19 @@ type restorer struct {
 	mu       sync.Mutex // guards the rest
 	result   restoreResult
 	complete map[int]bool // completed units after checkpoint.Done
-	saved    time.Time
 	// incomplete names the rejected keys. Their units are not complete, so a resumed restore tries them again.
 	incomplete error
 	reporter   *reporter
 }
 
+// resumeWithin is how long an interrupted restore takes precedence over newer backups.
+const resumeWithin = 24 * time.Hour
+
 // prepare checks that the cluster may be written to, and whether this run resumes an earlier one.
-func (r *restorer) prepare(node *client) (err error) {
-	what, err := json.Marshal([]any{r.manifest.Name, r.manifest.Index, r.Match, r.DB, r.Keep, r.Replace, r.Settings})
+func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
+	what, err := json.Marshal([]any{r.At, r.Match, r.DB, r.Keep, r.Replace, r.Settings})
 	if err != nil {
 		return err
-	}
-	if len(r.replay.keys) > 0 {
-		what = append(what, timeText(r.replay.reached)...)
 	}
 	text, err := redis.Bytes(node.do("BACKUP", "PROGRESS"))
 	r.resumable = err == nil
@@ -208,11 +214,17 @@ func (r *restorer) prepare(node *client) (err error) {
 	}
 	whole := len(r.Match)+len(r.DB) == 0
 	r.settings, r.complete = r.Settings || (whole && !r.Keep && !r.Replace), map[int]bool{}
-	if len(text) > 0 && json.Unmarshal(text, &r.checkpoint) == nil && r.checkpoint.What == string(what) {
-		r.result.Resumed = true
-		return nil
+	if earlier := &r.checkpoint; len(text) > 0 && json.Unmarshal(text, earlier) == nil && earlier.What == string(what) {
+		for _, m := range all {
+			if m.Name == earlier.Backup && m.Index == earlier.Index &&
+				(m == r.manifest || time.Since(earlier.Saved) < resumeWithin) {
+				fmt.Fprintf(os.Stderr, "resuming the restore of %s; to restore another state, use --at\n", m.Name)
+				r.manifest, r.result.Resumed = m, true
+				return nil
+			}
+		}
 	}
-	r.checkpoint = restoreCheckpoint{What: string(what)}
+	r.checkpoint = restoreCheckpoint{What: string(what), Backup: r.manifest.Name, Index: r.manifest.Index}
 	if r.Keep || r.Replace {
 		return nil
 	}
@@ -297,10 +309,10 @@ func (r *restorer) done(unit int) error {
 func (r *restorer) saveCheckpoint(now bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.resumable || (!now && time.Since(r.saved) < reportInterval) {
+	if !r.resumable || (!now && time.Since(r.checkpoint.Saved) < reportInterval) {
 		return nil
 	}
-	r.saved = time.Now()
+	r.checkpoint.Saved = time.Now()
 	text, err := json.Marshal(r.checkpoint)
 	if err != nil {
 		return err

@@ -57,7 +57,8 @@ func (r *restorer) loadReplay(from archive.Archive, until causal.Time) error {
 		return err
 	}
 	p.keys, p.waiting = map[object.Key]bool{}, map[object.Key][]journal.Change{}
-	if end := min(until, chain[len(chain)-1].UpTo).Wall(); end.After(p.reached) {
+	r.checkpoint.Until = min(until, chain[len(chain)-1].UpTo)
+	if end := r.checkpoint.Until.Wall(); end.After(p.reached) {
 		p.reached = end
 	}
 	err = eachChange(func(c journal.Change) error {

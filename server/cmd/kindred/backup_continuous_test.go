@@ -150,9 +150,10 @@ func TestArchiveCoversRollingRestart(t *testing.T) {
 	}
 }
 
-func startArchiver(of *node, folder string) *node {
+func startArchiver(of *node, folder string, flags ...string) *node {
 	archiver := &node{t: of.t, log: &output{}, done: make(chan struct{})}
-	archiver.cmd = exec.Command(binary, "backup", folder, "--continuous", "-s", of.address(0))
+	flags = append([]string{"backup", folder, "--continuous", "-s", of.address(0)}, flags...)
+	archiver.cmd = exec.Command(binary, flags...)
 	archiver.cmd.Stdout, archiver.cmd.Stderr = archiver.log, archiver.log
 	return archiver.start()
 }

@@ -60,7 +60,50 @@ func TestRestoreResumesUnlessTheKeysWereFlushed(t *testing.T) {
 		c.want("OK", "FLUSHALL")
 	}
 	interrupt()
-	wantText(t, to.cli(0, "restore", folder).out, "0 keys written", "resumed")
+	interrupted := strings.Fields(strings.Split(kindred(t, "backup", folder, "--list"), "\n")[1])[0]
+	source.want("OK", "SET", "later", "v")
+	from.cli(0, "backup", folder)
+	wantText(t, to.cli(0, "restore", folder).out, interrupted+": 0 keys written", "resumed")
+}
+
+// Each gap in the journal causes a backup, and an incident causes many gaps.
+func TestExtraBackupsKeepTheHistory(t *testing.T) {
+	t.Parallel()
+	n, folder := serve(t, ""), t.TempDir()
+	c, archiver := n.client(), startArchiver(n, folder, "--keep", "2")
+	for i := 1; i <= 4; i++ {
+		await(t, "a backup", func() bool { return strings.Count(archiver.log.String(), ": copied ") >= i })
+		c.want("OK", "SWAPDB", "0", "1")
+	}
+	if archiver.logged("Removed") {
+		t.Errorf("backups of the last hour were removed:\n%s", archiver.log)
+	}
+}
+
+// The address of a proxy or a service outlasts those that the nodes announce.
+func TestContinuousBackupReturnsToItsAddress(t *testing.T) {
+	t.Parallel()
+	first, second, folder := serve(t, ""), serve(t, ""), t.TempDir()
+	var replaced atomic.Bool
+	server := proxy(t, second, func(in, out net.Conn) {
+		if !replaced.Load() {
+			_ = out.Close()
+			var err error
+			if out, err = net.Dial("tcp", first.address(0)); err != nil {
+				_ = in.Close()
+				return
+			}
+		}
+		go forward(in, out, func(replies []byte) []byte { return replies })
+		forward(out, in, func(request []byte) []byte { return request })
+	})
+	archiver := startArchiver(first, folder, "-s", server)
+	await(t, "a backup", func() bool { return archiver.logged(": copied ") })
+	first.kill()
+	await(t, "it has tried all addresses", func() bool { return strings.Count(archiver.log.String(), "retrying") > 2 })
+	replaced.Store(true)
+	c := second.client()
+	await(t, "it reads the new node", func() bool { return strings.Contains(c.do("CLIENT", "LIST"), "cmd=backup") })
 }
 
 // A manual backup has no journal, so the continuous one before it reaches further.
