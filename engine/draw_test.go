@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -42,7 +43,7 @@ func TestDrawFromATreeIsFair(t *testing.T) {
 				order = append(order, el.Name)
 			}
 			for range draws {
-				for el := range kind.Draw(o, object.Set, 1, false) {
+				for el := range kind.Draw(anyRand, o, object.Set, 1, false) {
 					drawn[el.Name]++
 				}
 			}
@@ -81,7 +82,7 @@ func TestPopAllFromATree(t *testing.T) {
 		run := func(f func(access *Access)) { tasks = append(tasks, &Task{Slot: key.Slot(), Func: funcOf(f)}) }
 		for range min(batch, len(left)) {
 			run(func(access *Access) {
-				for el := range kind.Draw(access.Object(key), object.Set, 1, false) {
+				for el := range kind.Draw(anyRand, access.Object(key), object.Set, 1, false) {
 					if !left[el.Name] {
 						t.Errorf("%s was popped and is not in the set", el.Name)
 					}
@@ -117,7 +118,7 @@ func TestDrawFromSetOfTheBatch(t *testing.T) {
 	drawn := 0
 	draw := &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
 		for _, again := range []bool{true, false} {
-			for range kind.Draw(access.Object(key), object.Set, 1, again) {
+			for range kind.Draw(anyRand, access.Object(key), object.Set, 1, again) {
 				drawn++
 			}
 		}
@@ -137,7 +138,7 @@ func TestPopAllInOneBatch(t *testing.T) {
 	var tasks []*Task
 	for range size {
 		tasks = append(tasks, &Task{Slot: key.Slot(), Func: funcOf(func(access *Access) {
-			for el := range kind.Draw(access.Object(key), object.Set, 1, false) {
+			for el := range kind.Draw(anyRand, access.Object(key), object.Set, 1, false) {
 				popped[el.Name] = true
 				kind.RemoveMember(access.Edit(key), []byte(el.Name))
 				return
@@ -158,7 +159,7 @@ func TestDrawOfAFewDoesNotCopyAll(t *testing.T) {
 		o, drawn := access.Object(key), map[string]bool{}
 		allocations := testing.AllocsPerRun(1, func() {
 			clear(drawn)
-			for el := range kind.Draw(o, object.Set, 5, false) {
+			for el := range kind.Draw(anyRand, o, object.Set, 5, false) {
 				drawn[el.Name] = true
 			}
 		})
@@ -167,3 +168,5 @@ func TestDrawOfAFewDoesNotCopyAll(t *testing.T) {
 		}
 	})
 }
+
+var anyRand = rand.New(rand.NewPCG(rand.Uint64(), 0))

@@ -147,3 +147,21 @@ func TestScriptsNameKeysByChanceUnderContention(t *testing.T) {
 		c.wantReply(t, 0, "(integer) 31", "DBSIZE")
 	})
 }
+
+// The same holds for members that a script draws. Otherwise it would commit only a draw whose keys its node has.
+func TestScriptsNameKeysByDrawnMembers(t *testing.T) {
+	inEachMode(t, func(t *testing.T, c *clients) {
+		c.repeat(0, 300, "sadd q:set< #>;hset q:hash< # v>;zadd q:zset< 1 #>;mset< q:# v>")
+		for _, draw := range []string{
+			"'spop', 'q:set'", "'srandmember', 'q:set'", "'hrandfield', 'q:hash'", "'zrandmember', 'q:zset'",
+		} {
+			script := "local n = 0 for _, id in ipairs(redis.call(" + draw + ", 20)) do " +
+				"n = n + redis.call('exists', 'q:'..id) end redis.call('incr', 'q:runs') return n"
+			before := c.Net.Sent()
+			c.wantReply(t, 0, "(integer) 20", "EVAL", script, "4", "q:set", "q:hash", "q:zset", "q:runs")
+			if sent := c.Net.Sent() - before; sent > 200<<10 {
+				t.Errorf("%s: %d bytes were sent", draw, sent)
+			}
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
@@ -74,6 +75,10 @@ type Command struct {
 	AllowFollowerRead, FollowerRead bool
 	// AtFirstPrimary is set by the coordinator if it is the first primary of Slot, as it is in a healthy cluster.
 	AtFirstPrimary bool
+
+	// Rand, if set, is what the command draws members from, so that each run of a transaction draws the same. It is not
+	// sent to peers.
+	Rand *rand.Rand
 
 	// By identifies the client that sent the command, for client tracking; 0 if that is not needed.
 	By uint64

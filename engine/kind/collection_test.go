@@ -2,6 +2,7 @@ package kind
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -103,10 +104,10 @@ func TestDraw(t *testing.T) {
 		o := at(nil, 1, 1, sadd(members...))
 		for _, n := range []int{1, 3, size / 2, size - 1, size, size + 5} {
 			once, again := map[string]bool{}, 0
-			for el := range Draw(o, object.Set, int64(n), false) {
+			for el := range Draw(anyRand, o, object.Set, int64(n), false) {
 				once[el.Name] = true
 			}
-			for range Draw(o, object.Set, int64(n), true) {
+			for range Draw(anyRand, o, object.Set, int64(n), true) {
 				again++
 			}
 			if len(once) != min(n, size) || again != n {
@@ -125,7 +126,7 @@ func TestDrawIsFair(t *testing.T) {
 	}
 	o := at(nil, 1, 1, sadd(members...))
 	drawn := map[string]int{}
-	for el := range Draw(o, object.Set, draws, true) {
+	for el := range Draw(anyRand, o, object.Set, draws, true) {
 		drawn[el.Name]++
 	}
 	for _, m := range members {
@@ -139,7 +140,7 @@ func TestDistinctDrawsAreFair(t *testing.T) {
 	const draws, each = 10_000, 10_000 * 2 / 5
 	o, drawn := at(nil, 1, 1, sadd("a", "b", "c", "d", "e")), map[string]int{}
 	for range draws {
-		for el := range Draw(o, object.Set, 2, false) {
+		for el := range Draw(anyRand, o, object.Set, 2, false) {
 			drawn[el.Name]++
 		}
 	}
@@ -197,3 +198,5 @@ func TestPopLosesToAConcurrentAddition(t *testing.T) {
 		t.Errorf("members %v", got)
 	}
 }
+
+var anyRand = rand.New(rand.NewPCG(rand.Uint64(), 0))

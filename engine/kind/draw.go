@@ -17,7 +17,7 @@ const (
 
 // Draw yields up to n distinct random elements. As in Redis, their order need not be random. If again is set, elements
 // may repeat, and it yields exactly n.
-func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
+func Draw(r *rand.Rand, o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
 	total := o.Count(kind)
 	switch {
 	case n == 0 || total == 0:
@@ -26,24 +26,24 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 		return All(o, kind)
 	}
 	if n == 1 {
-		if el, ok := drawOne(o, kind); ok {
+		if el, ok := drawOne(r, o, kind); ok {
 			return func(yield func(Element) bool) { yield(el) }
 		}
 	}
 	small := total <= wholeDraw
 	switch scans := n > total/4 || (small && !hasRanks(o)); {
 	case scans && !again:
-		return drawInOrder(o, kind, n, total)
+		return drawInOrder(r, o, kind, n, total)
 	case scans && small:
-		return drawFromAll(o, kind, n)
+		return drawFromAll(r, o, kind, n)
 	default:
-		return drawFromWindows(o, kind, n, again)
+		return drawFromWindows(r, o, kind, n, again)
 	}
 }
 
 // drawOne draws an element by its rank. It reports false unless the object hasRanks.
-func drawOne(o *object.Object, kind object.Kind) (el Element, ok bool) {
-	if c := cellAt(o, kind, rand.Int64N(o.Count(kind))); c != nil {
+func drawOne(r *rand.Rand, o *object.Object, kind object.Kind) (el Element, ok bool) {
+	if c := cellAt(o, kind, r.Int64N(o.Count(kind))); c != nil {
 		return elementOf(c)
 	}
 	return el, false
@@ -55,11 +55,11 @@ func (el Element) clone() Element {
 }
 
 // drawInOrder takes n of total elements in one pass, and keeps none in memory: Knuth's selection sampling.
-func drawInOrder(o *object.Object, kind object.Kind, n, total int64) iter.Seq[Element] {
+func drawInOrder(r *rand.Rand, o *object.Object, kind object.Kind, n, total int64) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
 		wanted, left := n, total
 		for el := range Elements(o, kind, 0) {
-			if rand.Int64N(left) < wanted {
+			if r.Int64N(left) < wanted {
 				wanted--
 				if !yield(el) || wanted == 0 {
 					return
@@ -71,27 +71,27 @@ func drawInOrder(o *object.Object, kind object.Kind, n, total int64) iter.Seq[El
 }
 
 // drawFromAll draws elements of a small collection, which may repeat.
-func drawFromAll(o *object.Object, kind object.Kind, n int64) iter.Seq[Element] {
+func drawFromAll(r *rand.Rand, o *object.Object, kind object.Kind, n int64) iter.Seq[Element] {
 	var all []Element
 	for el := range Elements(o, kind, 0) {
 		all = append(all, el.clone())
 	}
 	return func(yield func(Element) bool) {
 		for left := n; left > 0 && len(all) > 0; left-- {
-			if !yield(all[rand.IntN(len(all))]) {
+			if !yield(all[r.IntN(len(all))]) {
 				return
 			}
 		}
 	}
 }
 
-func drawFromWindows(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
+func drawFromWindows(r *rand.Rand, o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
 	return func(yield func(Element) bool) {
 		drawn := map[string]bool{}
 		for left := n; left > 0; {
-			el, ok := drawOne(o, kind)
+			el, ok := drawOne(r, o, kind)
 			if !ok {
-				el, ok = drawNear(o, kind, ElementHash(rand.Uint32()))
+				el, ok = drawNear(r, o, kind, ElementHash(r.Uint32()))
 			}
 			if !ok {
 				return
@@ -110,8 +110,8 @@ func drawFromWindows(o *object.Object, kind object.Kind, n int64, again bool) it
 }
 
 // drawNear picks one of the elements that follow a hash, wrapping around at the end.
-func drawNear(o *object.Object, kind object.Kind, from ElementHash) (near Element, ok bool) {
-	ahead := rand.IntN(window)
+func drawNear(r *rand.Rand, o *object.Object, kind object.Kind, from ElementHash) (near Element, ok bool) {
+	ahead := r.IntN(window)
 	for range 2 {
 		for el := range Elements(o, kind, from) {
 			if ahead == 0 {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"math/rand/v2"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
@@ -34,6 +35,21 @@ type Call struct {
 	measured     bool // WillBeTooLong has measured the reply
 	lookups      lookups
 }
+
+// Rand returns the generator for a command that draws members.
+func (c *Call) Rand() *rand.Rand {
+	if c.Command != nil && c.Command.Rand != nil {
+		return c.Command.Rand
+	}
+	return sharedRand
+}
+
+// sharedRand is safe for concurrent use, since its source has no state of its own.
+var sharedRand = rand.New(globalSource{})
+
+type globalSource struct{}
+
+func (globalSource) Uint64() uint64 { return rand.Uint64() }
 
 // lookups are keyspace hits and misses that are not yet in the statistics.
 type lookups struct{ hits, misses int64 }

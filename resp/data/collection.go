@@ -238,7 +238,7 @@ func randomElement(c *command.Call, k object.Kind, limit int) {
 	case o == nil:
 		c.Reply.Null()
 	default:
-		for el := range kind.Draw(o, k, 1, false) {
+		for el := range kind.Draw(c.Rand(), o, k, 1, false) {
 			c.Reply.BulkString(el.Name)
 		}
 		if len(c.Reply.Buf)-start > limit {

@@ -192,7 +192,7 @@ func randomFields(c *command.Call, n int64, values bool) {
 		if o == nil {
 			return
 		}
-		for el := range kind.Draw(o, object.Hash, max(n, -n), n < 0) {
+		for el := range kind.Draw(c.Rand(), o, object.Hash, max(n, -n), n < 0) {
 			conflict = values && conflicted(c, o, &el)
 			if conflict {
 				return

@@ -122,7 +122,7 @@ func sRandMember(c *command.Call) {
 		if o == nil {
 			return
 		}
-		for el := range kind.Draw(o, object.Set, max(n, -n), n < 0) {
+		for el := range kind.Draw(c.Rand(), o, object.Set, max(n, -n), n < 0) {
 			c.Reply.BulkString(el.Name)
 			if !add() {
 				return
@@ -165,7 +165,7 @@ func pop(c *command.Call, key object.Key, o *object.Object, n int64) (popped []s
 	if o == nil || n == 0 {
 		return nil
 	}
-	for el := range kind.Draw(o, object.Set, min(n, math.MaxInt32), false) {
+	for el := range kind.Draw(c.Rand(), o, object.Set, min(n, math.MaxInt32), false) {
 		popped = append(popped, string([]byte(el.Name)))
 	}
 	e := c.Access.Edit(key)

@@ -147,7 +147,7 @@ func zRandMember(c *command.Call) {
 		if o == nil {
 			return
 		}
-		for el := range kind.Draw(o, object.ZSet, max(n, -n), n < 0) {
+		for el := range kind.Draw(c.Rand(), o, object.ZSet, max(n, -n), n < 0) {
 			if scores {
 				pair(c, el.Name, el.Score())
 			} else {

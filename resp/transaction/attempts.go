@@ -111,6 +111,7 @@ func newRunner() *runner {
 	a.onRan, a.fn.runner = a.ran, a
 	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.AtFirstPrimary }
 	a.onCommit, a.onExtend = a.committed, a.extend
+	a.scripting.draws = rand.New(&a.scripting.seeds)
 	return a
 }
 

@@ -131,8 +131,9 @@ func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.q
 type scripting struct {
 	queries  queryCache
 	followed bool // has waited for the subscriptions of other nodes
-	// seeds gives each script the same random numbers in every run, so that it names the same keys.
+	// seeds gives scripts the same random numbers and members in every run, so that they name the same keys.
 	seeds   rand.PCG
+	draws   *rand.Rand // from seeds; nil if the function runs only once
 	seed    uint64
 	request command.Request // of the running script
 	began   time.Time       // when the running script of a batch began; zero outside batches

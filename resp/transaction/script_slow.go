@@ -3,6 +3,7 @@ package transaction
 import (
 	"bytes"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -63,6 +64,7 @@ type recorded struct {
 	db        uint8
 	proto     uint8
 	admission command.Admission // before the command
+	seeds     rand.PCG          // likewise
 	digest    uint64
 	maxReply  int        // the limit on its reply
 	effect    func(*Txn) // set instead of a command: see databases.go
@@ -131,6 +133,7 @@ func (c *recording) replay(s *Txn) bool {
 			continue
 		}
 		out.Buf, out.Proto, s.session.DB, s.admission = out.Buf[:0], r.proto, r.db, r.admission
+		s.scripting.seeds = r.seeds
 		s.boundReplies(r.maxReply)
 		s.Do(&out, r.spec, r.args)
 		if s.Access.Refused() != nil || xxh3.Hash(out.Buf) != r.digest {

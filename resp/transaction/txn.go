@@ -80,6 +80,9 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		command.Prepare(c, spec, args, 0)
 		c.DB, c.Proto, c.Reply, c.Known = s.StoredDB(), w.Proto, w.Buf, s.known
 		c.Mode |= spec.NoTouchMode(s.session.NoTouch)
+		if s.scripting != nil {
+			c.Rand = s.scripting.draws
+		}
 		s.run(c)
 		w.Buf, c.Reply = c.Reply, reply
 	case spec.MayWait != nil:
@@ -113,9 +116,9 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	case queriesCluster(spec):
 		return s.queryCluster(w, spec, args)
 	case s.record != nil:
-		before, replyStart := s.admission, len(w.Buf)
+		before, seeds, replyStart := s.admission, s.scripting.seeds, len(w.Buf)
 		s.Do(w, spec, args)
-		entry := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before}
+		entry := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before, seeds: seeds}
 		s.footprint.other += s.record.add(entry, w.Buf[replyStart:])
 	default:
 		s.Do(w, spec, args)
