@@ -23,8 +23,8 @@ type Delivery struct {
 }
 
 // Deliver visits up to limit entries that have not been delivered to a group; 0 means no limit. Its cost is
-// proportional to the result, except once for each new writer, when it also searches the delivered entries for late
-// ones of that writer.
+// proportional to the result, except once for each new writer, when it also searches that writer's entries for late
+// ones.
 func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEntry)) *Delivery {
 	d := &Delivery{group: *g}
 	h := HeadOf(o)
@@ -72,7 +72,7 @@ func (d *Delivery) advance(h *StreamHead, searched StreamID) {
 
 // candidates yields the entries from the first that may be undelivered.
 func (g *StreamGroup) candidates(o *object.Object, h *StreamHead) iter.Seq[StreamEntry] {
-	some, behind := g.undelivered(h)
+	some, behind := g.undelivered(o, h)
 	from, ok := behind.Next()
 	if !some || !ok {
 		o = nil

@@ -232,13 +232,18 @@ func (g *StreamGroup) position(actor causal.Actor) StreamID {
 
 // undelivered reports whether the group may have undelivered entries, and the ID after which to search. Those are
 // entries after Last, or beyond the group's position for their actor. A group that is up to date thus reads no entries.
-func (g *StreamGroup) undelivered(h *StreamHead) (some bool, behind StreamID) {
+func (g *StreamGroup) undelivered(o *object.Object, h *StreamHead) (some bool, behind StreamID) {
 	behind = g.Last
 	for i := range h.writers {
 		w := &h.writers[i]
-		if at := g.position(w.actor); at.Before(w.last) {
-			some, behind = true, earlierID(behind, at)
+		at := g.position(w.actor)
+		if !at.Before(w.last) {
+			continue
 		}
+		if _, known := g.find(w.actor); !known && w.added > 0 && at.Before(behind) {
+			at = w.beforeFirst(o, at)
+		}
+		some, behind = true, earlierID(behind, at)
 	}
 	return some || g.Last.Before(h.Last), behind
 }

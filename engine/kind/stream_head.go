@@ -41,6 +41,23 @@ type streamWriter struct {
 	added uint64
 }
 
+// beforeFirst returns an ID below all of the writer's entries that follow from. Each restart makes a new writer, and a
+// group need not search the history before it. The entries are counted from the last, since clients may choose any IDs.
+// XSETID can lower that count, so the result is also below the automatic IDs that the writer can have made.
+func (w *streamWriter) beforeFirst(o *object.Object, from StreamID) StreamID {
+	left, own := w.added, func(actor causal.Actor) bool { return actor == w.actor }
+	for entry := range StreamEntriesBack(o, w.last, from) {
+		if !entry.writtenBy(own) {
+			continue
+		}
+		if left--; left == 0 {
+			before, _ := earlierID(entry.ID, StreamID{MS: uint64(w.actor.Birth.Milliseconds())}).Previous()
+			return laterID(from, before)
+		}
+	}
+	return from
+}
+
 // maxWriters limits the actors that a stream and its groups track; each restart of a node creates a new one. If the
 // entries of a partitioned actor arrive after this many newer actors, they can no longer be distinguished from
 // delivered ones.

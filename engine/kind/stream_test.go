@@ -210,7 +210,7 @@ func TestRemovedLateEntriesAreNotLookedForTwice(t *testing.T) {
 		t.Fatalf("delivers %v, changed %v", d.IDs, d.Changed())
 	}
 	o = at(o, 1, 40, func(e *object.Edit) { d.Put(e, theGroup) })
-	if some, _ := GroupOf(o, theGroup).undelivered(HeadOf(o)); some {
+	if some, _ := GroupOf(o, theGroup).undelivered(o, HeadOf(o)); some {
 		t.Error("it is looked for again")
 	}
 }
@@ -249,11 +249,26 @@ func TestACopyKeepsThePositionOfAGroup(t *testing.T) {
 
 func TestAGroupWithABacklogSearchesOnceForANewWriter(t *testing.T) {
 	o, _ := readGroup(withNewWriter(), 40, 1)
-	if _, behind := GroupOf(o, theGroup).undelivered(HeadOf(o)); behind != (StreamID{4, 0}) {
+	if _, behind := GroupOf(o, theGroup).undelivered(o, HeadOf(o)); behind != (StreamID{4, 0}) {
 		t.Errorf("the next read searches after %v", behind)
 	}
 	if _, got := readGroup(o, 50, 0); !slices.Equal(got, []StreamID{{5, 0}}) {
 		t.Errorf("it delivers %v", got)
+	}
+}
+
+func TestAGroupSkipsTheHistoryBeforeANewWriter(t *testing.T) {
+	const restart = 5000 << 16
+	o := at(nil, 1, 10, func(e *object.Edit) {
+		xadd(1, 2, 3, 4)(e)
+		SetGroup(e, theGroup, StreamID{}, EntriesUnknown)
+	})
+	o, _ = readGroup(o, 20, 0)
+	e := object.NewEdit(o, causal.Dot{Actor: causal.Actor{Node: 1, Birth: restart}, Time: restart})
+	xadd(5, 6)(e)
+	o, _ = e.Finish()
+	if some, behind := GroupOf(o, theGroup).undelivered(o, HeadOf(o)); !some || behind != (StreamID{4, 0}) {
+		t.Errorf("the next read searches after %v", behind)
 	}
 }
 
