@@ -90,7 +90,7 @@ func (h *Handler) Opened(s *frontend.Session) {
 type Tracker interface {
 	// ReadsWithin records the keys of a command that runs as part of another, or is retried after blocking.
 	ReadsWithin(s *frontend.Session, spec *Spec, args [][]byte)
-	// RunsElsewhere is called for commands that are forwarded, so that the reads of their scripts are not recorded.
+	// RunsElsewhere is called for forwarded commands, whose scripts cannot record their reads.
 	RunsElsewhere(s *frontend.Session, commands [][][]byte)
 	// ReadAfterWait is called after a read that ended a wait.
 	ReadAfterWait(s *frontend.Session, spec *Spec, args [][]byte)

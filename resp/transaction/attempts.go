@@ -34,8 +34,8 @@ var errMoreKeys = errors.New("the transaction must run again")
 // errUnstableKeys fails a transaction that keeps finding new keys.
 var errUnstableKeys = errors.New("the commands come to other keys each time they are run")
 
-// maxMisses is how many runs of a script may miss keys. Its names may come from the clock, so it
-// then runs like a slow script, of which only the commands are repeated.
+// maxMisses is how many runs of a script may miss keys. Its names may come from the clock, so it then runs like a
+// slow script, of which only the commands are repeated.
 const maxMisses = 8
 
 // Run runs the function once, and discards the run if it missed keys or was, or needs, a rehearsal.

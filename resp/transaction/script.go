@@ -133,7 +133,7 @@ type scripting struct {
 	followed bool // has waited for the subscriptions of other nodes
 	// seeds gives scripts the same random numbers and members in every run, so that they name the same keys.
 	seeds   rand.PCG
-	draws   *rand.Rand // from seeds; nil if the function runs only once
+	draws   *rand.Rand // from seeds; nil at a coordinator
 	seed    uint64
 	request command.Request // of the running script
 	began   time.Time       // when the running script of a batch began; zero outside batches
