@@ -88,6 +88,14 @@ func (t *Thread) OptInt(args []Value, i, missing int) int {
 	return t.CheckInt(args, i)
 }
 
+// optInteger returns argument i as C's ptrdiff_t, which positions in strings are. It may be missing or nil.
+func (t *Thread) optInteger(args []Value, i, missing int) int {
+	if arg(args, i).IsNil() {
+		return missing
+	}
+	return toInt(t.CheckNumber(args, i))
+}
+
 // CheckTable returns argument i, a table.
 func (t *Thread) CheckTable(args []Value, i int) *Table {
 	table := arg(args, i).AsTable()

@@ -118,6 +118,7 @@ var baseFunctions = Functions{
 			t.Errorf("cannot change a protected metatable")
 		}
 		t.beforeWrite(table)
+		t.State.saveTable(table)
 		table.meta = args[1].AsTable()
 		return args[:1]
 	},

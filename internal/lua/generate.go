@@ -218,17 +218,23 @@ func (g *generator) push(e expr) int {
 
 // reg returns a register that holds an expression's value: a local variable's own register, or the next free one.
 func (g *generator) reg(e expr) int {
-	for {
-		p, ok := e.(*parenExpr)
-		if !ok {
-			break
-		}
-		e = p.inner
-	}
-	if n, ok := e.(*nameExpr); ok && n.local != nil && n.local.owner == g.fn && !n.local.captured {
-		return n.local.reg
+	if v := g.local(e); v != nil && !v.captured {
+		return v.reg
 	}
 	return g.push(e)
+}
+
+// local returns the variable of the current function that an expression consists of, or nil.
+func (g *generator) local(e expr) *local {
+	switch e := e.(type) {
+	case *parenExpr:
+		return g.local(e.inner)
+	case *nameExpr:
+		if e.local != nil && e.local.owner == g.fn {
+			return e.local
+		}
+	}
+	return nil
 }
 
 func (g *generator) variable(e *nameExpr, dst uint8) {

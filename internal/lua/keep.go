@@ -3,8 +3,12 @@ package lua
 import "slices"
 
 // Kept values outlive a run, like the local variables of a function library. The first change to one in a run saves its
-// old contents in an undo log and clears its kept flag, so further changes cost nothing. Commit and Rollback empty the
-// log.
+// old contents in an undo log and clears its kept flag, so further changes cost nothing. A table is saved entry by
+// entry at first, so that a small change to a large one is cheap. Commit and Rollback empty the log.
+
+// slotsPerUndo is how many slots of a table cost as much to copy as one entry of the undo log. A table is saved whole
+// once the log has cost that much.
+const slotsPerUndo = 8
 
 // keeping tracks a state's kept values.
 type keeping struct {
@@ -14,7 +18,7 @@ type keeping struct {
 
 // saved is an undo log entry for a kept value.
 type saved struct {
-	value   Value
+	value   Value // Commit keeps what is reachable from it
 	restore func()
 }
 
@@ -75,15 +79,27 @@ func (s *State) Commit() {
 
 // Rollback undoes the changes of kept values.
 func (s *State) Rollback() {
-	for _, u := range s.undo {
+	for _, u := range slices.Backward(s.undo) {
 		u.restore()
 	}
 	s.undo = nil
 }
 
+// saveEntry logs a slot or node of a table, if that is kept, before it gets the value v.
+func saveEntry[T Value | node](s *State, t *Table, at *T, v Value) {
+	if t.kept {
+		old, free := *at, t.free
+		s.undo = append(s.undo, saved{v, func() { *at, t.free, t.noIndex, t.noNewIndex = old, free, false, false }})
+	}
+}
+
+// saveTable logs all of a table, if that is kept. The table gets the copy, since earlier entries point to the original.
 func (s *State) saveTable(t *Table) {
+	if !t.kept {
+		return
+	}
 	old := *t
-	old.arr, old.nodes = slices.Clone(t.arr), slices.Clone(t.nodes)
+	t.arr, t.nodes = slices.Clone(t.arr), slices.Clone(t.nodes)
 	s.undo, t.kept = append(s.undo, saved{t.value(), func() {
 		old.id = t.id
 		*t = old

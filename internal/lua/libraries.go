@@ -37,7 +37,7 @@ var mathFunctions = Functions{
 	"atan2": of2(math.Atan2),
 	"ceil":  of1(math.Ceil), "cos": of1(math.Cos), "cosh": of1(math.Cosh), "exp": of1(math.Exp),
 	"floor": of1(math.Floor),
-	"fmod":  of2(math.Mod), "mod": of2(math.Mod), "log": of1(math.Log), "log10": of1(math.Log10), "pow": of2(math.Pow),
+	"fmod":  of2(math.Mod), "mod": of2(math.Mod), "log": of1(math.Log), "log10": of1(log10), "pow": of2(power),
 	"sin": of1(math.Sin), "sinh": of1(math.Sinh), "sqrt": of1(math.Sqrt), "tan": of1(math.Tan), "tanh": of1(math.Tanh),
 	"deg": of1(func(x float64) float64 { return x / (pi / 180) }),
 	"rad": of1(func(x float64) float64 { return x * (pi / 180) }),

@@ -132,9 +132,6 @@ func (t *Thread) beforeWrite(table *Table) {
 	if table.locked {
 		t.runtimeError("Attempt to modify a readonly table")
 	}
-	if table.kept {
-		t.State.saveTable(table)
-	}
 }
 
 func (t *Thread) arithmetic(op opcode, x, y Value, xReg, yReg int) Value {
@@ -309,7 +306,7 @@ func (t *Thread) iterate(f *frame, r *[window]Value, in instr) bool {
 			vars[0], vars[1], state[2] = Int(i), v, Int(i)
 			return !v.IsNil()
 		}
-		if state[3].IsNil() {
+		if state[3].IsNil() || !table.follows(int(state[3].float()), state[2]) { // an insert may have moved the key
 			at, ok := table.position(state[2])
 			if !ok {
 				t.runtimeError("invalid key to 'next'")

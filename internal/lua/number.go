@@ -187,10 +187,45 @@ func toInt(f float64) int {
 // modulo is a % b.
 func modulo(a, b float64) float64 { return a - math.Floor(a/b)*b }
 
-// power is a ^ b, with a fast path for squares.
+// power is a ^ b. math.Pow rounds after each multiplication and C's pow only once, which floor(1000 * 1.2^3) shows. So
+// integer powers are computed with twice the precision.
 func power(a, b float64) float64 {
 	if b == 2 {
 		return a * a
 	}
-	return math.Pow(a, b)
+	rough := math.Pow(a, b)
+	if size := math.Abs(rough); !(size > 0x1p-900 && size < 0x1p900) || b != float64(int32(b)) {
+		return rough
+	}
+	p, square := doubleDouble{high: 1}, doubleDouble{high: a}
+	for n := int(math.Abs(b)); n > 0; n >>= 1 {
+		if n&1 != 0 {
+			p = p.times(square)
+		}
+		square = square.times(square)
+	}
+	if b > 0 {
+		return p.high
+	}
+	q := 1 / p.high
+	return q + q*(math.FMA(-q, p.high, 1)-q*p.low)
+}
+
+// doubleDouble is the sum of a rounded number and its rounding error.
+type doubleDouble struct{ high, low float64 }
+
+func (x doubleDouble) times(y doubleDouble) doubleDouble {
+	product := float64(x.high * y.high) // the conversion keeps the compiler from fusing it with the additions
+	rest := math.FMA(x.high, y.high, -product) + (x.high*y.low + x.low*y.high)
+	high := product + rest
+	return doubleDouble{high, rest - (high - product)}
+}
+
+// log10 is exact for powers of ten, as in C. math.Log10(1e15) is below 15.
+func log10(x float64) float64 {
+	rough := math.Log10(x)
+	if n := math.Round(rough); math.Abs(n) <= 308 && power(10, n) == x {
+		return n
+	}
+	return rough
 }

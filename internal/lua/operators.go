@@ -29,7 +29,7 @@ func (g *generator) binary(e *binaryExpr, dst uint8) {
 // operands evaluates two operands into registers. A local variable on the left is read last, because Lua reads it when
 // the operator runs, after the right operand may have changed it.
 func (g *generator) operands(left, right expr) (l, r int) {
-	if n, ok := left.(*nameExpr); ok && n.local != nil && n.local.owner == g.fn {
+	if g.local(left) != nil {
 		r = g.reg(right)
 		return g.reg(left), r
 	}

@@ -216,12 +216,29 @@ func (g *generator) store(p lvalue, val int) {
 	g.emit(instr{op: opSet, a: uint8(p.object), b: uint8(p.key), c: uint8(val)})
 }
 
+// assignElement evaluates t[k] = v. A local t or k is read last, as in Lua, so a change by a call in v is seen.
+func (g *generator) assignElement(e *indexExpr, v expr) {
+	p := g.lvalue(e, func(x expr) int {
+		if g.local(x) != nil {
+			return 0
+		}
+		return g.reg(x)
+	})
+	val := g.reg(v)
+	if g.local(e.object) != nil {
+		p.object = g.reg(e.object)
+	}
+	if g.local(e.key) != nil {
+		p.key = g.reg(e.key)
+	}
+	g.store(p, val)
+}
+
 func (g *generator) assignment(s *assignStat) {
 	if len(s.targets) == 1 && len(s.vals) == 1 {
 		switch t := s.targets[0].(type) {
 		case *indexExpr:
-			p := g.lvalue(t, g.reg)
-			g.store(p, g.reg(s.vals[0]))
+			g.assignElement(t, s.vals[0])
 		case *nameExpr:
 			if v := t.local; v != nil && v.owner == g.fn && !v.captured && safe(s.vals[0]) {
 				g.into(s.vals[0], v.reg)

@@ -10,8 +10,8 @@ import (
 var stringFunctions = Functions{
 	"byte": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
-		from := stringPos(t.OptInt(args, 1, 1), len(s))
-		to := min(stringPos(t.OptInt(args, 2, from), len(s)), len(s))
+		from := stringPos(t.optInteger(args, 1, 1), len(s))
+		to := min(stringPos(t.optInteger(args, 2, from), len(s)), len(s))
 		from = max(from, 1)
 		if from > to {
 			return nil
@@ -86,8 +86,8 @@ var stringFunctions = Functions{
 	},
 	"sub": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
-		from := max(stringPos(t.CheckInt(args, 1), len(s)), 1)
-		to := min(stringPos(t.OptInt(args, 2, -1), len(s)), len(s))
+		from := max(stringPos(toInt(t.CheckNumber(args, 1)), len(s)), 1)
+		to := min(stringPos(t.optInteger(args, 2, -1), len(s)), len(s))
 		if from > to {
 			return t.Return(String(""))
 		}
@@ -129,7 +129,7 @@ func stringPos(i, length int) int {
 // find is string.find and string.match.
 func find(t *Thread, args []Value, lvalues bool) []Value {
 	s, pattern := t.CheckString(args, 0), t.CheckString(args, 1)
-	from := min(max(stringPos(t.OptInt(args, 2, 1), len(s))-1, 0), len(s))
+	from := min(max(stringPos(t.optInteger(args, 2, 1), len(s))-1, 0), len(s))
 	if lvalues && (arg(args, 3).Truth() || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
 		at := t.indexOf(s[from:], pattern)
 		if at < 0 {

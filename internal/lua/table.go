@@ -193,8 +193,12 @@ func (t *Table) Set(s *State, key, val Value) { t.set(s, key, hashOf(key), val) 
 func (t *Table) SetString(s *State, key string, val Value) { t.Set(s, String(key), val) }
 
 func (t *Table) set(s *State, key Value, hash uint32, val Value) {
+	if t.kept && len(s.undo) >= (len(t.arr)+len(t.nodes))/slotsPerUndo {
+		s.saveTable(t)
+	}
 	t.noIndex, t.noNewIndex = false, false
 	if at := t.slot(key, hash); at != nil {
+		saveEntry(s, t, at, val)
 		*at = val
 		return
 	}
@@ -203,7 +207,7 @@ func (t *Table) set(s *State, key Value, hash uint32, val Value) {
 
 // SetInt sets the value of an integer, as Set does.
 func (t *Table) SetInt(s *State, i int, val Value) {
-	if uint(i-1) < uint(len(t.arr)) {
+	if uint(i-1) < uint(len(t.arr)) && !t.kept {
 		t.arr[i-1] = val
 		return
 	}
@@ -219,6 +223,7 @@ func (t *Table) insert(s *State, key Value, hash uint32, val Value) {
 		return
 	}
 	at := t.mainPosition(key, hash)
+	saveEntry(s, t, &t.nodes[at], key)
 	if home := &t.nodes[at]; !home.val.IsNil() {
 		free := t.freeNode()
 		if free < 0 {
@@ -226,11 +231,13 @@ func (t *Table) insert(s *State, key Value, hash uint32, val Value) {
 			t.set(s, key, hash, val)
 			return
 		}
+		saveEntry(s, t, &t.nodes[free], Nil)
 		other := t.mainPosition(home.key, home.hash)
 		if other != at {
 			for other+int(t.nodes[other].next) != at {
 				other += int(t.nodes[other].next)
 			}
+			saveEntry(s, t, &t.nodes[other], Nil)
 			t.nodes[other].next = int32(free - other)
 			t.nodes[free] = *home
 			if home.next != 0 {
@@ -247,6 +254,7 @@ func (t *Table) insert(s *State, key Value, hash uint32, val Value) {
 		}
 	}
 	n := &t.nodes[at]
+	saveEntry(s, t, &n.val, val)
 	n.key, n.val, n.hash = key, val, hash
 }
 
@@ -307,6 +315,7 @@ func countInteger(key Value, counts *[maxArrayBits + 1]int) int {
 
 // resize resizes the array part to array values, and the hash part to hold keys keys.
 func (t *Table) resize(s *State, array, keys int) {
+	s.saveTable(t)
 	old, rest := t.nodes, []Value(nil)
 	slots := 0
 	if keys > 0 {
@@ -394,6 +403,15 @@ func (t *Table) position(key Value) (int, bool) {
 	}
 	offset := uintptr(unsafe.Pointer(n)) - uintptr(unsafe.Pointer(&t.nodes[0]))
 	return len(t.arr) + int(offset/unsafe.Sizeof(node{})) + 1, true
+}
+
+// follows reports whether i is the iteration position after key, which is not nil.
+func (t *Table) follows(i int, key Value) bool {
+	if i <= len(t.arr) {
+		return key == Int(i)
+	}
+	i -= len(t.arr) + 1
+	return i < len(t.nodes) && t.nodes[i].key == key
 }
 
 // from returns the first key and value at or after iteration position i, and the position after them.

@@ -203,12 +203,12 @@ func (e *encoder) number(v lua.Value) {
 	e.b = lua.AppendGeneral(e.b, f, e.c.precision, false)
 }
 
-// arrayLength returns the largest index of a table whose keys are all positive integers and that is not too sparse;
-// otherwise it returns 0. For an array it also grows the buffer to fit its strings.
+// arrayLength returns the largest index of a table whose keys are all positive 32-bit integers and that is not too
+// sparse; otherwise it returns 0. For an array it also grows the buffer to fit its strings.
 func (e *encoder) arrayLength(v lua.Value) int {
 	maxVal, items, size := 0.0, 0, 0
 	for k, item := range v.AsTable().All {
-		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != math.Floor(k.Float()) {
+		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != float64(int32(k.Float())) {
 			return 0
 		}
 		maxVal = max(maxVal, k.Float())
@@ -222,7 +222,7 @@ func (e *encoder) arrayLength(v lua.Value) int {
 		return 0
 	}
 	e.b = e.t.Grow(e.b, size+shortItem)
-	return int(min(maxVal, math.MaxInt32))
+	return int(maxVal)
 }
 
 func (e *encoder) array(t *lua.Table, n int) {

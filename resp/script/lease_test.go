@@ -1,6 +1,9 @@
 package script
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -44,5 +47,91 @@ redis.register_function('look', function() return {n, #list, #list[#list]} end)`
 	callers.Wait()
 	if got, want := leased("look", true), "*3\r\n:400\r\n:401\r\n:0\r\n"; got != want {
 		t.Errorf("the variables are %q, want %q", got, want)
+	}
+}
+
+// cacheLibrary has a table that its functions change in all ways. Its keys are numbers and strings, its values tables.
+const cacheLibrary = `#!lua name=cache
+local t = {}
+local changes = {
+	function(n) t['k' .. n] = {n} end,
+	function(n) t['k' .. n] = nil end,
+	function(n) t[n] = {n} end,
+	function(n) table.insert(t, {n}) end,
+	function(n) table.remove(t) end,
+	function(n) local v = t['k' .. n] or t[n] if v then v[1] = v[1] + 1 end end,
+}
+redis.register_function('change', function(_, args)
+	for i = 1, #args, 2 do changes[args[i] + 1](args[i + 1] + 0) end
+end)
+redis.register_function('show', function()
+	local all = {#t}
+	for k, v in pairs(t) do all[#all + 1] = k .. '=' .. v[1] end
+	return table.concat(all, ' ')
+end)`
+
+// leasedCache loads cacheLibrary, and returns a function that calls it in a lease.
+func leasedCache(t *testing.T) func(name string, commit bool, args ...int) string {
+	t.Helper()
+	e := NewEngine(256 << 20)
+	first := e.Start()
+	defer first.Close()
+	l, err := first.Load(cacheLibrary, fixedHost{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(name string, commit bool, args ...int) string {
+		lease := e.Lease(l, time.Minute)
+		defer lease.End(commit)
+		run := lease.Start()
+		defer run.Close()
+		call := &Call{Proto: 2, Host: fixedHost{}}
+		for _, arg := range args {
+			call.Args = append(call.Args, fmt.Append(nil, arg))
+		}
+		reply := string(run.Function(l, name, call, nil))
+		if reply[0] != '$' {
+			t.Fatalf("%s %v: %s", name, args, reply)
+		}
+		return reply
+	}
+}
+
+// A library with discarded calls ends as one that never ran them, down to the order of pairs.
+func TestDiscardedCallsLeaveNoTraceInATable(t *testing.T) {
+	with, without := leasedCache(t), leasedCache(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	for round := range 3000 {
+		var args []int
+		for range 1 << random.IntN(6) {
+			args = append(args, random.IntN(6), 1+random.IntN(1+round/3))
+		}
+		commit := random.IntN(3) == 0
+		with("change", commit, args...)
+		if commit {
+			without("change", true, args...)
+		}
+		if round%20 == 0 && with("show", true) != without("show", true) {
+			t.Fatalf("round %d: the table is\n%s\nwant\n%s", round, with("show", true), without("show", true))
+		}
+	}
+}
+
+func TestACallDoesNotCopyALargeTable(t *testing.T) {
+	call := leasedCache(t)
+	const entries, calls = 20_000, 200
+	var args []int
+	for n := range entries {
+		args = append(args, 0, n, 3, n)
+	}
+	call("change", true, args...)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for n := range calls {
+		call("change", true, 0, entries+n, 3, n)
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / calls; each > entries {
+		t.Errorf("a call that adds two entries allocates %d bytes", each)
 	}
 }

@@ -23,6 +23,14 @@ func TestNumbersAsArguments(t *testing.T) {
 	}
 }
 
+// Redis does this on x86-64, where the key overflows an int. Elsewhere it refuses the table as a sparse array.
+func TestTimestampsAsJSONKeysMakeAnObject(t *testing.T) {
+	got := run(t, NewEngine(limited), `return cjson.encode({[1700000000000] = 1})`)
+	if want := `{"1700000000000":1}`; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // The results are those of Valkey 9.1 for server, and of Redis 8.8 for cjson.
 func TestAdditionsOfLaterServers(t *testing.T) {
 	const marking = `cjson.decode_array_with_array_mt(true) `

@@ -717,3 +717,15 @@ return bit.band("x")
 return bit.band("12",8)
 return bit.lshift(1)
 return bit.lshift(1,33)
+return {math.floor(1000*1.2^3), math.ceil(1000*1.3^3), math.floor(math.pow(1.2,3)*1000), math.ceil(10^-3*1000)}
+local s="" for _,a in ipairs{1.1,1.2,1.3,1.5,0.9,-0.7,3} do for b=-20,20 do s=s..string.format("%.17g ",a^b) end end return s
+return {tostring(0^0), tostring(0^-1), tostring(2^1023), tostring(2^1024), tostring(2^-1074), tostring(1^2147483647), tostring((-1)^-2147483648), tostring(10^250), tostring(4^0.5)}
+local s="" for n=-30,30 do s=s..string.format("%.17g ",math.log10(tonumber("1e"..n))) end return s..math.log10(0)..math.log10(5)
+local t={x=1} local s="" for k in pairs(t) do s=s..k t[1]=1 end return s
+local t={a=1,b=2,c=3,d=4} local s="" for k in pairs(t) do s=s..k t.e=1 t.f=2 end return s
+local n,t=0,{} local function f() n=n+1 return "v" end t[n]=f() return t
+local old={} local t=old local function f() t={} return "v" end t[1]=f() t.x=f() return {#old,t.x}
+local n=1 local function f() n=10 return 1 end return (n)+f()
+local t local function f() return t end t[1]=f()
+return {string.sub("hello",2,2^53), string.sub("hello",2^32+1), string.sub("hello",-2^40,2), string.byte("hello",4,1e12)}
+return {tostring(string.find("hello","l",2^32)), tostring(string.match("hello","h",2^32+1))}
