@@ -128,6 +128,9 @@ func restore(c *command.Call) {
 	case errors.Is(err, rdb.ErrChecksum):
 		c.Fail("ERR DUMP payload version or checksum are wrong")
 		return
+	case errors.Is(err, rdb.ErrBudget):
+		c.Fail("ERR Bad data format: the decompressed value exceeds proto-max-bulk-len")
+		return
 	case err != nil:
 		c.Fail("ERR Bad data format")
 		return

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -310,17 +311,25 @@ func (m *migration) send(to *target, keys []sentKey) (first error) {
 	return first
 }
 
-// call sends a command that has a single-line reply.
+// migrateChunk is how much must be written within one timeout, as in Redis.
+const migrateChunk = 64 << 10
+
+// call sends a command that has a single-line reply. The timeout limits the time without progress.
 func (t *target) call(timeout time.Duration, args [][]byte) error {
-	if err := t.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return err
-	}
 	var w resp.Writer
 	w.Array(len(args))
 	for _, arg := range args {
 		w.Bulk(arg)
 	}
-	if _, err := t.Write(w.Buf); err != nil {
+	for chunk := range slices.Chunk(w.Buf, migrateChunk) {
+		if err := t.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
+			return err
+		}
+		if _, err := t.Write(chunk); err != nil {
+			return err
+		}
+	}
+	if err := t.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	line, err := t.replies.ReadSlice('\n')

@@ -111,11 +111,14 @@ func (d *decoder) compressed() []byte {
 	packed, _ := d.length()
 	size, _ := d.length()
 	in := d.take(packed)
-	if d.failed || size > uint64(max(d.budget, 0)) || size > maxRatio*packed {
+	if d.failed || size > maxRatio*packed {
 		d.fail()
 		return nil
 	}
-	d.budget -= int64(size)
+	if d.budget -= int64(size); d.budget < 0 {
+		d.fail()
+		return nil
+	}
 	out, rest, ok := appendLZF(make([]byte, 0, size), in, int(size))
 	if !ok || len(out) != int(size) || len(rest) > 0 {
 		d.fail()

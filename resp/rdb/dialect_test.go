@@ -163,3 +163,26 @@ func TestDialects(t *testing.T) {
 		})
 	}
 }
+
+// Servers differ in how they end a listpack element whose length fills all bits of its bytes.
+func TestElementsAtTheBoundsOfListpackLengths(t *testing.T) {
+	const header = 5
+	for _, server := range testkit.All {
+		p := startPeer(t, server)
+		var sizes []int
+		for _, bound := range []int{1 << 7, 1 << 14, 1 << 21} {
+			for size := bound - header - 2; size <= bound; size++ {
+				p.do("XADD s * f", strings.Repeat("x", size))
+				sizes = append(sizes, size)
+			}
+		}
+		_, values := p.saved()
+		var got []int
+		for _, e := range values["s"].Stream.Entries {
+			got = append(got, len(e.Values[1]))
+		}
+		if !slices.Equal(got, sizes) {
+			t.Errorf("%v: the values have %v bytes, want %v", server, got, sizes)
+		}
+	}
+}

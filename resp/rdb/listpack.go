@@ -55,7 +55,7 @@ func (w *listpackWriter) end(before int) {
 	w.n++
 }
 
-// lengthSize is how many bytes the length of an element takes.
+// lengthSize is how many bytes the length of an element takes before Redis 8.8: see listpackEntry.
 func lengthSize(size int) int {
 	switch {
 	case size <= 127:

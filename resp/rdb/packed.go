@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"math/bits"
 )
 
 // A small collection is one string: a ziplist, a listpack or an intset. Its header is checked against its length.
@@ -138,13 +139,16 @@ func (d *decoder) listpack() [][]byte {
 	})
 }
 
-// listpackEntry: the encoding, the value, and the length of both for reverse iteration.
+// listpackEntry: the encoding, the value, and the length of both for reverse iteration. That has 7 bits in a byte.
+// Before Redis 8.8 and Valkey 9.1, a length that fills all bits of 2 to 4 bytes has a leading zero.
 func (d *decoder) listpackEntry() []byte {
 	before := len(d.b)
 	value := d.listpackValue()
-	if !d.failed {
-		d.take(uint64(lengthSize(before - len(d.b))))
+	size := before - len(d.b)
+	if len(d.b) > 0 && d.b[0] == 0 && lengthSize(size) > lengthSize(size-1) {
+		d.take(1)
 	}
+	d.take(uint64(bits.Len(uint(size))+6) / 7)
 	return value
 }
 

@@ -125,7 +125,7 @@ func TestHostilePayloads(t *testing.T) {
 	}
 	// 264 bytes for 3, again and again: within the ratio and beyond the budget.
 	bomb := "\x00\xc3\x04\x41\x02\x00a\xe0\xf7"
-	if _, err := Decode(withFooter(bomb, 10), 100); err != ErrFormat {
+	if _, err := Decode(withFooter(bomb, 10), 100); err != ErrBudget {
 		t.Errorf("beyond the budget: %v", err)
 	}
 }
@@ -248,7 +248,7 @@ func TestHostileStreams(t *testing.T) {
 	w := nodeListpack(s.Entries)
 	body := append(appendString([]byte("\x13\x01\x10"+string(ID{1, 1}.append(nil))), w),
 		"\x40\x64\x01\x40\x64\x01\x01\x00\x00\x40\x64\x00"...)
-	for budget, want := range map[int64]error{100 * 4000: nil, 100*4000 - 1: ErrFormat} {
+	for budget, want := range map[int64]error{100 * 4000: nil, 100*4000 - 1: ErrBudget} {
 		if _, err := Decode(withFooter(string(body), 11), budget); err != want {
 			t.Errorf("within %d bytes: %v, want %v", budget, err, want)
 		}

@@ -95,7 +95,10 @@ func (r *Reader) Next() (*Record, error) {
 	}
 	for r.s.err == nil {
 		if r.open != nil {
-			return r.part()
+			if record, err := r.part(); err != nil || !record.empty() {
+				return record, err
+			}
+			continue
 		}
 		switch op := r.s.byte(); op {
 		case opEnd:
@@ -112,6 +115,17 @@ func (r *Reader) Next() (*Record, error) {
 		}
 	}
 	return nil, r.s.err
+}
+
+// empty reports whether a record is a collection without elements. Bugs of old versions have saved those, and Redis
+// skips them.
+func (r *Record) empty() bool {
+	const longest = 64
+	if r.Part > 0 || r.More || len(r.Payload) > longest || r.Payload[0] == typeString {
+		return false
+	}
+	_, err := Decode(r.Payload, longest)
+	return errors.Is(err, errEmpty)
 }
 
 // versionSummed is the first version whose files end with a checksum.

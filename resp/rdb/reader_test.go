@@ -412,3 +412,16 @@ func TestSnapshotNamesItsVersion(t *testing.T) {
 		t.Errorf("%.9q, %v", b.String(), err)
 	}
 }
+
+func TestEmptyCollectionsAreSkipped(t *testing.T) {
+	const emptyZiplist = "\x0b" + "\x0b\x00\x00\x00\x0a\x00\x00\x00\x00\x00\xff"
+	for _, empty := range []string{
+		"\x01\x01e\x00", "\x02\x01e\x00", "\x04\x01e\x00", "\x05\x01e\x00", "\x0a\x01e" + emptyZiplist,
+		"\x0e\x01e\x00", "\x0e\x01e\x01" + emptyZiplist, "\xfc\x01\x02\x03\x04\x05\x06\x00\x00\x02\x01e\x00",
+	} {
+		records, _, err := read(NewReader(bytes.NewReader(closed("REDIS0009" + empty + "\x00\x01k\x00"))))
+		if want := []Record{{Key: []byte("k")}}; err != nil || !reflect.DeepEqual(records, want) {
+			t.Errorf("%q: %+v, %v", empty, records, err)
+		}
+	}
+}

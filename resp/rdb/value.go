@@ -107,6 +107,12 @@ func checksum(b []byte) uint64 { return extendChecksum(0, b) }
 
 func extendChecksum(sum uint64, b []byte) uint64 { return ^crc64.Update(^sum, jones, b) }
 
+var (
+	// ErrBudget means that a value is larger than the caller allows.
+	ErrBudget = fmt.Errorf("%w: the value is too large", ErrFormat)
+	errEmpty  = fmt.Errorf("%w: the value is empty", ErrFormat)
+)
+
 // Decode decodes a payload. budget bounds the decompressed bytes and the field names that stream entries share. The
 // value shares memory with the payload. It fails with ErrChecksum, a *TypeError or another error that wraps ErrFormat.
 func Decode(payload []byte, budget int64) (*Value, error) {
@@ -121,8 +127,13 @@ func Decode(payload []byte, budget int64) (*Value, error) {
 	}
 	d := decoder{b: body, budget: budget, valkey: valkey}
 	v := d.value()
-	if d.failed || len(d.b) > 0 {
+	switch {
+	case d.budget < 0:
+		return nil, ErrBudget
+	case d.failed || len(d.b) > 0:
 		return nil, ErrFormat
+	case v.Kind != StreamKind && len(v.Elements)+len(v.Members) == 0:
+		return nil, errEmpty
 	}
 	if flaw := v.flaw(); flaw != "" {
 		return nil, fmt.Errorf("%w: %s", ErrFormat, flaw)
@@ -156,8 +167,6 @@ func (v *Value) flaw() string {
 	switch {
 	case v.Kind == StreamKind:
 		return v.Stream.flaw()
-	case len(v.Elements)+len(v.Members) == 0:
-		return "the value is empty"
 	case v.Kind == Hash && len(v.Elements)%2 != 0:
 		return "a field has no value"
 	case !v.haveScores():

@@ -2,9 +2,11 @@ package replication
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/rdb"
 )
 
 // Rewrite returns a command in the form that a client may send. Redis takes some forms only from its master and from
@@ -15,8 +17,24 @@ func Rewrite(args [][]byte) [][]byte {
 		args[0] = []byte("RESTORE")
 	case command.EqualFold(name, "xadd"), command.EqualFold(name, "xtrim"):
 		return withoutLimit(args)
+	case command.EqualFold(name, "hpexpireat") && len(args) > 2:
+		args[2] = withinFieldDeadlines(args[2])
+	case command.EqualFold(name, "hsetex"):
+		for i := 2; i+1 < len(args) && !command.EqualFold(args[i], "fields"); i++ {
+			if command.EqualFold(args[i], "pxat") {
+				args[i+1] = withinFieldDeadlines(args[i+1])
+			}
+		}
 	}
 	return args
+}
+
+// withinFieldDeadlines moves a time that only Valkey accepts, such as the year 9999, to the latest that Redis does.
+func withinFieldDeadlines(at []byte) []byte {
+	if n, err := strconv.ParseInt(string(at), 10, 64); err == nil && n > rdb.MaxFieldDeadline {
+		return number(rdb.MaxFieldDeadline)
+	}
+	return at
 }
 
 // trimOptions are the options of XADD and XTRIM, with how many words follow each.

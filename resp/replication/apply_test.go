@@ -274,6 +274,9 @@ func TestRewrite(t *testing.T) {
 		"XTRIM s MAXLEN = 0 LIMIT 3":                  "XTRIM s MAXLEN = 0",
 		"XADD s NOMKSTREAM MINID = 1 limit 3 1-1 f v": "XADD s NOMKSTREAM MINID = 1 1-1 f v",
 		"XADD limit IDMP limit 1 1-1 limit 3":         "XADD limit IDMP limit 1 1-1 limit 3",
+		"HPEXPIREAT h 253402300799000 FIELDS 1 f":     "HPEXPIREAT h 70368744177663 FIELDS 1 f",
+		"HSETEX h PXAT 253402300799000 FIELDS 1 f v":  "HSETEX h PXAT 70368744177663 FIELDS 1 f v",
+		"HSETEX h FIELDS 1 pxat 253402300799000":      "HSETEX h FIELDS 1 pxat 253402300799000",
 		"RESTORE-ASKING k 0 payload":                  "RESTORE k 0 payload",
 	} {
 		if got := bytes.Join(replication.Rewrite(bytes.Fields([]byte(line))), []byte(" ")); string(got) != want {
