@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,4 +63,44 @@ func TestAReturningNodeDelaysNoCommand(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A fallback's hint of a list stops growing at 1 MiB. It must not complete the quorum of a node that the other
+// primaries have shown to be behind.
+func TestAnOldHintDoesNotOutvoteThePrimaries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := largeConfig()
+		config.HintRate, config.Backlog = 0, 1<<20
+		c := newClients(t, config)
+		defer c.Close()
+		nodes := c.preferred("l")
+		c.Crash(nodes[0])
+		c.fillList(nodes[1], "l", 10)
+		for range 75 {
+			c.fillList(nodes[1], "l", 200)
+		}
+		c.slowLinks(5 * time.Millisecond)
+		c.Start(nodes[0])
+		c.AwaitConnected()
+		for range 30 {
+			time.Sleep(10 * time.Millisecond) // of fake time; meanwhile it begins to coordinate its slots
+			c.wantWords(t, nodes[0], "LLEN l", "(integer) 15010")
+		}
+	})
+}
+
+// A leaderless transaction needs whole keys, so on a node that is no replica of a large one it is refused.
+func TestATransactionOnALargeKeyOfOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClients(t, largeConfig())
+		defer c.Close()
+		nodes := c.preferred("l")
+		c.fillList(nodes[0], "l", 1000)
+		if got := c.do(nodes[4], strings.Fields("MSET l v other v"))[0]; !strings.Contains(got, "nothing was done") {
+			t.Errorf("MSET: %s", got)
+		}
+		c.wantWords(t, nodes[4], "MULTI; RPUSH l x; EXISTS other; EXEC",
+			"OK", "QUEUED", "QUEUED", "(integer) 1001", "(integer) 0")
+		c.wantWords(t, nodes[1], "MSET l v other v; GET l", "OK", "v")
+	})
 }

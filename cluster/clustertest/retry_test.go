@@ -286,3 +286,41 @@ func TestRetryIsGivenTimeToFinish(t *testing.T) {
 		})
 	}
 }
+
+// The only reachable replica has missed an acknowledged write, so its copy cannot replace the coordinator's.
+func TestARollbackKeepsAcknowledgedWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.RepairRate = 3, 0
+		c := newClients(t, config)
+		defer c.Close()
+		nodes := c.preferred("k")
+		c.wantWords(t, nodes[0], "QUORUM W 3 -- SET k old", "OK")
+		c.Crash(nodes[2])
+		c.wantWords(t, nodes[0], "SET k acknowledged", "OK")
+		c.Start(nodes[2])
+		c.AwaitConnected()
+		c.Crash(nodes[1])
+		time.Sleep(10 * time.Second) // until blind writes no longer read first
+		c.StallAt(nodes[0], Running, 0, 3*time.Second)
+		reply := c.do(nodes[2], []string{"SET", "k", "new"})
+		time.Sleep(30 * time.Second) // the stall and the rollback end
+		if got := c.do(nodes[0], []string{"GET", "k"})[0]; got != "new" && got != "acknowledged" {
+			t.Errorf("the last SET was answered %q, and GET %q", reply, got)
+		}
+	})
+}
+
+func TestARollbackOfALargeCollection(t *testing.T) {
+	bothWays(t, func(t *testing.T, config Config) {
+		synctest.Test(t, func(t *testing.T) {
+			config.MaxWhole = largeConfig().MaxWhole
+			c, primaries := collection(t, config)
+			defer c.Close()
+			c.StallAt(primaries[0], Running, 0, 300*time.Millisecond)
+			c.wantWords(t, primaries[2], "RPUSH l x", "(integer) 1001")
+			time.Sleep(30 * time.Second) // the stall and the rollback end
+			c.awaitSame("l", 1001)
+		})
+	})
+}

@@ -189,6 +189,7 @@ type Stats struct {
 func New(o Options) *Coordinator {
 	c := &Coordinator{Options: o, gapLog: rate.Sometimes{Interval: 10 * time.Second}}
 	c.replica.init(&c.Options, &c.Stats, &c.running, c.isSettled)
+	c.replica.copyFrom = c.copyFrom
 	if c.Incomplete == nil {
 		c.Incomplete = func() bool { return false }
 	}

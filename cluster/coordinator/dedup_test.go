@@ -211,7 +211,7 @@ func TestRollBack(t *testing.T) {
 	c.ask(t, KindRun, appendRun([]*Command{sampleCommand()}))
 	own := sampleCommand().Key(sampleCommand().FirstKey)
 	rollBack := func(key object.Key, o *object.Object) bool {
-		r := &rollbackTask{key: key, reqID: sampleID, theirs: o, rep: &c.coordinator.replica}
+		r := &rollbackTask{key: key, reqID: sampleID, theirs: others{joined: o, all: true}, rep: &c.coordinator.replica}
 		r.Slot, r.Func = key.Slot(), r
 		done := make(chan struct{})
 		if !c.coordinator.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {

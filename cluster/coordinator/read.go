@@ -326,6 +326,8 @@ func (o *op) readFailed() {
 		o.move(ErrLagging)
 	case o.read.lost && !o.b.refreshes && o.b.c.Peers.Reconnecting():
 		o.move(ErrReconnecting)
+	case o.read.behind && o.FallbackFor != nil && o.b.txn != nil:
+		o.fail(errLargeElsewhere)
 	case o.read.degraded:
 		o.refuse()
 	default:
@@ -340,6 +342,7 @@ func (o *op) noteReadError(err error) {
 	lagging := errors.Is(err, ErrLagging) && o.replaceable()
 	full := errors.Is(err, engine.ErrDiskFull) && o.b.txn == nil // waiting is useless, so even a slow node is better
 	o.read.lagging = o.read.lagging || lagging || full
+	o.read.behind = o.read.behind || errors.Is(err, engine.ErrTooLarge)
 	if (unreachable || lagging) && o.read.rule == readAwaited {
 		o.read.rule = readRequired
 	}
@@ -364,7 +367,8 @@ func (o *op) candidate(i int) (id ring.NodeID, fallback, ok bool) {
 // hasCandidates reports whether more nodes may be left to read from. At most N fallbacks are tried.
 func (o *op) hasCandidates() bool {
 	n := len(o.primaries)
-	return o.read.next < readPasses*n || (o.read.next < readPasses*n+len(o.fallbacks) && o.read.asked < n)
+	return o.read.next < readPasses*n ||
+		(o.read.next < readPasses*n+len(o.fallbacks) && o.read.asked < n && !o.read.behind)
 }
 
 // keepsHints reports whether this node keeps hints of all keys of a command.

@@ -76,7 +76,7 @@ func (q *readRequest) count(err error) (requests []*readRequest, last bool) {
 		if isNew && q.pulls {
 			err = errNotTaken
 		} else if isNew {
-			pull = q.pullOf(pull, item)
+			pull, o.read.behind = q.pullOf(pull, item), true
 		}
 		if i+1 < len(q.items) && q.items[i+1].op == o {
 			continue // a command is counted once, at its last key

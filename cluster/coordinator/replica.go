@@ -30,6 +30,8 @@ type replica struct {
 	running *background
 	// isSettled is Coordinator.isSettled.
 	isSettled func(object.Slot, object.Key) bool
+	// copyFrom is Coordinator.copyFrom.
+	copyFrom func(peerKey) chan struct{}
 	// unlocks counts the transactions that have released their locks in each slot.
 	unlocks [object.Slots]atomic.Uint32
 

@@ -117,83 +117,24 @@ func (rep *replica) tryRollBack(r *rollback) error {
 		return errUnreplicated
 	case t.Err == nil && !t.taken:
 		return errBehind
+	case t.Err == nil:
+		for id := range theirs.contexts {
+			rep.copyFrom(peerKey{id, r.key})
+			break
+		}
 	}
 	return t.Err
 }
 
-// errBehind means that the other replicas still miss changes by other nodes that this store has.
+// errBehind means that the other replicas still miss changes that this store must not give up.
 var errBehind = errors.New("the other replicas lack some of the key")
 
-// fetchOthers merges the copies of a key from all other reachable replicas, and the fallbacks' hints. Replicas with a
-// pending rollback of their own refuse, and are skipped.
-func (rep *replica) fetchOthers(r *rollback) (*object.Object, error) {
-	var mu sync.Mutex
-	var joined *object.Object
-	var failure error
-	asked, answered := 0, 0
-	var all sync.WaitGroup
-	for _, id := range r.replicas {
-		if up, _ := rep.Peers.Reach(string(id)); id == rep.Self || !up {
-			continue
-		}
-		asked++
-		all.Add(1)
-		fetch := message{b: appendFetchItem(nil, r.key, nil)}
-		rep.call(peerKey{id, r.key}, KindFetch, &fetch, rep.Settings().Timeout, func(reply []byte, err error) {
-			defer all.Done()
-			var theirs *object.Object
-			if err == nil {
-				theirs, err = decodeWhole(reply)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case err == nil:
-				answered++
-				joined = object.Join(joined, theirs)
-			case !errors.Is(err, errRefused):
-				failure = errors.Join(failure, err)
-			}
-		})
-	}
-	all.Wait()
-	for _, id := range rep.Ring().Fallbacks(r.key.Slot()) {
-		if up, silence := rep.Peers.Reach(string(id)); id == rep.Self || !up || silence > 0 {
-			continue
-		}
-		if hint, err := rep.hintAt(id, r.key); err == nil && hint != nil { // a hint missed here is delivered later
-			joined = object.Join(joined, hint)
-		}
-	}
-	if asked == 0 || (r.until != 0 && answered < len(r.replicas)-1) {
-		return nil, ErrClusterDown
-	}
-	if failure == nil && answered == 0 {
-		failure = errRefused
-	}
-	return joined, failure
-}
-
-// decodeWhole reads the reply to a request for a whole object.
-func decodeWhole(reply []byte) (*object.Object, error) {
-	r := wire.NewReader(reply)
-	how := r.Byte()
-	if how == digestLarge {
-		return nil, engine.ErrTooLarge
-	}
-	o, err := object.Decode(r.Bytes())
-	if how != digestDiffer {
-		err = ErrMalformed
-	}
-	return o, errors.Join(err, r.Err(ErrMalformed))
-}
-
-// rollbackTask replaces the local copy of a key with theirs.
+// rollbackTask replaces the local copy of a key with theirs. A large one is dropped instead, to be copied in pages.
 type rollbackTask struct {
 	engine.Task
 	key          object.Key
 	reqID        dedup.RequestID
-	theirs       *object.Object
+	theirs       others
 	until        causal.Time
 	rep          *replica
 	taken        bool
@@ -202,19 +143,28 @@ type rollbackTask struct {
 
 // Run implements engine.Func.
 func (r *rollbackTask) Run(access *engine.Access) {
-	own := access.Raw(r.key)
-	r.unreplicated = r.rep.unreplicated.missingEarlier(r.rep.Store, own, r.theirs) ||
-		(r.until == 0 && r.rep.unreplicated.missing(r.rep.Store.Node(), r.Slot, r.reqID, own, r.theirs))
-	if r.unreplicated {
-		return
-	}
+	rep, key, theirs := r.rep, r.key, r.theirs.joined
+	own := access.Raw(key)
+	r.unreplicated = rep.unreplicated.missingEarlier(rep.Store, own, theirs) ||
+		(r.until == 0 && rep.unreplicated.missing(rep.Store.Node(), r.Slot, r.reqID, own, theirs))
 	had := slices.Clone(contextOf(own))
-	r.taken = access.RollBack(r.key, r.theirs, r.rep.Store.Node(), r.until)
+	switch {
+	case r.unreplicated:
+	case !r.theirs.all && !contextOf(theirs).CoversAll(rep.unshared.Without(key, had)):
+		// An earlier write may have been acknowledged by a replica that has not answered.
+	case r.theirs.contexts == nil:
+		r.taken = access.RollBack(key, theirs, rep.Store.Node(), r.until)
+	case theirs.Context.CoversAll(had):
+		r.taken = true
+	case r.theirs.agreeOn(had):
+		if r.taken = access.RollBack(key, theirs, rep.Store.Node(), r.until); r.taken {
+			access.Forget(key)
+		}
+	}
 	if !r.taken {
 		return
 	}
-	rep, key := r.rep, r.key
-	rolledBack := rep.unshared.RollBack(key, had, contextOf(r.theirs)) // later changes on top of it are lost too
+	rolledBack := rep.unshared.RollBack(key, had, contextOf(theirs)) // later changes on top of it are lost too
 	for _, reqID := range rolledBack {
 		rep.requestIDs.Undo(reqID)
 	}

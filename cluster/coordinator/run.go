@@ -315,7 +315,7 @@ func (o *op) recordUnshared(access *engine.Access) {
 		if edit == nil {
 			continue
 		}
-		if added := o.b.c.replica.unshared.Add(key, edit.Dot(), effect); added {
+		if added := o.b.c.replica.unshared.Add(key, contextOf(edit.Base()), edit.Dot(), effect); added {
 			o.dedup.unshared = append(o.dedup.unshared, key)
 		}
 	}

@@ -107,7 +107,7 @@ func readDigestHeader(r *wire.Reader) (how byte, overdue bool) {
 
 // skipDigestAnswer skips one item of a digest reply.
 func skipDigestAnswer(r *wire.Reader) {
-	if how, _ := readDigestHeader(r); how != digestSame {
+	if how, _ := readDigestHeader(r); how != digestSame && how != digestLarge {
 		r.Bytes()
 	}
 }

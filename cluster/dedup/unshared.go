@@ -54,7 +54,8 @@ type keyState struct {
 
 type change struct {
 	Effect
-	dot causal.Dot
+	dot      causal.Dot
+	previous causal.Time // of the actor's change before it, or 0
 }
 
 type waiter struct {
@@ -92,9 +93,9 @@ func (u *Unshared) HasCommand(key object.Key, m RequestID) bool {
 	return p != nil && slices.ContainsFunc(p.changes, func(c change) bool { return c.ID.command() == m.command() })
 }
 
-// Add records the latest change of a key, before it is committed. It returns false if the change is already recorded,
-// which happens when a command names the key twice.
-func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) bool {
+// Add records the latest change of a key, made on top of base, before it is committed. It returns false if the change
+// is already recorded, which happens when a command names the key twice.
+func (u *Unshared) Add(key object.Key, base causal.Context, dot causal.Dot, e Effect) bool {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
 	if p == nil {
@@ -112,8 +113,28 @@ func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) bool {
 	if n := len(p.changes); n > 0 && p.changes[n-1].dot == dot {
 		return false
 	}
-	p.changes = append(p.changes, change{e, dot})
+	c := change{Effect: e, dot: dot}
+	if i, ok := base.Find(dot.Actor); ok {
+		c.previous = base[i].Time
+	}
+	p.changes = append(p.changes, c)
 	return true
+}
+
+// Without returns a key's context as it was before its unshared changes.
+func (u *Unshared) Without(key object.Key, context causal.Context) causal.Context {
+	s, p := u.lock(key)
+	defer s.mu.Unlock()
+	if p == nil {
+		return context
+	}
+	context = slices.Clone(context)
+	for _, c := range slices.Backward(p.changes) {
+		if i, ok := context.Find(c.dot.Actor); ok {
+			context[i].Time = c.previous
+		}
+	}
+	return slices.DeleteFunc(context, func(e causal.Entry) bool { return e.Time == 0 })
 }
 
 // Shared records that another store holds a command's change of a key, and therefore all earlier changes.

@@ -25,7 +25,7 @@ func objectUpTo(n int) []byte { return object.Append(nil, &object.Object{Context
 func unsharedOf(n int) *Unshared {
 	u := &Unshared{}
 	for i := 1; i <= n; i++ {
-		u.Add(someKey, dotAt(i), Effect{ID: nth(i)})
+		u.Add(someKey, upTo(i-1), dotAt(i), Effect{ID: nth(i)})
 	}
 	return u
 }
@@ -98,5 +98,15 @@ func TestSettledChangesAreRolledBackToo(t *testing.T) {
 	}
 	if rolledBack := u.RollBack(someKey, upTo(2), nil); !reflect.DeepEqual(rolledBack, []RequestID{nth(1), nth(2)}) {
 		t.Errorf("rolled back: %v", rolledBack)
+	}
+}
+
+func TestWithoutUnsharedChanges(t *testing.T) {
+	u := unsharedOf(4)
+	for shared, want := range []causal.Context{nil, upTo(1), upTo(2), upTo(3), upTo(4)} {
+		u.Shared(someKey, nth(shared))
+		if got := u.Without(someKey, upTo(4)); !got.Equal(want) {
+			t.Errorf("with %d shared changes: %v, want %v", shared, got, want)
+		}
 	}
 }
