@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
@@ -121,6 +122,7 @@ type Node struct {
 	handover    *route.Handover    // decides when a node starts to coordinate
 	outliers    *outlier.Detector  // decides which nodes are slow
 	register    *metadata.Register // settings that all nodes share
+	stopping    atomic.Bool        // see AnnounceStop
 
 	journal        journal.Journal // the latest writes, for other regions and continuous backups
 	replicaJournal journal.Journal // the latest changes from other nodes, for continuous backups

@@ -29,7 +29,7 @@ func (n *Node) newOutliers() *outlier.Detector {
 			return n.peers.Settings().SlowThreshold
 		},
 		Lagging: func() bool { // a store with a full disk misses writes too
-			lags := n.coordinator.Lagging() || (n.store.DiskNearlyFull() && !n.store.Standalone())
+			lags := n.stopping.Load() || n.coordinator.Lagging() || (n.store.DiskNearlyFull() && !n.store.Standalone())
 			return lags && n.peers.AllSpeak(transport.VersionLagging)
 		},
 		DiskWait: n.DiskWait,
@@ -41,6 +41,12 @@ func (n *Node) newOutliers() *outlier.Detector {
 			n.peers.Call(string(id), peers.KindSlowNodes, request, 0, done)
 		},
 	})
+}
+
+// AnnounceStop has the other nodes take over the slots and clients of this one, as if it were slow.
+func (n *Node) AnnounceStop() {
+	n.stopping.Store(true)
+	n.outliers.Wake()
 }
 
 // DiskWait returns for how long writes have been waiting for this node's disk.
@@ -60,6 +66,7 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	n.handover.Move(id, func() { n.peers.SetSlow(id, slow) })
 	n.waiting.Kick()
 	switch {
+	case id == n.peers.Self && n.stopping.Load():
 	case slow && id == n.peers.Self && n.store.DiskNearlyFull():
 		n.logger.Info("this node's disk is nearly full, so others coordinate its slots")
 	case slow && id == n.peers.Self && n.coordinator.Lagging():

@@ -24,7 +24,8 @@ import (
 type certificates struct {
 	log      *slog.Logger
 	current  atomic.Pointer[loadedTLS]
-	checking sync.Mutex   // held while checking the files
+	checking sync.Mutex   // held while checking the files; guards failure
+	failure  string       // why the last reload failed, so that it is logged once
 	checked  atomic.Int64 // time of the last check, in Unix nanoseconds
 }
 
@@ -120,21 +121,19 @@ func (c *certificates) latest() *loadedTLS {
 	return c.current.Load()
 }
 
-// reload reads the files again if they have changed.
+// reload reads the files again if they have changed. It retries after a failure, which a chmod may have cured.
 func (c *certificates) reload() {
 	before := c.current.Load()
 	files := fingerprint(&before.from)
 	if files == before.files {
 		return
 	}
-	if err := c.read(&before.from); err != nil {
+	if err := c.read(&before.from); err == nil {
+		c.log.Info("reloaded the changed TLS files")
+	} else if failure := files + err.Error(); failure != c.failure {
+		c.failure = failure
 		c.log.Error("the changed TLS files cannot be used: keeping the previous certificates", "error", err)
-		still := *before
-		still.files = files // log the error only once
-		c.current.CompareAndSwap(before, &still)
-		return
 	}
-	c.log.Info("reloaded the changed TLS files")
 }
 
 // fingerprint returns the names, sizes and modification times of the files, to detect changes.

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -73,6 +74,23 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		}
 		writeCertificate(t, dir, "the third")
 		expect("the third")
+
+		// Like a chmod, this repair changes neither size nor modification time.
+		writeCertificate(t, dir, "the fourth")
+		key, err := os.ReadFile(of.KeyFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		replaceKey := func(with []byte) {
+			err := os.WriteFile(of.KeyFile, with, 0o600)
+			if err = errors.Join(err, os.Chtimes(of.KeyFile, time.Time{}, time.Unix(1, 0))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		replaceKey(make([]byte, len(key)))
+		expect("the third")
+		replaceKey(key)
+		expect("the fourth")
 	})
 }
 

@@ -110,6 +110,9 @@ func (n *Node) importRedis(stop context.Context, found string, state importState
 	if state == noImport {
 		return nil
 	}
+	stop, cancel := context.WithCancel(stop)
+	defer cancel()
+	defer context.AfterFunc(n.stopper.stopping, cancel)()
 	if err := n.undoImport(stop, state); err != nil {
 		return err
 	}

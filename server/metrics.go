@@ -41,6 +41,9 @@ func (n *Node) storeFacts() command.StoreFacts {
 
 // ready returns nil if the node should receive clients, or else the reason. With strict, degraded slots also count.
 func (n *Node) ready(strict bool) error {
+	if n.stopper.stopping.Err() != nil {
+		return cluster.ErrClosed
+	}
 	if n.handler.Loading() {
 		return errors.New("importing Redis data")
 	}

@@ -86,6 +86,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	n.network = namedNetwork{seams.Network, directivePorts(c), stop, log}
 	n.life, n.halt = context.WithCancel(context.Background())
 	n.stopper = stopper{node: n, requests: make(chan stopRequest, 1)}
+	n.stopper.stopping, n.stopper.commit = context.WithCancel(context.Background())
 	n.apply(c)
 	n.live.Subscribe(func(change config.Change) {
 		n.apply(change.Config)

@@ -23,10 +23,12 @@ import (
 type stopper struct {
 	node     *Node
 	requests chan stopRequest // receives one request when the second phase begins
+	// stopping is canceled by commit when the node is certain to stop, also after a signal.
+	stopping context.Context
+	commit   context.CancelFunc
 
-	mu        sync.Mutex // guards draining and committed
-	draining  *draining  // not nil in the first phase
-	committed bool       // the second phase has begun
+	mu       sync.Mutex // guards draining
+	draining *draining  // not nil in the first phase
 }
 
 // stopRequest holds the parameters of a shutdown.
@@ -78,7 +80,7 @@ func (s *stopper) begin(session *frontend.Session, mode command.ShutdownMode) *d
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.committed:
+	case s.stopping.Err() != nil:
 		return nil
 	case s.draining == nil:
 		w := &draining{mode: mode, done: make(chan struct{})}
@@ -130,7 +132,7 @@ func (s *stopper) wait(w *draining, session *frontend.Session) {
 		w.err = failed
 		n.log.Error("the node does not stop: the store cannot be flushed", "error", failed)
 	default:
-		s.committed = true
+		s.commit()
 		o.ShutdownMode = w.mode
 		if o.Now {
 			o.limit = time.Now()
@@ -139,7 +141,7 @@ func (s *stopper) wait(w *draining, session *frontend.Session) {
 		}
 		s.requests <- o
 	}
-	if !s.committed {
+	if w.err != nil {
 		resume()
 	}
 	w.cancel(nil)
@@ -162,6 +164,7 @@ const minGrace = time.Second
 
 // stop stops the node. Once hurry is canceled, clients get only minGrace more; the store is still flushed.
 func (n *Node) stop(hurry context.Context, o stopRequest) error {
+	n.stopper.commit()
 	limit, cancel := context.WithDeadline(context.Background(), o.limit)
 	defer cancel()
 	defer context.AfterFunc(hurry, func() {
@@ -183,13 +186,18 @@ func (n *Node) stop(hurry context.Context, o stopRequest) error {
 	return nil
 }
 
+// briefStop is how long other nodes may keep sending clients to a node that has closed its ports.
+const briefStop = 100 * time.Millisecond
+
 // Stop stops accepting, lets running commands finish until ctx ends, flushes the store and marks it clean.
 func (n *Node) Stop(ctx context.Context) error {
 	var errs []error
 	if n.web != nil {
 		errs = append(errs, n.web.Close())
 	}
+	announce := time.AfterFunc(briefStop, n.cluster.AnnounceStop)
 	cut := n.clients.Shutdown(ctx)
+	announce.Stop()
 	if cut != nil {
 		n.log.Warn("clients were cut off", "error", cut)
 	}

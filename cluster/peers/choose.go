@@ -49,6 +49,7 @@ func (p *Peers) SetCoordinating(id ring.NodeID, coordinates bool) {
 func (p *Peers) SetSlow(id ring.NodeID, slow bool) {
 	p.mark(&p.slow, id, slow)
 	p.generation.Add(1)
+	p.NotifyUpdate()
 }
 
 func (p *Peers) mark(set *atomic.Pointer[map[ring.NodeID]bool], id ring.NodeID, member bool) {

@@ -152,7 +152,7 @@ func (p *Peers) ChangingSince() time.Time {
 	return p.changing
 }
 
-// Updates returns a channel that is closed when a record changes, or a peer connects or disconnects.
+// Updates returns a channel that is closed when a record or a slow node changes, or a peer connects or disconnects.
 func (p *Peers) Updates() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -146,6 +146,30 @@ type rangeOf struct {
 	node *cluster.NodeStatus
 }
 
+// slotMap returns the status that a client is to route by. A node that is cut off from the quorum coordinates all slots
+// in its own view, and would draw all traffic. So it lists them under the members that it cannot reach, unless the
+// client has chosen its own quorum.
+func slotMap(r *command.Request) cluster.Status {
+	s := r.Handler.Cluster.Status()
+	var others []*cluster.NodeStatus
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; !n.Alive && n.State == "member" {
+			others = append(others, n)
+		}
+	}
+	if s.Serves || len(others) == 0 || r.Quorum.R != 0 || r.Quorum.W != 0 {
+		return s
+	}
+	for i := range s.Nodes {
+		s.Nodes[i].Slots = nil
+	}
+	for i, n := range others {
+		first, end := i*object.Slots/len(others), (i+1)*object.Slots/len(others)
+		n.Slots = []cluster.SlotRange{{First: object.Slot(first), Last: object.Slot(end - 1)}}
+	}
+	return s
+}
+
 // slotRanges returns the ranges of all nodes, sorted by slot.
 func slotRanges(s *cluster.Status) []rangeOf {
 	var out []rangeOf
@@ -160,7 +184,7 @@ func slotRanges(s *cluster.Status) []rangeOf {
 
 // CLUSTER SLOTS → [[first, last, [host, port, id, {}]] ...]
 func clusterSlots(r *command.Request) {
-	s := r.Handler.Cluster.Status()
+	s := slotMap(r)
 	ranges := slotRanges(&s)
 	r.Reply.Array(len(ranges))
 	for _, slots := range ranges {
@@ -173,7 +197,7 @@ func clusterSlots(r *command.Request) {
 
 // CLUSTER SHARDS → [{slots: [first, last ...], nodes: [{...}]} ...]
 func clusterShards(r *command.Request) {
-	s := r.Handler.Cluster.Status()
+	s := slotMap(r)
 	w := r.Reply
 	w.Array(len(s.Nodes))
 	for i := range s.Nodes {
@@ -223,7 +247,7 @@ func health(n *cluster.NodeStatus) string {
 
 // CLUSTER NODES: a line for each node as Redis writes them to nodes.conf.
 func clusterNodes(r *command.Request) {
-	s := r.Handler.Cluster.Status()
+	s := slotMap(r)
 	var b strings.Builder
 	for i := range s.Nodes {
 		n := &s.Nodes[i]

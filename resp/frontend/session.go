@@ -203,6 +203,9 @@ func (s *Session) Context() context.Context {
 	return s.ctx
 }
 
+// Killed reports whether the server has closed the connection. Context may learn of that later.
+func (s *Session) Killed() bool { return s.conn != nil && s.conn.killed.Load() }
+
 // QueryBytes returns the size of the input when the batch began: the batch itself and any bytes after it.
 func (s *Session) QueryBytes() int64 {
 	if s.conn == nil {

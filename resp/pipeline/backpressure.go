@@ -161,7 +161,7 @@ func (p *pipeline) waitPause() {
 	p.copyBatch()
 	p.next--
 	p.s.BeginWait(p.copied)
-	p.s.Close = p.awaitUnpause() != nil && p.paused()
+	p.s.Close = (p.awaitUnpause() != nil && p.paused()) || p.s.Killed()
 	p.s.EndWait()
 	p.resume()
 }

@@ -185,7 +185,7 @@ func (p *pipeline) segmentPaused() bool {
 // readmit repeats admit after the pause. If the connection ends first, the segment is dropped.
 func (p *pipeline) readmit() {
 	p.ticket.Leave()
-	if err := p.awaitUnpause(); err != nil || p.s.Context().Err() != nil {
+	if err := p.awaitUnpause(); err != nil || p.s.Context().Err() != nil || p.s.Killed() {
 		p.abort()
 		p.remote = nil
 		p.executed()

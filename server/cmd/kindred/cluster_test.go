@@ -80,6 +80,12 @@ func TestThreeNodes(t *testing.T) {
 		t.Errorf("without a quorum SET answers %q", reply)
 	}
 	last.want("w", "QUORUM", "R", "1", "--", "GET", "k1")
+
+	// The others may be serving behind a partition, so it sends clients there, unless their quorum needs only it.
+	slots = last.do("CLUSTER", "SLOTS")
+	wantText(t, slots, "[0 8191 ", "[8192 16383 ", fmt.Sprint(a.port+clusterPort), fmt.Sprint(b.port+clusterPort))
+	last.want("OK", "QUORUM", "R", "1", "W", "1")
+	wantText(t, last.do("CLUSTER", "SLOTS"), fmt.Sprint("[0 16383 [127.0.0.1 ", c.port+clusterPort))
 }
 
 func TestAnotherSecret(t *testing.T) {

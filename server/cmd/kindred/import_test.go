@@ -186,3 +186,18 @@ func TestNodesOfAnImportCanBeRemoved(t *testing.T) {
 		await(t, "it serves without the "+lost, func() bool { return c.do("SET", "new", "v") == "OK" })
 	}
 }
+
+func TestShutdownEndsAnImport(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n, other := joinAnImport(t, dir)
+	n.kill()
+	other.kill()
+	n = launch(t, n.port, "", "--port", strconv.Itoa(n.port), "--dir", dir)
+	await(t, "the import waits", func() bool { return n.logged("kindred remove --force") })
+	n.client().send(encode("SHUTDOWN"))
+	if code := n.wait(); code != 0 {
+		t.Errorf("the exit code is %d", code)
+	}
+	wantText(t, n.log.String(), "stopped while it was starting")
+}

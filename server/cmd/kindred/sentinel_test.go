@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -64,4 +65,21 @@ func TestSentinelClients(t *testing.T) {
 	awaitMaster(t, "(nil)", third)
 	wantText(t, third.client().do("SENTINEL", "MASTERS"), "s_down")
 	wantText(t, third.client().do("SENTINEL", "CKQUORUM", "shop"), "-NOQUORUM 1 usable")
+}
+
+// A stopping node has closed its ports, so clients are sent elsewhere while it waits for one that does not read.
+func TestAStoppingNodeIsNoLongerTheMaster(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t, "sentinel-master-name shop\nshutdown-timeout 3600\n")
+	awaitMaster(t, masterAt(nodes[0]), nodes...)
+	stuck := nodes[0].client()
+	stuck.do("SETRANGE", "k", "999999", "x")
+	stuck.send(strings.Repeat(encode("GET", "k"), 100))
+	stuck.next()
+	nodes[0].signal(syscall.SIGTERM)
+	awaitMaster(t, masterAt(nodes[1]), nodes[1:]...)
+	if nodes[0].logged("stopped cleanly") {
+		t.Error("the node has not waited for its client")
+	}
+	nodes[0].kill()
 }

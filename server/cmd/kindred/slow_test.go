@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"syscall"
 	"testing"
@@ -23,6 +24,8 @@ func TestSlowNodeIsShownAndLeft(t *testing.T) {
 	nodes := threeNodes(t, "sentinel-master-name shop\n")
 	slow, other := nodes[0], nodes[1]
 	awaitMaster(t, masterAt(slow), nodes...)
+	subscriber := other.client()
+	subscriber.do("SUBSCRIBE", "+switch-master")
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -30,6 +33,7 @@ func TestSlowNodeIsShownAndLeft(t *testing.T) {
 	running.Go(func() { slow.stutter(ctx) })
 
 	awaitMaster(t, masterAt(other), nodes...)
+	wantText(t, subscriber.next(), fmt.Sprintf("shop 127.0.0.1 %d 127.0.0.1 %d", slow.port, other.port))
 	wantText(t, other.client().do("INFO", "kindred"), "members_slow:1")
 	wantText(t, other.cli(0, "status").out, slow.id()[:8]+" is slow")
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -233,4 +234,28 @@ func TestStopWithinPipeline(t *testing.T) {
 		c.want("v", "GET", fmt.Sprint("k", i))
 	}
 	c.want(fmt.Sprint((answered+1)/2), "DBSIZE")
+}
+
+// In a cutover, the writes that a pause has held must not run once their clients are killed.
+func TestKilledClientsDoNotRunAfterAPause(t *testing.T) {
+	t.Parallel()
+	n := serve(t, t.TempDir())
+	operator := n.client()
+	const rounds, clients = 10, 20
+	for range rounds {
+		operator.want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+		for range clients {
+			n.client().send(encode("INCR", "k"))
+		}
+		await(t, "all are held", func() bool {
+			return strings.Contains(operator.do("INFO", "clients"), "blocked_clients:"+strconv.Itoa(clients))
+		})
+		operator.send(encode("CLIENT", "KILL", "TYPE", "normal") + encode("CLIENT", "UNPAUSE"))
+		operator.next()
+		operator.next()
+		await(t, "all are gone", func() bool {
+			return strings.Contains(operator.do("INFO", "clients"), "connected_clients:1\r")
+		})
+	}
+	operator.want("0", "EXISTS", "k")
 }
