@@ -76,9 +76,9 @@ func openWithPausedDisk(t *testing.T) (s *Store, resume func()) {
 	}
 	s.SetCacheBytes(1)
 	time.Sleep(time.Minute) // fake time, for a checkpoint and eviction
+	paused.Store(true) // first, because a cache that grows loads records
 	s.SetCacheBytes(o.CacheBytes)
 	put(t, s, "hot", "cached")
-	paused.Store(true)
 	return s, func() { close(resumed) }
 }
 
@@ -86,7 +86,7 @@ func TestViewAtOnceDoesNotWaitForTheDevice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, resume := openWithPausedDisk(t)
 		defer closeStore(t, s)
-		resume()
+		defer resume()
 		for name, want := range map[string]bool{"hot": true, "7": false} {
 			key := object.Key{Name: name}
 			read := onKey{func(access *Access) { payloadOf(access, key) }, key}
