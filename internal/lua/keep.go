@@ -43,7 +43,9 @@ func (w *scanner) keep(globals *Table) {
 		var kept *bool
 		switch v.Kind() {
 		case KindTable:
-			kept = &v.table().kept
+			if kept = &v.table().kept; v.table().locked {
+				kept = new(bool) // only the embedder changes it
+			}
 		case kindCell:
 			kept = &v.cell().kept
 		case KindThread:

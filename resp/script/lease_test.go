@@ -135,3 +135,22 @@ func TestACallDoesNotCopyALargeTable(t *testing.T) {
 		t.Errorf("a call that adds two entries allocates %d bytes", each)
 	}
 }
+
+func TestAScriptLeavesALibraryStateless(t *testing.T) {
+	e := NewEngine(limited)
+	r := e.Start()
+	l, err := r.Load("#!lua name=lib\nredis.register_function('one', function() return 1 end)", fixedHost{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Close()
+	for range 3 {
+		run(t, e, "return KEYS[1]")
+		r = e.Start()
+		r.Function(l, "one", &Call{Proto: 2, Host: fixedHost{}}, nil)
+		r.Close()
+	}
+	if l.Stateful() {
+		t.Error("the library counts as stateful")
+	}
+}
