@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/hints"
+	"github.com/kindredkv/kindred/cluster/ring"
 )
 
 // HintSettings are the hinted handoff settings that can change at run time.
@@ -18,6 +19,7 @@ type HintSettings struct {
 func (n *Node) newReplayer(settings func() HintSettings) *hints.Replayer {
 	return hints.New(hints.Options{
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
+		Checked: func(id ring.NodeID) bool { return n.guard.Checked(id) || !n.peers.SpeaksV20(string(id)) },
 		Settings: func() hints.Settings {
 			s, h := n.peers.Settings(), settings()
 			return hints.Settings{Rate: h.Rate, MaxAge: h.MaxAge, Timeout: s.Timeout, W: int(s.Quorum.W)}

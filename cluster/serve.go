@@ -137,7 +137,9 @@ func (n *Node) dispatch(from ring.NodeID, r *transport.Request) {
 	case r.Kind == peers.KindSlowNodes:
 		n.serveOutliers(r)
 	case r.Kind == peers.KindLineage:
-		n.guard.ServeLineage(r)
+		if checked := n.guard.ServeLineage(r); checked {
+			n.hints.Returned(from)
+		}
 	default:
 		n.peers.Go(func() { n.serve(r) })
 	}

@@ -78,6 +78,14 @@ func (s *Store) Lineage() Lineage { return s.db.Lineage() }
 // StartTime returns a time at or after all times issued before the store was opened, and before all issued since.
 func (s *Store) StartTime() causal.Time { return s.db.StartTime() }
 
+// ReportLineage must precede the first use of Lineage by a peer. It may wait for the disk.
+func (s *Store) ReportLineage() error { return s.db.ReportLineage() }
+
+// ClockAhead reports whether other stores would refuse this one's writes, because the wall clock was once far ahead.
+func (s *Store) ClockAhead() bool {
+	return !s.Standalone() && s.db.Clock().Last().Wall().Sub(s.Now()) > s.options.MaxDrift
+}
+
 // MarkBroken stops the node and records that the store is unusable, so that the next start quarantines it.
 func (s *Store) MarkBroken(reason error) { s.db.Fail(fmt.Errorf("%w: %w", ErrBroken, reason)) }
 

@@ -34,6 +34,8 @@ type harness struct {
 	table    *ring.Table
 	up       map[ring.NodeID]bool
 	settings Settings
+	// unchecked means that no node has verified the holder's store.
+	unchecked bool
 	// sent is what was sent to each node, in messages; lose drops the replies to the next few; meanwhile runs once,
 	// while a message is under way.
 	sent      map[ring.NodeID]int
@@ -110,6 +112,7 @@ func (w *harness) start() {
 	w.r = New(Options{
 		Self: w.ids[3], Store: w.holder, Peers: w, Ring: func() *ring.Table { return get(w, &w.table) },
 		Settings: func() Settings { return get(w, &w.settings) }, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
+		Checked: func(ring.NodeID) bool { return !get(w, &w.unchecked) },
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})

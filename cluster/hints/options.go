@@ -37,6 +37,8 @@ type Options struct {
 	Peers    Peers
 	Ring     func() *ring.Table
 	Settings func() Settings
+	// Checked reports whether a node has verified that this one's store is no old copy. Until then it gets no hints.
+	Checked func(ring.NodeID) bool
 	// Now is the wall clock that determines the age of hints.
 	Now    func() time.Time
 	Logger *slog.Logger

@@ -167,6 +167,9 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch) error
 
 // send sends objects to a node as merges, and reports which of them it has acknowledged.
 func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *batch) (has []bool, err error) {
+	if !r.o.Checked(id) {
+		return nil, errGone
+	}
 	r.limiter.Spend(max(len(l.payload), len(l.items)*minCost))
 	replies := make(chan transport.Reply, 1)
 	timeout := r.o.Settings().Timeout + transport.TransferTime(len(l.payload))

@@ -248,3 +248,23 @@ func TestAnOldHintGoesOnlyWhenOthersHaveIt(t *testing.T) {
 		}
 	})
 }
+
+// The holder may run on an old copy of its disk, whose hints would bring back deleted keys.
+func TestHintsWaitUntilTheOwnerHasCheckedTheStore(t *testing.T) {
+	withHarness(t, func(w *harness) {
+		owner, key := w.ids[0], w.keys(1)[0]
+		w.change(func() { w.unchecked = true })
+		w.keep(key, "v", owner)
+		w.arrive(owner)
+		time.Sleep(time.Minute) // fake time
+		if n := w.messages(owner); n != 0 {
+			w.t.Errorf("%d messages were sent", n)
+		}
+		w.change(func() { w.unchecked = false })
+		w.r.Returned(owner)
+		time.Sleep(time.Second) // fake time
+		if got := w.value(owner, key); got != "v" {
+			w.t.Errorf("the owner has %q", got)
+		}
+	})
+}

@@ -30,8 +30,9 @@ const lineageIntervalPerNode = 20 * time.Millisecond
 // lineages holds the last lineage that each peer reported.
 type lineages struct {
 	startTime time.Time  // when this node started
-	mu        sync.Mutex // guards seen
+	mu        sync.Mutex // guards the fields below
 	seen      map[ring.NodeID]lineageReport
+	told      map[ring.NodeID]causal.Time // the latest ceiling that this process has reported to each peer
 }
 
 // lineageReport is a lineage that a peer reported.
@@ -48,10 +49,37 @@ func (l *lineages) of(id ring.NodeID) (engine.Lineage, time.Duration) {
 	return s.Lineage, time.Since(s.at)
 }
 
-// isRestored reports whether this node's store is older than the lineage that a peer saw, ago in the past. A later
-// lineage seen while this process was running came from another process, on a copy of the store, and does not count.
+// isRestored reports whether this node's store is older than the lineage that a peer saw, ago in the past. A process
+// that was started on a copy while this one was running does not count.
 func (l *lineages) isRestored(own, seen engine.Lineage, ago time.Duration) bool {
-	return own.PutBack(seen) && ago >= time.Since(l.startTime)
+	return own.PutBack(seen) && (ago >= time.Since(l.startTime) || seen.Run < own.Run)
+}
+
+// isRewound reports whether a peer has a report of this process that it does not remember, as after a virtual machine
+// was reverted to a snapshot with its memory.
+func (l *lineages) isRewound(peer ring.NodeID, own, seen engine.Lineage) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return seen.Node == own.Node && seen.Run == own.Run && seen.Ceiling > l.told[peer]
+}
+
+// tell records a report to a peer, and returns whether it is the first.
+func (l *lineages) tell(peer ring.NodeID, own engine.Lineage) (first bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.told == nil {
+		l.told = map[ring.NodeID]causal.Time{}
+	}
+	before := l.told[peer]
+	l.told[peer] = max(before, own.Ceiling)
+	return before == 0
+}
+
+// Checked reports whether a peer has found no fault with this node's store.
+func (g *Guard) Checked(peer ring.NodeID) bool {
+	g.lineages.mu.Lock()
+	defer g.lineages.mu.Unlock()
+	return g.lineages.told[peer] != 0
 }
 
 func (l *lineages) record(id ring.NodeID, reported engine.Lineage, requestedAt time.Time) {
@@ -91,23 +119,25 @@ func (g *Guard) RequestLineage(id ring.NodeID) {
 // errRestored means that this node's store was restored from an old copy.
 var errRestored = errors.New("the store was put back to an old copy")
 
-// ServeLineage responds with the store's lineage, or stops the node if the peer has seen a later one.
-func (g *Guard) ServeLineage(request *transport.Request) {
-	own := g.store.Lineage()
+// ServeLineage responds with the store's lineage, or stops the node if the peer has seen a later one. It reports
+// whether Checked has become true.
+func (g *Guard) ServeLineage(request *transport.Request) (checked bool) {
+	own, peer := g.store.Lineage(), ring.NodeID(request.From)
 	seen, ago, err := decodeLineageReport(request.Payload)
 	switch {
 	case err != nil:
-		request.Respond(coordinator.StatusRefused)
-		return
-	case g.lineages.isRestored(own, seen, ago):
+	case g.lineages.isRestored(own, seen, ago), g.lineages.isRewound(peer, own, seen):
 		g.store.MarkBroken(fmt.Errorf(
-			"%w: it has nothing after %s, but node %s has seen it at %s. It is quarantined at the next start, "+
+			"%w: it lacks what node %s has seen of it until %s. It is quarantined at the next start, "+
 				"and this node bootstraps from the others. To restore all nodes from copies, stop all of them first",
-			errRestored, wallTime(own.Found), request.From, wallTime(seen.Ceiling)))
-		request.Respond(coordinator.StatusRefused) // so that the peer keeps the lineage it has seen
-		return
+			errRestored, peer, wallTime(seen.Ceiling)))
+	case g.store.ReportLineage() == nil:
+		checked = g.lineages.tell(peer, own)
+		request.Respond(coordinator.StatusOK, appendLineage(nil, own))
+		return checked
 	}
-	request.Respond(coordinator.StatusOK, appendLineage(nil, own))
+	request.Respond(coordinator.StatusRefused) // the peer keeps the lineage that it has seen
+	return false
 }
 
 func wallTime(t causal.Time) string { return t.Wall().UTC().Format(time.RFC3339) }

@@ -130,3 +130,6 @@ func (c *Clock) Observe(t Time, drift time.Duration) error {
 		}
 	}
 }
+
+// Last returns the latest time that was issued or observed.
+func (c *Clock) Last() Time { return Time(c.last.Load()) }

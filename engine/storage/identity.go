@@ -16,6 +16,8 @@ const (
 	metaEpoch   = "epoch"
 	metaCeiling = "ceiling" // no later time was issued
 	metaClosed  = "closed"  // the last epoch that ended with Close
+	// metaFound is Lineage.Found of the epoch in metaUnreported, if no peer has asked for its lineage.
+	metaFound, metaUnreported = "found", "unreported"
 )
 
 // identity is what a store knows about itself.
@@ -27,6 +29,9 @@ type identity struct {
 	found   causal.Time   // the same, or that of the store which was converted
 	ceiling atomic.Uint64 // the current one
 	first   SyncMark
+
+	reporting sync.Once // see ReportLineage
+	reportErr error
 
 	mu      sync.Mutex      // guards the fields below
 	synced  SyncMark        // the latest mark that is known to be on disk
@@ -65,8 +70,12 @@ func (db *DB) SetIdentity(node causal.Node, epoch uint64, ceiling causal.Time) e
 	id := &db.identity
 	id.node, id.epoch, id.started = node, epoch, max(ceiling, causal.Time(db.number(metaCeiling)))
 	id.found = cmp.Or(ceiling, id.started)
+	if previous := db.number(metaUnreported); ceiling == 0 && previous != 0 && previous == epoch-1 {
+		id.found = causal.Time(db.number(metaFound))
+	}
 	start := id.started + causal.Time(db.options.Random.Uint64N(startSpread))
 	unsaved := appendNumber(appendNumber(nil, metaNode, uint64(node)), metaEpoch, epoch)
+	unsaved = appendNumber(appendNumber(unsaved, metaFound, uint64(id.found)), metaUnreported, epoch)
 	id.clock = causal.NewClock(db.options.Now, start, func(ceiling causal.Time) error {
 		if err := db.commitMeta(appendNumber(unsaved, metaCeiling, uint64(ceiling))); err != nil {
 			return err
@@ -135,7 +144,8 @@ type Lineage struct {
 	// Run differs each time the store is opened.
 	Run SyncMark
 	// Found is the clock's ceiling when the store was opened, and Ceiling the current one. Ceilings are synced under
-	// any policy, so a store that was not restored finds every ceiling that it has reported.
+	// any policy, so a store that was not restored finds every ceiling that it has reported. Runs that have reported
+	// nothing pass Found on, or one start without peers would hide a restore.
 	Found, Ceiling causal.Time
 }
 
@@ -143,6 +153,13 @@ type Lineage struct {
 func (db *DB) Lineage() Lineage {
 	id := &db.identity
 	return Lineage{Node: id.node, Run: id.first, Found: id.found, Ceiling: causal.Time(id.ceiling.Load())}
+}
+
+// ReportLineage records that a peer is about to learn the lineage of this run.
+func (db *DB) ReportLineage() error {
+	id := &db.identity
+	id.reporting.Do(func() { id.reportErr = db.commitMeta(appendNumber(nil, metaUnreported, 0)) })
+	return id.reportErr
 }
 
 // PutBack reports whether l is an older copy of a store that was seen before.

@@ -429,6 +429,7 @@ func TestSyncMarks(t *testing.T) {
 			t.Error("a mark is not synced after a sync")
 		}
 		before := m.db.Lineage()
+		must(t, m.db.ReportLineage())
 		must(t, m.db.Close())
 		m.db = open(t, fs, 1)
 		if after := m.db.Lineage(); m.db.Synced(written) || after.PutBack(before) || !before.PutBack(after) {
