@@ -214,6 +214,7 @@ func (n *Node) build(o *Options) (err error) {
 		Settings: o.Settings, Logger: o.Logger,
 		Journal: &n.journal, ReplicaJournal: &n.replicaJournal,
 		Incomplete:   n.peers.NeedsBootstrap,
+		Unrepaired:   n.unrepaired,
 		Events:       pubsub.NewEventOrder(n.events.PublishEvents),
 		Coordinates:  n.coordinates,
 		Slow:         n.peers.IsSlow,
@@ -354,6 +355,17 @@ func (n *Node) Close() error {
 		err = fmt.Errorf("membership: %w", err)
 	}
 	return errors.Join(err, n.copies.Close())
+}
+
+// unrepaired reports whether two peers may hold an acknowledged write that this node misses.
+func (n *Node) unrepaired() bool {
+	uncompared := 0
+	for _, node := range n.peers.Ring().Nodes() {
+		if node.ID != n.peers.Self && !node.Gone() && n.repair.Unrepaired(node.ID, time.Time{}) {
+			uncompared++
+		}
+	}
+	return uncompared > 1 && !n.repair.Paused()
 }
 
 func (n *Node) peerUp(id string) {

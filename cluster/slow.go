@@ -29,7 +29,8 @@ func (n *Node) newOutliers() *outlier.Detector {
 			return n.peers.Settings().SlowThreshold
 		},
 		Lagging: func() bool { // a store with a full disk misses writes too
-			lags := n.stopping.Load() || n.coordinator.Lagging() || (n.store.DiskNearlyFull() && !n.store.Standalone())
+			lags := n.stopping.Load() || n.coordinator.Lagging() || n.store.ClockAhead() ||
+				(n.store.DiskNearlyFull() && !n.store.Standalone())
 			return lags && n.peers.AllSpeak(transport.VersionLagging)
 		},
 		DiskWait: n.DiskWait,
@@ -69,6 +70,8 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	case id == n.peers.Self && n.stopping.Load():
 	case slow && id == n.peers.Self && n.store.DiskNearlyFull():
 		n.logger.Info("this node's disk is nearly full, so others coordinate its slots")
+	case slow && id == n.peers.Self && n.store.ClockAhead():
+		n.logger.Warn("this node's clock has been far ahead, so others coordinate its slots until that time")
 	case slow && id == n.peers.Self && n.coordinator.Lagging():
 		n.logger.Info("this node is catching up on large keys, so others coordinate its slots")
 	case slow:
@@ -78,8 +81,9 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	}
 }
 
-// LagsForTxns reports whether transactions with a quorum should run elsewhere, because this node is catching up.
-// Ordered ones read what it misses from the leader.
+// LagsForTxns reports whether transactions with a quorum should run elsewhere, because this node's clock has been ahead
+// or it is catching up. Ordered ones read what it misses from the leader.
 func (n *Node) LagsForTxns(choice ring.Quorum) bool {
-	return n.peers.IsSlow(n.peers.Self) && n.coordinator.Lagging() && !n.ordersWrites(choice)
+	return n.peers.IsSlow(n.peers.Self) &&
+		(n.store.ClockAhead() || (n.coordinator.Lagging() && !n.ordersWrites(choice)))
 }

@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -72,4 +73,29 @@ func TestBlindWriteReplacesWhatItsCoordinatorMissed(t *testing.T) {
 			})
 		}
 	}
+}
+
+// After a long outage, repair takes longer than the seconds for which any change of peers makes a SET read first.
+func TestASetReadsFirstUntilItsNodeIsRepaired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.RepairRate = 3, 100
+		config.Settings.Unordered = true // a slot's last ordered write would arrive sooner
+		c := newClients(t, config)
+		defer c.Close()
+		nodes := c.preferred("k")
+		c.Crash(nodes[0])
+		for i := range 2000 {
+			c.do(nodes[1], []string{"SET", fmt.Sprint(i), "v"})
+		}
+		c.wantWords(t, nodes[1], "INCRBY k 500; SET {k}s old", "(integer) 500", "OK")
+		c.Start(nodes[0])
+		c.AwaitConnected()
+		time.Sleep(15 * time.Second) // of fake time
+		if len(c.raw(nodes[0], "k").Context) > 0 {
+			t.Fatal("the key has been repaired already")
+		}
+		c.wantWords(t, nodes[1], "SET k 0; SET {k}s new EX 60", "OK", "OK")
+		c.wantWords(t, nodes[1], "GET k; TTL {k}s", "0", "(integer) 60")
+	})
 }

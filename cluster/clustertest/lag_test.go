@@ -104,3 +104,24 @@ func TestATransactionOnALargeKeyOfOtherNodes(t *testing.T) {
 		c.wantWords(t, nodes[1], "MSET l v other v; GET l", "OK", "v")
 	})
 }
+
+func TestAnOldHintDoesNotOutvoteALatePrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.HintRate = 0
+		config.Settings.Unordered = true // the list's last ordered write would have the node catch up
+		c := newClients(t, config)
+		defer c.Close()
+		nodes := c.preferred("l")
+		c.Crash(nodes[0])
+		for range 10 {
+			c.fillList(nodes[1], "l", 200)
+		}
+		c.Start(nodes[0])
+		c.AwaitConnected()
+		time.Sleep(time.Second) // until it coordinates its slots
+		c.Crash(nodes[1])
+		c.delayFrom(nodes[2], 100*time.Millisecond)
+		c.wantWords(t, nodes[0], "LLEN l", "(integer) 2000")
+	})
+}

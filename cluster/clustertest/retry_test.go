@@ -319,7 +319,11 @@ func TestARollbackOfALargeCollection(t *testing.T) {
 			defer c.Close()
 			c.StallAt(primaries[0], Running, 0, 300*time.Millisecond)
 			c.wantWords(t, primaries[2], "RPUSH l x", "(integer) 1001")
-			time.Sleep(30 * time.Second) // the stall and the rollback end
+			c.slowLinks(5 * time.Millisecond)
+			for range 200 {
+				time.Sleep(5 * time.Millisecond) // of fake time; meanwhile the stall, the rollback and the copy end
+				c.wantWords(t, primaries[0], "QUORUM R 1 -- EXISTS l", "(integer) 1")
+			}
 			c.awaitSame("l", 1001)
 		})
 	})

@@ -114,6 +114,8 @@ type Options struct {
 	Coordinates func(object.Slot) bool
 	// Slow, if set, reports whether a node, possibly this one, is bypassed as slow.
 	Slow func(ring.NodeID) bool
+	// Unrepaired, if set, reports whether anti-entropy has yet to bring what this node missed during an outage.
+	Unrepaired func() bool
 	// BeganLagging, if set, is called when Lagging becomes true. It must neither block nor call that.
 	BeganLagging func()
 	// Agree, if set, exchanges member records with a peer. It must not block; done is called once, from any goroutine,
@@ -376,8 +378,9 @@ func (c *Coordinator) markStale(d time.Duration) {
 const (
 	// staleAfterPause is how many hedge delays it takes to read the messages that queued up while this node was paused.
 	staleAfterPause = 5
-	// staleAfterPartition is how long hints and repair take to deliver the writes made during a partition.
-	staleAfterPartition = 10 * time.Second
+	// staleAfterPartition is how long hints take to deliver the writes made during a short partition. After that,
+	// Options.Unrepaired is asked at each staleRecheck.
+	staleAfterPartition, staleRecheck = 10 * time.Second, time.Second
 )
 
 // PeersChanged is called when a peer connects or is lost, and before a node starts or stops being slow.
@@ -389,6 +392,10 @@ func (c *Coordinator) mayBeStale() bool {
 		return false
 	}
 	if c.replica.inDoubt.now() < until {
+		return true
+	}
+	if c.Unrepaired != nil && c.Unrepaired() {
+		c.markStale(staleRecheck)
 		return true
 	}
 	c.staleUntil.CompareAndSwap(until, 0)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -24,6 +25,8 @@ const (
 
 // lag tracks the fetches that take long.
 type lag struct {
+	copying atomic.Bool // copies is not empty
+
 	mu     sync.Mutex                   // guards the fields below, and those of a fetch that say so
 	keys   map[object.Key]int           // counts the late pulls and the copy of each
 	copies map[object.Key]chan struct{} // closed at their end
@@ -32,6 +35,21 @@ type lag struct {
 }
 
 func (l *lag) lasts() bool { return len(l.keys) > 0 || time.Since(l.ended) < lagProbation }
+
+// copiesKeyOf reports whether one of a command's keys is being copied in pages.
+func (l *lag) copiesKeyOf(command *Command) bool {
+	if !l.copying.Load() {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key := range command.Keys {
+		if l.copies[key] != nil {
+			return true
+		}
+	}
+	return false
+}
 
 // Lagging reports whether this node is catching up on a key that is in use.
 func (c *Coordinator) Lagging() bool {
@@ -173,6 +191,7 @@ func (c *Coordinator) copyFrom(at peerKey) (copied chan struct{}) {
 	}
 	copied, endLag := make(chan struct{}), c.beginLag(at.key)
 	c.lag.copies[at.key] = copied
+	c.lag.copying.Store(true)
 	c.lag.mu.Unlock()
 	end := func(err error) {
 		if errors.Is(err, engine.ErrTooLarge) {
@@ -182,6 +201,7 @@ func (c *Coordinator) copyFrom(at peerKey) (copied chan struct{}) {
 		}
 		c.lag.mu.Lock()
 		delete(c.lag.copies, at.key)
+		c.lag.copying.Store(len(c.lag.copies) > 0)
 		endLag()
 		c.lag.mu.Unlock()
 		close(copied)

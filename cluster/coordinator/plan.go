@@ -37,6 +37,8 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	}
 	switch {
 	case o.finished():
+	case o.writes && b.maybeStale && b.c.Store.ClockAhead() && o.replaceable():
+		o.move(ErrLagging)
 	case o.writes && o.future != nil && !o.pendingReachable():
 		o.refuse()
 	case need > 1 || o.FallbackFor != nil:
@@ -58,6 +60,9 @@ func (o *op) assignReplicas(table *ring.Table) {
 		o.future = table.Next(o.Slot)
 	}
 	o.choice = o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.primaries))
+	if o.choice.R == 1 && o.b.c.lag.copiesKeyOf(o.command) {
+		o.choice.R = uint8(min(2, len(o.primaries))) // a rollback may have dropped the key
+	}
 	if o.b.refreshes {
 		o.choice.R = max(o.choice.R, uint8(len(o.primaries)/2+1))
 	} else if o.choice.Strict < ring.Strict {

@@ -342,7 +342,7 @@ func (o *op) noteReadError(err error) {
 	lagging := errors.Is(err, ErrLagging) && o.replaceable()
 	full := errors.Is(err, engine.ErrDiskFull) && o.b.txn == nil // waiting is useless, so even a slow node is better
 	o.read.lagging = o.read.lagging || lagging || full
-	o.read.behind = o.read.behind || errors.Is(err, engine.ErrTooLarge)
+	o.read.behind = o.read.behind || errors.Is(err, ErrLagging) || errors.Is(err, engine.ErrTooLarge)
 	if (unreachable || lagging) && o.read.rule == readAwaited {
 		o.read.rule = readRequired
 	}
@@ -364,11 +364,12 @@ func (o *op) candidate(i int) (id ring.NodeID, fallback, ok bool) {
 	return id, fallback, peer.up && (fallback || peer.readPass() == i/n)
 }
 
-// hasCandidates reports whether more nodes may be left to read from. At most N fallbacks are tried.
+// hasCandidates reports whether more nodes may be left to read from. At most N fallbacks are tried. A hint may be old,
+// so it does not replace a primary that is merely late, or that has changes which this node could not get.
 func (o *op) hasCandidates() bool {
 	n := len(o.primaries)
-	return o.read.next < readPasses*n ||
-		(o.read.next < readPasses*n+len(o.fallbacks) && o.read.asked < n && !o.read.behind)
+	useful := o.read.rule == readBestEffort || (o.tally.Spare() < 0 && !o.read.behind)
+	return o.read.next < readPasses*n || (o.read.next < readPasses*n+len(o.fallbacks) && o.read.asked < n && useful)
 }
 
 // keepsHints reports whether this node keeps hints of all keys of a command.

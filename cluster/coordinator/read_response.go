@@ -76,7 +76,7 @@ func (q *readRequest) count(err error) (requests []*readRequest, last bool) {
 		if isNew && q.pulls {
 			err = errNotTaken
 		} else if isNew {
-			pull, o.read.behind = q.pullOf(pull, item), true
+			pull = q.pullOf(pull, item)
 		}
 		if i+1 < len(q.items) && q.items[i+1].op == o {
 			continue // a command is counted once, at its last key
@@ -92,8 +92,9 @@ func (q *readRequest) count(err error) (requests []*readRequest, last bool) {
 			state = o.tally.Yes()
 		} else {
 			o.noteReadError(err)
+			o.tally.No()
 			requests = b.readNext(o, requests)
-			state = o.tally.No()
+			state = o.tally.State()
 		}
 		if state == ring.TallyMissed {
 			o.readFailed()

@@ -47,6 +47,7 @@ type Detector struct {
 	subjects map[ring.NodeID]*subject
 	own      []ring.NodeID // this node's report
 	reported time.Time     // when it was last sent to all
+	started  time.Time
 	wasHung  bool
 
 	// Hung takes no lock, because the holder may be logging to the hung disk.
@@ -60,7 +61,10 @@ type Detector struct {
 
 // New returns a Detector that finds no node slow.
 func New(o Options) *Detector {
-	return &Detector{o: o, wake: make(chan struct{}, 1), subjects: map[ring.NodeID]*subject{}, reports: reports{}}
+	return &Detector{
+		o: o, started: time.Now(), wake: make(chan struct{}, 1), subjects: map[ring.NodeID]*subject{},
+		reports: reports{},
+	}
 }
 
 // idleTicks is the number of ticks between probes while no node has a score.
@@ -135,9 +139,10 @@ func (d *Detector) sample(observed []ring.NodeID, threshold time.Duration) (slow
 	return slow
 }
 
-// publish makes slow this node's report.
+// publish makes slow this node's report. An empty one is repeated only while that of an earlier process may count.
 func (d *Detector) publish(slow, members []ring.NodeID) {
-	if !slices.Equal(slow, d.own) || (len(slow) > 0 && time.Since(d.reported) >= reportInterval) {
+	young := time.Since(d.started) < reportLease
+	if !slices.Equal(slow, d.own) || young || (len(slow) > 0 && time.Since(d.reported) >= reportInterval) {
 		d.own, d.reported = slow, time.Now()
 		request := encodeReport(slow)
 		for _, id := range members {

@@ -177,3 +177,19 @@ func TestNodesThatReportThemselvesStayConnected(t *testing.T) {
 		c.want(t, 9, "")
 	})
 }
+
+// A node reports itself while it stops. Its next process withdraws that even if it probes nobody.
+func TestARestartedNodeWithdrawsItsReport(t *testing.T) {
+	onCluster(t, func(t *testing.T, c *testCluster) {
+		c.stop["a"]()
+		synctest.Wait()
+		c.detectors["b"].Serve("a", encodeReport(ids("a")))
+		o := c.detectors["a"].o
+		o.Threshold = func() time.Duration { return 0 }
+		go New(o).Run(t.Context())
+		time.Sleep(2 * tick) // fake time
+		if n := c.verdicts.Load(); n != 0 {
+			t.Errorf("%d nodes bypass it", n)
+		}
+	})
+}

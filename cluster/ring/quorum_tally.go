@@ -24,6 +24,9 @@ func NewTally(need, sent int) Tally { return Tally{need: need, waiting: sent} }
 // Asked counts an additional request.
 func (t *Tally) Asked() { t.waiting++ }
 
+// Spare returns by how many the outstanding requests exceed the successes that are needed.
+func (t *Tally) Spare() int { return t.waiting - t.need }
+
 // Yes counts a success.
 func (t *Tally) Yes() TallyState {
 	t.need--

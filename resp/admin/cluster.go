@@ -148,7 +148,7 @@ type rangeOf struct {
 
 // slotMap returns the status that a client is to route by. A node that is cut off from the quorum coordinates all slots
 // in its own view, and would draw all traffic. So it lists them under the members that it cannot reach, unless the
-// client has chosen its own quorum.
+// client's R or W needs no other node.
 func slotMap(r *command.Request) cluster.Status {
 	s := r.Handler.Cluster.Status()
 	var others []*cluster.NodeStatus
@@ -157,7 +157,7 @@ func slotMap(r *command.Request) cluster.Status {
 			others = append(others, n)
 		}
 	}
-	if s.Serves || len(others) == 0 || r.Quorum.R != 0 || r.Quorum.W != 0 {
+	if q := r.Quorum.Or(r.Settings().Quorum()); s.Serves || len(others) == 0 || min(q.R, q.W) == 1 {
 		return s
 	}
 	for i := range s.Nodes {
