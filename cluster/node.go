@@ -361,7 +361,7 @@ func (n *Node) Close() error {
 func (n *Node) unrepaired() bool {
 	uncompared := 0
 	for _, node := range n.peers.Ring().Nodes() {
-		if node.ID != n.peers.Self && !node.Gone() && n.repair.Unrepaired(node.ID, time.Time{}) {
+		if !node.Gone() && (!n.peers.IsReachable(node.ID) || n.repair.Unrepaired(node.ID, time.Time{})) {
 			uncompared++
 		}
 	}

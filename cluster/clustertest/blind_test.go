@@ -77,6 +77,11 @@ func TestBlindWriteReplacesWhatItsCoordinatorMissed(t *testing.T) {
 
 // After a long outage, repair takes longer than the seconds for which any change of peers makes a SET read first.
 func TestASetReadsFirstUntilItsNodeIsRepaired(t *testing.T) {
+	t.Run("all are up", func(t *testing.T) { setReadsFirstUntilRepaired(t, false) })
+	t.Run("another is down", func(t *testing.T) { setReadsFirstUntilRepaired(t, true) })
+}
+
+func setReadsFirstUntilRepaired(t *testing.T, anotherIsDown bool) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes, config.RepairRate = 3, 100
@@ -89,6 +94,9 @@ func TestASetReadsFirstUntilItsNodeIsRepaired(t *testing.T) {
 			c.do(nodes[1], []string{"SET", fmt.Sprint(i), "v"})
 		}
 		c.wantWords(t, nodes[1], "INCRBY k 500; SET {k}s old", "(integer) 500", "OK")
+		if anotherIsDown {
+			c.Crash(nodes[2])
+		}
 		c.Start(nodes[0])
 		c.AwaitConnected()
 		time.Sleep(15 * time.Second) // of fake time

@@ -342,7 +342,7 @@ func (o *op) noteReadError(err error) {
 	lagging := errors.Is(err, ErrLagging) && o.replaceable()
 	full := errors.Is(err, engine.ErrDiskFull) && o.b.txn == nil // waiting is useless, so even a slow node is better
 	o.read.lagging = o.read.lagging || lagging || full
-	o.read.behind = o.read.behind || errors.Is(err, ErrLagging) || errors.Is(err, engine.ErrTooLarge)
+	o.read.behind = o.read.behind || errors.Is(err, engine.ErrTooLarge)
 	if (unreachable || lagging) && o.read.rule == readAwaited {
 		o.read.rule = readRequired
 	}

@@ -92,6 +92,7 @@ func (q *readRequest) count(err error) (requests []*readRequest, last bool) {
 			state = o.tally.Yes()
 		} else {
 			o.noteReadError(err)
+			o.read.behind = o.read.behind || (q.pulls && !isDisconnection(err))
 			o.tally.No()
 			requests = b.readNext(o, requests)
 			state = o.tally.State()

@@ -21,7 +21,8 @@ import (
 // the node bootstraps as if it had lost it.
 //
 // Reported lineages are kept in memory only. When a whole cluster is restored, even from copies of different ages, no
-// node remembers any, and the replicas merge what they have.
+// node remembers any, and the replicas merge what they have. A process that is reverted with its memory is not judged,
+// because its peers may have been reverted too.
 
 // lineageIntervalPerNode times the number of nodes, but at least a second, is the polling interval. With the default
 // timeouts, tombstones are kept for longer than it takes to be able to recognize a copy of a disk as old.
@@ -30,9 +31,9 @@ const lineageIntervalPerNode = 20 * time.Millisecond
 // lineages holds the last lineage that each peer reported.
 type lineages struct {
 	startTime time.Time  // when this node started
-	mu        sync.Mutex // guards the fields below
+	mu        sync.Mutex // guards seen
 	seen      map[ring.NodeID]lineageReport
-	told      map[ring.NodeID]causal.Time // the latest ceiling that this process has reported to each peer
+	passed    sync.Map // has the peers that have checked this store
 }
 
 // lineageReport is a lineage that a peer reported.
@@ -55,31 +56,16 @@ func (l *lineages) isRestored(own, seen engine.Lineage, ago time.Duration) bool 
 	return own.PutBack(seen) && (ago >= time.Since(l.startTime) || seen.Run < own.Run)
 }
 
-// isRewound reports whether a peer has a report of this process that it does not remember, as after a virtual machine
-// was reverted to a snapshot with its memory.
-func (l *lineages) isRewound(peer ring.NodeID, own, seen engine.Lineage) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return seen.Node == own.Node && seen.Run == own.Run && seen.Ceiling > l.told[peer]
-}
-
-// tell records a report to a peer, and returns whether it is the first.
-func (l *lineages) tell(peer ring.NodeID, own engine.Lineage) (first bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.told == nil {
-		l.told = map[ring.NodeID]causal.Time{}
-	}
-	before := l.told[peer]
-	l.told[peer] = max(before, own.Ceiling)
-	return before == 0
+// pass records that a peer has found no fault, and reports whether that is new.
+func (l *lineages) pass(peer ring.NodeID) bool {
+	_, before := l.passed.LoadOrStore(peer, true)
+	return !before
 }
 
 // Checked reports whether a peer has found no fault with this node's store.
 func (g *Guard) Checked(peer ring.NodeID) bool {
-	g.lineages.mu.Lock()
-	defer g.lineages.mu.Unlock()
-	return g.lineages.told[peer] != 0
+	_, passed := g.lineages.passed.Load(peer)
+	return passed
 }
 
 func (l *lineages) record(id ring.NodeID, reported engine.Lineage, requestedAt time.Time) {
@@ -126,13 +112,13 @@ func (g *Guard) ServeLineage(request *transport.Request) (checked bool) {
 	seen, ago, err := decodeLineageReport(request.Payload)
 	switch {
 	case err != nil:
-	case g.lineages.isRestored(own, seen, ago), g.lineages.isRewound(peer, own, seen):
+	case g.lineages.isRestored(own, seen, ago):
 		g.store.MarkBroken(fmt.Errorf(
-			"%w: it lacks what node %s has seen of it until %s. It is quarantined at the next start, "+
+			"%w: it has nothing after %s, but node %s has seen it at %s. It is quarantined at the next start, "+
 				"and this node bootstraps from the others. To restore all nodes from copies, stop all of them first",
-			errRestored, peer, wallTime(seen.Ceiling)))
+			errRestored, wallTime(own.Found), peer, wallTime(seen.Ceiling)))
 	case g.store.ReportLineage() == nil:
-		checked = g.lineages.tell(peer, own)
+		checked = g.lineages.pass(peer)
 		request.Respond(coordinator.StatusOK, appendLineage(nil, own))
 		return checked
 	}

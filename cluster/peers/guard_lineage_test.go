@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/causal"
 )
 
 // A lineage that a copy of the store reported while this process was running does not quarantine the store. One that an
@@ -31,18 +30,5 @@ func TestACopyThatStartsBeforeTheOriginalStops(t *testing.T) {
 	own := engine.Lineage{Node: 1, Run: 25, Found: 10, Ceiling: 40}
 	if original := (engine.Lineage{Node: 1, Run: 5, Found: 4, Ceiling: 35}); !l.isRestored(own, original, time.Second) {
 		t.Error("it is not noticed")
-	}
-}
-
-func TestAProcessThatIsRevertedToASnapshot(t *testing.T) {
-	at := func(ceiling causal.Time) engine.Lineage { return engine.Lineage{Node: 1, Run: 2, Ceiling: ceiling} }
-	var l lineages
-	l.tell("a", at(10))
-	l.tell("a", at(20))
-	l.tell("b", at(40))
-	for seen, want := range map[causal.Time]bool{10: false, 20: false, 30: true} {
-		if got := l.isRewound("a", at(50), at(seen)); got != want {
-			t.Errorf("a peer that was told 20 has seen %d: %t", seen, got)
-		}
 	}
 }
