@@ -77,28 +77,35 @@ func TestBlindWriteReplacesWhatItsCoordinatorMissed(t *testing.T) {
 
 // After a long outage, repair takes longer than the seconds for which any change of peers makes a SET read first.
 func TestASetReadsFirstUntilItsNodeIsRepaired(t *testing.T) {
-	t.Run("all are up", func(t *testing.T) { setReadsFirstUntilRepaired(t, false) })
-	t.Run("another is down", func(t *testing.T) { setReadsFirstUntilRepaired(t, true) })
+	crash := func(c *clients, nodes []int) { c.Crash(nodes[0]) }
+	start := func(c *clients, nodes []int) { c.Start(nodes[0]); c.AwaitConnected() }
+	t.Run("a crash", func(t *testing.T) { setReadsFirstUntilRepaired(t, crash, start) })
+	t.Run("another node is down too", func(t *testing.T) {
+		setReadsFirstUntilRepaired(t, crash, func(c *clients, nodes []int) { c.Crash(nodes[2]); start(c, nodes) })
+	})
+	t.Run("a full disk", func(t *testing.T) {
+		setReadsFirstUntilRepaired(t, func(c *clients, nodes []int) {
+			time.Sleep(10 * time.Minute) // of fake time, for the first exchanges
+			c.SetFree(nodes[0], 1<<20)
+			time.Sleep(2 * time.Second) // until it has noticed
+		}, func(c *clients, nodes []int) { c.SetFree(nodes[0], 1<<30) })
+	})
 }
 
-func setReadsFirstUntilRepaired(t *testing.T, anotherIsDown bool) {
+func setReadsFirstUntilRepaired(t *testing.T, fail, mend func(c *clients, nodes []int)) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
-		config.Nodes, config.RepairRate = 3, 100
+		config.Nodes, config.RepairRate, config.FreeBytes = 3, 100, 1<<30
 		config.Settings.Unordered = true // a slot's last ordered write would arrive sooner
 		c := newClients(t, config)
 		defer c.Close()
 		nodes := c.preferred("k")
-		c.Crash(nodes[0])
+		fail(c, nodes)
 		for i := range 2000 {
 			c.do(nodes[1], []string{"SET", fmt.Sprint(i), "v"})
 		}
 		c.wantWords(t, nodes[1], "INCRBY k 500; SET {k}s old", "(integer) 500", "OK")
-		if anotherIsDown {
-			c.Crash(nodes[2])
-		}
-		c.Start(nodes[0])
-		c.AwaitConnected()
+		mend(c, nodes)
 		time.Sleep(15 * time.Second) // of fake time
 		if len(c.raw(nodes[0], "k").Context) > 0 {
 			t.Fatal("the key has been repaired already")

@@ -62,6 +62,22 @@ func (k *Keyspace) chooseReaders(coordinators targets, r int) targets {
 	return out
 }
 
+// lacksPrimaries reports whether a strict scan has a slot with fewer than R reachable primaries.
+func (k *Keyspace) lacksPrimaries(readers targets, choice ring.Quorum) bool {
+	if choice.Strict < ring.Strict || k.Assignment().WithoutQuorum(ring.Quorum{R: choice.R}) == 0 {
+		return false
+	}
+	table := k.peers.Ring()
+	for _, set := range readers {
+		for slot := range object.Slot(object.Slots) {
+			if set.Has(slot) && k.peers.CountReachable(table.Primaries(slot)) < k.readStores(choice) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // disputedKeys are keys that only some of their readers returned.
 type disputedKeys []object.Key
 

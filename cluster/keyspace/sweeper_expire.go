@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -142,8 +143,12 @@ func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) {
 		return
 	}
 	batch := make([]*coordinator.Command, len(keys))
+	// An old hint could confirm a deadline that was extended, so only primaries count. A majority may do the write.
+	quorum := w.peers.Settings().Quorum
+	quorum.Strict, quorum.W = ring.Strict, min(quorum.W, uint8(len(w.peers.Ring().Primaries(0))/2+1))
 	for i, key := range keys {
 		batch[i] = ExpireCommand(key)
+		batch[i].Quorum = quorum
 		if limit := w.limit(key); limit != math.MaxInt64 {
 			batch[i].Args = append(batch[i].Args, strconv.AppendInt(nil, limit, 10))
 		}
