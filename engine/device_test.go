@@ -76,7 +76,7 @@ func openWithPausedDisk(t *testing.T) (s *Store, resume func()) {
 	}
 	s.SetCacheBytes(1)
 	time.Sleep(time.Minute) // fake time, for a checkpoint and eviction
-	paused.Store(true) // first, because a cache that grows loads records
+	paused.Store(true)      // first, because a cache that grows loads records
 	s.SetCacheBytes(o.CacheBytes)
 	put(t, s, "hot", "cached")
 	return s, func() { close(resumed) }
