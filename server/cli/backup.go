@@ -234,9 +234,15 @@ func (c *BackupCommand) copyAll(
 	ctx context.Context, to archive.Archive, earlier *archive.Index, h *clusterSnapshot, m *archive.Manifest, w int,
 ) error {
 	check := func() error {
-		m.Incomplete = len(m.Away) >= max(1, w)
+		lacking := slices.Clone(m.Away)
+		for _, node := range h.holders {
+			if node.State == "filling" && !node.lost { // it has lost its store
+				lacking = append(lacking, short(node.ID)+" is filling")
+			}
+		}
+		m.Incomplete = len(lacking) >= max(1, w) && len(m.Away) > 0
 		if (m.Incomplete && !c.Incomplete) || len(m.Away) == len(h.holders)+len(h.unreachable) {
-			return tooFew(m.Away, w)
+			return tooFew(lacking, w)
 		}
 		return nil
 	}

@@ -179,10 +179,21 @@ func (c *copier) copy(list []bucketPlan) (done int, err error) {
 				return done, err
 			}
 		}
-		c.out.End(w.stamp)
+		c.out.End(c.stampOf(w))
 		done++
 	}
 	return done, c.ctx.Err()
+}
+
+// stampOf returns a bucket's stamp, or 0 if a lost node had other contents, so that the next backup copies it again.
+func (c *copier) stampOf(w *bucketPlan) uint64 {
+	lost := func(i int) bool { return c.holders[i].lost }
+	unread := slices.ContainsFunc(w.nodes, lost) &&
+		(!w.equal || !slices.ContainsFunc(w.nodes, func(i int) bool { return !lost(i) }))
+	if unread || slices.ContainsFunc(w.hinted, lost) {
+		return 0
+	}
+	return w.stamp
 }
 
 // next takes the records at the next position in a bucket from all streams. It returns none at the bucket's end.

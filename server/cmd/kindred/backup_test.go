@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -199,4 +202,53 @@ func TestBackupHasConcurrentValues(t *testing.T) {
 	if got := to.client().do("SIBLINGS", "k"); !strings.Contains(got, "two") || !strings.Contains(got, "three") {
 		t.Errorf("after the restore there are %s", got)
 	}
+}
+
+// withAStaleNode returns three nodes without repair. The first has missed a write of k.
+func withAStaleNode(t *testing.T) [3]*node {
+	t.Helper()
+	nodes := threeZones(t, "--repair-rate", "0")
+	nodes[1].client().want("OK", "QUORUM", "W", "3", "--", "SET", "k", "old")
+	nodes[0].stop()
+	c := nodes[1].client()
+	await(t, "two nodes take a write", func() bool { return c.do("SET", "k", "new") == "OK" })
+	nodes[0] = launch(t, nodes[0].port, "", nodes[0].cmd.Args[2:]...)
+	nodes[0].ready()
+	awaitMembers(t, nodes[:]...)
+	return nodes
+}
+
+func TestANodeThatLostItsStoreDoesNotCompleteABackup(t *testing.T) {
+	t.Parallel()
+	nodes := withAStaleNode(t)
+	nodes[2].kill()
+	nodes[1].kill()
+	args := nodes[1].cmd.Args[2:]
+	dir, empty := &args[slices.Index(args, "--dir")+1], t.TempDir()
+	if err := os.Rename(filepath.Join(*dir, "node-id"), filepath.Join(empty, "node-id")); err != nil {
+		t.Fatal(err)
+	}
+	*dir = empty
+	launch(t, nodes[1].port, "", args...)
+	c := nodes[0].client()
+	await(t, "it is filling", func() bool { return strings.Contains(c.do("RING", "NODES"), " filling ") })
+	await(t, "the backup is refused for that", func() bool {
+		return strings.Contains(run(t, nil, "backup", t.TempDir(), "-s", nodes[0].address(0)).err, "is filling")
+	})
+}
+
+func TestABackupDoesNotReuseWhatAnIncompleteOneHasMissed(t *testing.T) {
+	t.Parallel()
+	nodes, dir := withAStaleNode(t), t.TempDir()
+	nodes[2].stop()
+	kindred(t, "backup", dir, "--incomplete", "-s", passing(t, nodes[1], "PAGE", nodes[1].kill))
+	for i, n := range nodes[1:] {
+		nodes[i+1] = launch(t, n.port, "", n.cmd.Args[2:]...)
+		nodes[i+1].ready()
+	}
+	awaitMembers(t, nodes[:]...)
+	kindred(t, "backup", dir, "-s", nodes[0].address(0))
+	to := serve(t, t.TempDir())
+	kindred(t, "restore", dir, "-s", to.address(0))
+	to.client().want("new", "GET", "k")
 }
