@@ -129,10 +129,11 @@ func (o *op) consult(requests []*readRequest) []*readRequest {
 	return requests
 }
 
-// knows reports whether the local copy of a command's keys counts towards R.
+// knows reports whether the local copy of a command's keys counts towards R. A transaction's hints may be old, and
+// count only for want of primaries.
 func (b *batch) knows(o *op) bool {
 	if o.FallbackFor != nil {
-		return b.keepsHints(o)
+		return (b.txn == nil || o.read.degraded) && b.keepsHints(o)
 	}
 	if b.c.replica.refusals.some.Load() {
 		for key := range o.command.Keys {
