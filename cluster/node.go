@@ -306,6 +306,7 @@ func (n *Node) connect(o *Options) (err error) {
 		return fmt.Errorf("peer port: %w", err)
 	}
 	n.store.SetClock(n.peers.Now)
+	n.store.SetAllAhead(n.allAhead)
 	o.Membership.Events = membership.Events{
 		Changed:   n.peers.Changed,
 		Databases: n.databases.Install,

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -48,6 +49,13 @@ func (n *Node) newOutliers() *outlier.Detector {
 func (n *Node) AnnounceStop() {
 	n.stopping.Store(true)
 	n.outliers.Wake()
+}
+
+// allAhead reports whether no node is left to write in place of this one, as after all clocks were set back.
+func (n *Node) allAhead() bool {
+	return n.store.ClockAhead() && !slices.ContainsFunc(n.peers.Ring().Nodes(), func(node ring.Node) bool {
+		return n.peers.IsReachable(node.ID) && !n.peers.IsSlow(node.ID)
+	})
 }
 
 // DiskWait returns for how long writes have been waiting for this node's disk.

@@ -105,6 +105,9 @@ func (s *Store) Standalone() bool { return s.base.Standalone() }
 // SetShared sets the function that reports whether other regions write a key too.
 func (s *Store) SetShared(shared func(object.Key) bool) { s.base.Shared.Store(&shared) }
 
+// SetAllAhead sets the function that reports whether ClockAhead holds for all nodes. It must not block.
+func (s *Store) SetAllAhead(all func() bool) { s.base.AllAhead.Store(&all) }
+
 // SetClock replaces Options.Now.
 func (s *Store) SetClock(now func() time.Time) { s.now.Store(&now) }
 

@@ -77,7 +77,7 @@ func (w *Sweeper) expireWithin(limit time.Duration) time.Duration {
 // expirePass makes one pass over the expired keys, pausing after each batch unless it falls behind.
 func (w *Sweeper) expirePass() (err error) {
 	worker, pace := expireDutyCycle.Start(), expirePace{lowest: math.MaxInt64}
-	for pos := engine.ExpiryCursor(nil); w.peers.Context().Err() == nil && !w.KeepsExpired(); {
+	for pos := engine.ExpiryCursor(nil); w.mayExpire(); {
 		batch := pace.next(w.store.Deadlines())
 		pos, err = w.expireSome(pos, batch)
 		if err != nil || pos == nil {
@@ -89,6 +89,11 @@ func (w *Sweeper) expirePass() (err error) {
 		worker.Yield(w.peers.Context())
 	}
 	return nil
+}
+
+// mayExpire reports whether a pass may go on. By a clock that is far ahead, live keys have expired.
+func (w *Sweeper) mayExpire() bool {
+	return w.peers.Context().Err() == nil && !w.KeepsExpired() && !w.peers.RefusedAsAhead()
 }
 
 // expirePace sizes the batches of a pass. Many keys that expire together are removed slowly. But while keys are overdue

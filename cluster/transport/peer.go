@@ -23,6 +23,7 @@ type peer struct {
 	counters  counters
 	probing   atomic.Bool  // a Probe is in flight
 	ahead     atomic.Int64 // its clock offset when last refused for that, as a time.Duration; else 0
+	refuses   atomic.Bool  // its last refusal was because this node's clock is ahead
 
 	ctx    context.Context // canceled when the node is no longer a peer
 	cancel context.CancelFunc
@@ -154,6 +155,7 @@ func (p *peer) use(conn *outgoing) route {
 		p.transport.work.Go(func() { p.leaveTunnel(ctx, conn) })
 	}
 	p.ahead.Store(0)
+	p.refuses.Store(false)
 	p.process.Store(conn.process)
 	p.setConn(conn)
 	p.transport.options.Events.Up(p.id)
@@ -198,12 +200,14 @@ func (p *peer) setConn(conn *outgoing) {
 	p.conn.Store(conn)
 }
 
-// noteClock records the peer's clock offset if err refused it for being too far ahead.
+// noteClock records the peer's clock offset if err refused it for being too far ahead, or that it refused this node.
 func (p *peer) noteClock(err error) {
 	var r refusal
-	if errors.As(err, &r) && r.reason == reasonClock && !r.remote {
+	isClock := errors.As(err, &r) && r.reason == reasonClock
+	if isClock && !r.remote {
 		p.ahead.Store(int64(r.ahead))
 	}
+	p.refuses.Store(isClock && r.remote)
 }
 
 // redial changes the peer's address and dials it at once, unless the connected process still responds.

@@ -141,6 +141,16 @@ func (t *Transport) ClockAhead(id string) time.Duration {
 	return 0
 }
 
+// RefusedAsAhead reports whether a peer refuses this node for its clock.
+func (t *Transport) RefusedAsAhead() bool {
+	for _, p := range *t.peers.Load() {
+		if p.refuses.Load() {
+			return true
+		}
+	}
+	return false
+}
+
 func (r refusal) clockText() string {
 	if r.remote {
 		return "refused by the peer: this node's clock is ahead by more than max-clock-drift"

@@ -1,7 +1,9 @@
 package txn
 
 import (
+	"errors"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,6 +50,8 @@ type Base struct {
 	WholeCells int
 	// MaxDrift is how far other nodes' times may be ahead of the wall clock.
 	MaxDrift time.Duration
+	// AllAhead, if set, reports whether all nodes have had their clocks set back. MaxDrift does not apply then.
+	AllAhead atomic.Pointer[func() bool]
 	// MaxSiblings limits the versions of a cell that a write leaves; 0 means no limit. SiblingsDropped counts the
 	// versions dropped.
 	MaxSiblings     atomic.Int64
@@ -92,7 +96,18 @@ func (b *Base) dotAt(of *object.Object, now causal.Time) causal.Dot {
 }
 
 // Observe advances the clock past a time from another node.
-func (b *Base) Observe(t causal.Time) error { return b.DB.Clock().Observe(t, b.MaxDrift) }
+func (b *Base) Observe(t causal.Time) error {
+	err := b.DB.Clock().Observe(t, b.MaxDrift)
+	if errors.Is(err, causal.ErrDrift) && b.allAhead() {
+		return b.DB.Clock().Observe(t, math.MaxInt64)
+	}
+	return err
+}
+
+func (b *Base) allAhead() bool {
+	all := b.AllAhead.Load()
+	return all != nil && (*all)()
+}
 
 // limitSiblings drops the oldest excess siblings of the cells that an edit touched.
 func (b *Base) limitSiblings(e *object.Edit) {

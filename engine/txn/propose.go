@@ -44,7 +44,7 @@ func (access *Access) proposedDot(key object.Key, of *object.Object, now causal.
 	// Other stores would refuse the times that a clock issues after it has been far ahead.
 	base := access.base
 	mayDrift := now.Milliseconds()-access.opts.Now > base.MaxDrift.Milliseconds()
-	if now <= last.Time || (mayDrift && now.Wall().Sub(base.Now()) > base.MaxDrift) {
+	if now <= last.Time || (mayDrift && now.Wall().Sub(base.Now()) > base.MaxDrift && !base.allAhead()) {
 		access.fail(causal.ErrDrift)
 	}
 	return causal.Dot{Actor: last.Actor, Time: now}
