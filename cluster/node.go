@@ -362,7 +362,7 @@ func (n *Node) Close() error {
 func (n *Node) unrepaired() bool {
 	uncompared := 0
 	for _, node := range n.peers.Ring().Nodes() {
-		if !node.Gone() && (!n.peers.IsReachable(node.ID) || n.repair.Unrepaired(node.ID, time.Time{})) {
+		if !node.Gone() && (!n.peers.IsReachable(node.ID) || n.repair.Ahead(node.ID)) {
 			uncompared++
 		}
 	}

@@ -74,12 +74,8 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	n.coordinator.PeersChanged()
 	n.handover.Move(id, func() { n.peers.SetSlow(id, slow) })
 	n.waiting.Kick()
-	if id == n.peers.Self && !slow { // only its peers know which writes it has missed
-		for _, node := range n.peers.Ring().Nodes() {
-			if node.ID != id {
-				n.repair.Touch(nil, node.ID)
-			}
-		}
+	if id == n.peers.Self && !slow {
+		n.repair.FellBehind() // only its peers know which writes it has missed
 	}
 	switch {
 	case id == n.peers.Self && n.stopping.Load():

@@ -14,6 +14,8 @@ type peer struct {
 
 	// missedAt is when it may last have missed a write, or zero once all touched slots have been exchanged.
 	missedAt time.Time
+	// ahead means that it may have writes that this node has missed. It ends like missedAt.
+	ahead bool
 
 	// waiting is when an exchange that may wait for hints became pending, or zero.
 	waiting time.Time
@@ -84,7 +86,7 @@ func (p *peer) succeed(j *job) {
 		p.retryAt = time.Now().Add(skipPause)
 	}
 	if isEmpty(&p.touched) {
-		p.missedAt = time.Time{}
+		p.missedAt, p.ahead = time.Time{}, false
 	}
 	if rest := time.Now().Add(unproductiveDutyCycle.RestAfter(j.busy)); !j.productive && rest.After(p.retryAt) {
 		p.retryAt = rest

@@ -80,9 +80,30 @@ func (r *Repairer) Returned(peer ring.NodeID) {
 	p := r.peer(peer)
 	p.touch(nil)
 	p.resetBackoff()
-	p.waiting, p.missedAt = time.Now(), time.Now()
+	p.waiting, p.missedAt, p.ahead = time.Now(), time.Now(), true
 	r.mu.Unlock()
 	r.notify()
+}
+
+// FellBehind schedules a prompt exchange of all shared slots with each peer, after this node may have missed writes.
+func (r *Repairer) FellBehind() {
+	shared := r.shared.with(r.o.Ring())
+	r.mu.Lock()
+	for id := range shared {
+		p := r.peer(id)
+		p.touch(nil)
+		p.ahead = true
+	}
+	r.mu.Unlock()
+	r.notify()
+}
+
+// Ahead reports whether a peer may have writes that this node has missed, and no exchange has brought them yet.
+func (r *Repairer) Ahead(peer ring.NodeID) bool {
+	_, shares := r.shared.with(r.o.Ring())[peer]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return shares && r.peer(peer).ahead
 }
 
 // Unrepaired reports whether a peer may have missed a write since some time, and no exchange has made up for that yet.
