@@ -148,9 +148,11 @@ func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) {
 		return
 	}
 	batch := make([]*coordinator.Command, len(keys))
-	// An old hint could confirm a deadline that was extended, so only primaries count. A majority may do the write.
-	quorum := w.peers.Settings().Quorum
-	quorum.Strict, quorum.W = ring.Strict, min(quorum.W, uint8(len(w.peers.Ring().Primaries(0))/2+1))
+	// An old hint could confirm a deadline that was extended. So only primaries count, if one of them can be spared.
+	var quorum ring.Quorum
+	if q := w.peers.Settings().Quorum; int(max(q.R, q.W)) < len(w.peers.Ring().Primaries(0)) {
+		quorum.Strict = ring.Strict
+	}
 	for i, key := range keys {
 		batch[i] = ExpireCommand(key)
 		batch[i].Quorum = quorum
