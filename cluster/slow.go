@@ -51,10 +51,11 @@ func (n *Node) AnnounceStop() {
 	n.outliers.Wake()
 }
 
-// allAhead reports whether no node is left to write in place of this one, as after all clocks were set back.
+// allAhead reports whether no node is left to write in place of this one, as after all clocks were set back. A node
+// that is down may have a sound clock, and would refuse such writes on its return.
 func (n *Node) allAhead() bool {
 	return n.store.ClockAhead() && !slices.ContainsFunc(n.peers.Ring().Nodes(), func(node ring.Node) bool {
-		return n.peers.IsReachable(node.ID) && !n.peers.IsSlow(node.ID)
+		return !node.Gone() && (!n.peers.IsReachable(node.ID) || !n.peers.IsSlow(node.ID))
 	})
 }
 

@@ -141,14 +141,17 @@ func (t *Transport) ClockAhead(id string) time.Duration {
 	return 0
 }
 
-// RefusedAsAhead reports whether a peer refuses this node for its clock.
+// RefusedAsAhead reports whether more peers refuse this node for its clock than are connected.
 func (t *Transport) RefusedAsAhead() bool {
+	balance := 0
 	for _, p := range *t.peers.Load() {
-		if p.refuses.Load() {
-			return true
+		if p.conn.Load() != nil {
+			balance--
+		} else if p.refuses.Load() {
+			balance++
 		}
 	}
-	return false
+	return balance > 0
 }
 
 func (r refusal) clockText() string {
