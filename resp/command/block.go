@@ -20,9 +20,9 @@ type Block struct {
 	Attempt func(args [][]byte, w *Wanted, key []byte) [][]byte
 	// Reply converts the attempt's reply to the client's. If it is nil they are the same.
 	Reply func(w *resp.Writer, key, reply []byte)
-	// Undo returns the command that pushes back what was popped for a disconnected client. It is nil if nothing can be
+	// Undo returns the command that pushes back what a disconnected client's reply holds. It is nil if nothing can be
 	// lost.
-	Undo func(args [][]byte, key, reply []byte) [][]byte
+	Undo func(args [][]byte, reply []byte) [][]byte
 }
 
 // Wanted is what a blocking command waits for.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"time"
 
@@ -245,37 +246,32 @@ func prefixed(w *resp.Writer, key, reply []byte) {
 }
 
 // unpop returns the rollback of a pop, which pushes the element back on the same end.
-func unpop(pop string) func(args [][]byte, key, reply []byte) [][]byte {
+func unpop(pop string) func(args [][]byte, reply []byte) [][]byte {
 	push := map[string]string{"lpop": "lpush", "rpop": "rpush"}[pop]
 	if push == "" {
 		return unzpop
 	}
-	return func(_ [][]byte, key, reply []byte) [][]byte {
-		return append([][]byte{[]byte(push), key}, elementsOf(reply)...)
-	}
+	return func(_ [][]byte, reply []byte) [][]byte { return append([][]byte{[]byte(push)}, elementsOf(reply)...) }
 }
 
 // unmpop rolls back a BLMPOP, pushing the elements back in reverse order.
-func unmpop(args [][]byte, key, reply []byte) [][]byte {
+func unmpop(args [][]byte, reply []byte) [][]byte {
 	n, _ := strconv.Atoi(string(args[2]))
 	push := "lpush"
 	if command.EqualFold(args[3+n], "right") {
 		push = "rpush"
 	}
-	elements := elementsOf(reply)
-	undo := [][]byte{[]byte(push), key}
-	for i := len(elements) - 1; i >= 0; i-- {
-		undo = append(undo, elements[i])
-	}
-	return undo
+	popped := elementsOf(reply) // the key comes first
+	slices.Reverse(popped[1:])
+	return append([][]byte{[]byte(push)}, popped...)
 }
 
 // unzpop restores popped members with their scores, unless they have been added again.
-func unzpop(_ [][]byte, key, reply []byte) [][]byte {
-	elements := elementsOf(reply)
-	undo := [][]byte{[]byte("zadd"), key, []byte("nx")}
-	for i := 0; i+1 < len(elements); i += 2 {
-		undo = append(undo, elements[i+1], elements[i])
+func unzpop(_ [][]byte, reply []byte) [][]byte {
+	popped := elementsOf(reply)
+	undo := [][]byte{[]byte("zadd"), popped[0], []byte("nx")}
+	for i := 1; i+1 < len(popped); i += 2 {
+		undo = append(undo, popped[i+1], popped[i])
 	}
 	return undo
 }

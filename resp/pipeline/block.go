@@ -35,8 +35,6 @@ type blocked struct {
 
 	command cluster.Command // the latest attempt that could take something
 	reply   []byte          // the client's reply, from the final attempt
-	took    []byte          // that attempt's raw reply, if it popped something
-	key     int             // index in waiter.Keys of the key it popped from
 
 	waits        bool // Waiting was called
 	ctx          context.Context
@@ -156,15 +154,14 @@ func (b *blocked) stop() {
 
 // undo pushes back the elements that were popped for a client that has disconnected.
 func (b *blocked) undo() {
-	if b.took == nil || b.spec.Block.Undo == nil {
+	if b.spec.Block.Undo == nil || b.reply[0] == '-' {
 		return
 	}
-	h, key := b.p.h, []byte(b.waiter.Keys[b.key].Name)
-	c := b.p.request.Command(b.spec.Block.Undo(b.args, key, b.took)...)
+	h, c := b.p.h, b.p.request.Command(b.spec.Block.Undo(b.args, b.reply)...)
 	c.DB = b.command.DB // SWAPDB may have run since
 	done := func() {
 		if c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-') {
-			h.Logger.Warn("cannot restore elements popped for a disconnected client", "key", string(key),
+			h.Logger.Warn("cannot restore elements popped for a disconnected client", "key", string(c.Args[1]),
 				"reply", string(c.Reply), "error", c.Err)
 		}
 	}
@@ -281,13 +278,10 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 		return
 	case command.TookNothing(reply):
 		return
+	case b.spec.Block.Reply == nil:
+		w.Raw(reply)
 	default:
-		b.took, b.key = bytes.Clone(reply), a.Key
-		if b.spec.Block.Reply == nil {
-			w.Raw(reply)
-		} else {
-			b.spec.Block.Reply(&w, b.args[b.wanted.First+a.Key], reply)
-		}
+		b.spec.Block.Reply(&w, b.args[b.wanted.First+a.Key], reply)
 	}
 	a.Outcome, b.reply = blocking.Completed, w.Buf
 }
