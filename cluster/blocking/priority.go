@@ -38,7 +38,7 @@ func (t *attemptBatch) checksFrom(index int) (checks []*Attempt) {
 	seen := map[read]bool{}
 	for _, a := range t.chosen[:t.ready] {
 		w := a.Waiter
-		if w.deferrals >= maxDeferrals {
+		if w.Atomic || w.deferrals >= maxDeferrals {
 			continue
 		}
 		for i := index; i < min(a.Key, index+maxChecks); i++ {

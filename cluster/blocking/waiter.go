@@ -23,7 +23,8 @@ const (
 // Attempt is one attempt to take something for a client.
 type Attempt struct {
 	Waiter *Waiter
-	// Key is the index in Waiter.Keys of the key to take from. An attempt on a shared type covers all keys.
+	// Key is the index in Waiter.Keys of the key to take from. An attempt on a shared type covers all keys, and one of
+	// an Atomic waiter also those before Key.
 	Key int
 	// First means that the client has not blocked yet, so an error becomes its reply. Check means that other clients or
 	// keys have priority: the attempt must take nothing, and must set Found.
@@ -57,6 +58,9 @@ type Waiter struct {
 	Quorum ring.Quorum
 	// Wants is the maximum number of elements it takes; 0 means one.
 	Wants int
+	// Atomic means that an attempt chooses among the keys and takes all that the client wants in one step, as serial
+	// keys require. It may then pass older clients of its other keys, like any pop.
+	Atomic bool
 	// Group, unless empty, is equal for the waiters of a shared type that compete for the same entries.
 	Group string
 
@@ -133,6 +137,9 @@ func (s *Service) firstAttempts(w *Waiter, i int) (attempts []*Attempt, next int
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return []*Attempt{{Waiter: w, First: true, Check: s.queues[w.Keys[0]].first() != w}}, 1
+	}
+	if w.Atomic {
+		return []*Attempt{{Waiter: w, Key: len(w.Keys) - 1, First: true}}, len(w.Keys)
 	}
 	for next = min(i+maxChecks, len(w.Keys)); i < next; i++ {
 		attempts = append(attempts, &Attempt{Waiter: w, Key: i, First: true, Check: true})

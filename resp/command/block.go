@@ -20,6 +20,10 @@ type Block struct {
 	Attempt func(args [][]byte, w *Wanted, key []byte) [][]byte
 	// Reply converts the attempt's reply to the client's. If it is nil they are the same.
 	Reply func(w *resp.Writer, key, reply []byte)
+	// AttemptAny and ReplyAny are the same for one command that pops from the first of several keys that has elements.
+	// AttemptAny is nil if the command waits for only one key.
+	AttemptAny func(args [][]byte, w *Wanted, keys [][]byte) [][]byte
+	ReplyAny   func(w *resp.Writer, reply []byte)
 	// Undo returns the command that pushes back what a disconnected client's reply holds. It is nil if nothing can be
 	// lost.
 	Undo func(args [][]byte, reply []byte) [][]byte

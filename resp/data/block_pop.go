@@ -25,18 +25,21 @@ func BlockSpecs() []command.Spec {
 		many   = "O(N+M) where N is the number of provided keys and M is the number of elements returned."
 	)
 	// first builds a command that pops from the first non-empty key. Its last argument is the timeout.
-	first := func(name, pop string, k object.Kind, since, complexity, summary string) command.Spec {
+	first := func(name, pop, side string, k object.Kind, since, complexity, summary string) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -3, Flags: command.WriteFlag | command.NoScript | command.Blocking, FirstKey: 1,
 			LastKey: -2, KeyStep: 1, KeyFlags: take,
 			Since: since, Complexity: complexity, Summary: summary,
-			Block: &command.Block{Kind: k, Read: readPop, Attempt: popOf(pop), Reply: withKey(k), Undo: unpop(pop)},
+			Block: &command.Block{
+				Kind: k, Read: readPop, Attempt: popOf(pop), Reply: withKey(k), AttemptAny: popAny(k, side),
+				ReplyAny: flattened, Undo: unpop(pop),
+			},
 		}
 	}
-	min := first("bzpopmin", "zpopmin", object.ZSet, "5.0.0", sorted,
+	min := first("bzpopmin", "zpopmin", "min", object.ZSet, "5.0.0", sorted,
 		"Removes and returns the member with the lowest score from one or more sorted sets. Blocks until one is "+
 			"available.").WithUsage("<key> ... <timeout>")
-	max := first("bzpopmax", "zpopmax", object.ZSet, "5.0.0", sorted,
+	max := first("bzpopmax", "zpopmax", "max", object.ZSet, "5.0.0", sorted,
 		"Removes and returns the member with the highest score from one or more sorted sets. Blocks until one is "+
 			"available.").WithUsage("<key> ... <timeout>")
 	min.Flags |= command.Fast
@@ -52,13 +55,14 @@ func BlockSpecs() []command.Spec {
 			Summary: "Removes and returns members from the first non-empty sorted set. Blocks until one is " +
 				"available.",
 			Block: &command.Block{
-				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: sortedMPop, Reply: prefixedPairs, Undo: unzpop,
+				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: sortedMPop, Reply: prefixedPairs,
+				AttemptAny: mpopAny("zmpop"), ReplyAny: (*resp.Writer).Raw, Undo: unzpop,
 			},
 		},
-		first("blpop", "lpop", object.List, "2.0.0", list,
+		first("blpop", "lpop", "left", object.List, "2.0.0", list,
 			"Removes and returns the first element in a list. Blocks until one is available. Deletes the list if the "+
 				"last element was popped.").WithUsage("<key> ... <timeout>"),
-		first("brpop", "rpop", object.List, "2.0.0", list,
+		first("brpop", "rpop", "right", object.List, "2.0.0", list,
 			"Removes and returns the last element in a list. Blocks until one is available. Deletes the list if the "+
 				"last element was popped.").WithUsage("<key> ... <timeout>"),
 		{
@@ -67,7 +71,8 @@ func BlockSpecs() []command.Spec {
 			Since: "7.0.0", Complexity: many,
 			Summary: "Pops elements from the first non-empty list. Blocks until one is available.",
 			Block: &command.Block{
-				Kind: object.List, Read: readMPop(listSides), Attempt: listMPop, Reply: prefixed, Undo: unmpop,
+				Kind: object.List, Read: readMPop(listSides), Attempt: listMPop, Reply: prefixed,
+				AttemptAny: mpopAny("lmpop"), ReplyAny: (*resp.Writer).Raw, Undo: unmpop,
 			},
 		},
 		{
@@ -203,6 +208,36 @@ func sortedMPop(args [][]byte, w *command.Wanted, key []byte) [][]byte {
 		name = []byte("zpopmax")
 	}
 	return [][]byte{name, key, strconv.AppendInt(nil, w.Count, 10)}
+}
+
+// popAny returns an attempt on several keys that pops one element from the given side.
+func popAny(k object.Kind, side string) func([][]byte, *command.Wanted, [][]byte) [][]byte {
+	name := map[object.Kind]string{object.List: "lmpop", object.ZSet: "zmpop"}[k]
+	return func(_ [][]byte, _ *command.Wanted, keys [][]byte) [][]byte { return mpop(name, keys, []byte(side)) }
+}
+
+// mpopAny returns an attempt of BLMPOP or BZMPOP on several keys.
+func mpopAny(name string) func([][]byte, *command.Wanted, [][]byte) [][]byte {
+	return func(args [][]byte, w *command.Wanted, keys [][]byte) [][]byte {
+		return mpop(name, keys, args[w.Last+1:]...)
+	}
+}
+
+func mpop(name string, keys [][]byte, options ...[]byte) [][]byte {
+	return slices.Concat([][]byte{[]byte(name), strconv.AppendInt(nil, int64(len(keys)), 10)}, keys, options)
+}
+
+// flattened replies with the key and the one element of the reply of LMPOP or ZMPOP, as one array.
+func flattened(w *resp.Writer, reply []byte) {
+	_, rest, _ := command.Header(reply)
+	key, element, _ := command.FirstReply(rest)
+	n := 0
+	for element[0] == '*' { // the elements, and in a sorted set the pair of member and score
+		n, element, _ = command.Header(element)
+	}
+	w.Array(1 + n)
+	w.Raw(key)
+	w.Raw(element)
 }
 
 // prefixedPairs replies with the key and pairs of members and scores. In RESP2 a pop does not pair them.

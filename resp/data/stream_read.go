@@ -25,7 +25,7 @@ import (
 //
 // With CLAIM, kindred.xreadclaim replaces kindred.xreadgroup, with the minimum idle time as one more argument.
 //
-// Without BLOCK, several of them run as one transaction. With it, only each key is read atomically.
+// Without BLOCK, several of them run as one transaction. With it, they do so only for serial keys.
 
 // streamRead are the arguments of XREAD or XREADGROUP.
 type streamRead struct {
@@ -190,12 +190,22 @@ func runStreams(r *command.Request, s *streamRead) {
 		transaction.RunAndReply(r)
 		return
 	}
-	if !prepareStreams(r, s) {
+	read := func() bool { return readStreams(r, s) }
+	if r.Txn == nil && len(s.keys) > 1 && r.Handler.Cluster.IsSerial(r.Quorum, s.keys) {
+		given := s.from
+		if replied := transaction.RunStep(r, func(r *command.Request) bool {
+			s.from = given
+			return !prepareStreams(r, s) || readStreams(r, s)
+		}); replied {
+			return
+		}
+		read = func() bool { return transaction.RunStep(r, func(r *command.Request) bool { return readStreams(r, s) }) }
+	} else if !prepareStreams(r, s) {
 		return
 	}
 	pending := s.group != nil && slices.ContainsFunc(s.from, func(from []byte) bool { return string(from) != ">" })
 	if s.block < 0 || pending {
-		if !readStreams(r, s) {
+		if !read() {
 			r.Reply.NullArray()
 		}
 		return
@@ -204,7 +214,7 @@ func runStreams(r *command.Request, s *streamRead) {
 	r.Await(s.awaited(), func() blocking.Outcome {
 		start := len(r.Reply.Buf)
 		attempts++
-		if replied := readStreams(r, s); !replied {
+		if replied := read(); !replied {
 			return blocking.Nothing
 		}
 		outcome := s.outcomeOf(r.Reply.Buf[start:])

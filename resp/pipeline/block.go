@@ -70,7 +70,7 @@ func (p *pipeline) block() flow {
 	b.waiter = blocking.Waiter{
 		Client: b, Quorum: p.request.Quorum, Keys: waitKeys(&p.request, spec.Block.Kind, w.First, w.Last),
 	}
-	b.waiter.Wants = int(w.Count)
+	b.waiter.Wants, b.waiter.Atomic = int(w.Count), p.h.Cluster.IsSerial(p.request.Quorum, b.args[w.First:w.Last+1])
 	p.h.Cluster.Wait(&b.waiter)
 	waits := b.state.CompareAndSwap(blockStarting, blockWaiting)
 	return flow(!waits)
@@ -225,11 +225,17 @@ func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 		return [][]byte{checks[b.spec.Block.Kind], key}
 	}
 	w := b.wanted
-	if a.Max > 0 {
+	if coversSeveral(a) {
+		return b.spec.Block.AttemptAny(b.args, &w, b.args[w.First:w.First+a.Key+1])
+	}
+	if a.Max > 0 && !b.waiter.Atomic {
 		w.Count = min(w.Count, int64(a.Max))
 	}
 	return b.spec.Block.Attempt(b.args, &w, key)
 }
+
+// coversSeveral reports whether an attempt pops from the first of several keys that has elements.
+func coversSeveral(a *blocking.Attempt) bool { return a.Waiter.Atomic && a.Key > 0 }
 
 // prepare returns the command of an attempt.
 func (b *blocked) prepare(args [][]byte, check bool) *cluster.Command {
@@ -251,6 +257,7 @@ func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][
 	out := resp.Writer{Proto: b.p.s.Out.Proto}
 	r := b.p.h.NewRequest(b.p.s, spec, args, b.waiter.Quorum)
 	r.Ctx, r.Reply = context.Background(), &out
+	b.command.DB = r.Databases.Stored(b.waiter.Keys[0].DB) // for undo
 	transaction.Start(&r, &out, func(err error) {
 		b.recordOutcome(a, out.Buf, err)
 		done()
@@ -258,7 +265,8 @@ func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][
 }
 
 // recordOutcome records the result of an attempt. A client that is already waiting does not see transient errors: too
-// few reachable nodes, or a key that has changed its type.
+// few reachable nodes, or a key that has changed its type. If that may be an earlier key, the client sees the error, as
+// in Redis: it could never be served.
 func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 	down := errors.Is(err, cluster.ErrClusterDown) || errors.Is(err, cluster.ErrClosed)
 	w := resp.Writer{Proto: b.p.s.Out.Proto}
@@ -269,7 +277,7 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 	case err != nil:
 		w.Error(command.ErrorText(err))
 	case len(reply) > 0 && reply[0] == '-':
-		if !a.First && b.spec.Block.Undo != nil && bytes.HasPrefix(reply, []byte("-WRONGTYPE")) {
+		if !a.First && b.spec.Block.Undo != nil && !coversSeveral(a) && bytes.HasPrefix(reply, []byte("-WRONGTYPE")) {
 			return
 		}
 		w.Raw(reply)
@@ -278,6 +286,8 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 		return
 	case command.TookNothing(reply):
 		return
+	case coversSeveral(a):
+		b.spec.Block.ReplyAny(&w, reply)
 	case b.spec.Block.Reply == nil:
 		w.Raw(reply)
 	default:

@@ -104,3 +104,54 @@ func TestATransactionRunsWholeAfterItsClientIsGone(t *testing.T) {
 		}
 	})
 }
+
+// With a serial key, a pop from a later key is LMPOP or ZMPOP, in a transaction if the keys are in several slots.
+func TestPopOfSerialKeysRepliesAndRollsBackLikeAnyOther(t *testing.T) {
+	const lists, sets = "rpush K 1 2 3", "zadd K 1 a 2.5 b"
+	for pop, fill := range map[string]string{
+		"blpop FIRST K 0": lists, "brpop FIRST K 0": lists, "blmpop 0 2 FIRST K left": lists,
+		"blmpop 0 2 FIRST K right count 2": lists, "bzpopmin FIRST K 0": sets, "bzpopmax FIRST K 0": sets,
+		"bzmpop 0 2 FIRST K min": sets, "bzmpop 0 2 FIRST K max count 5": sets,
+	} {
+		for _, key := range []string{"k", "{serial}k"} {
+			for _, proto := range []string{"2", "3"} {
+				waiters(t, func(t *testing.T, n *node, dial func() *client) {
+					c, other := dial(), dial()
+					line := func(s, first string) string {
+						return strings.NewReplacer("FIRST", first, "K", key).Replace(s)
+					}
+					refill := func() { other.do("del " + key); other.do(line(fill, "")) }
+					id := c.do("client id").(int64)
+					c.do("hello " + proto)
+					c.do("select 3")
+					other.do("select 3")
+					refill()
+					want := fmt.Sprintf("%#v", c.do(line(pop, "ordinary")))
+					refill()
+					if got := fmt.Sprintf("%#v", c.do(line(pop, "serial"))); got != want {
+						t.Errorf("%s, RESP%s: %s, want %s", pop, proto, got, want)
+					}
+
+					refill()
+					want = fmt.Sprint(other.do("dump " + key))
+					kill := func() { n.Clients.Kill(frontend.Filter{IDs: []uint64{uint64(id)}}, nil) }
+					other.do("del " + key)
+					c.wait(line(pop, "serial"))
+					n.cluster.beforeTxn = kill
+					n.cluster.fail = func(cmd *cluster.Command) error {
+						if strings.HasSuffix(string(cmd.Args[0]), "mpop") {
+							kill()
+						}
+						return nil
+					}
+					other.do(line(fill, ""))
+					synctest.Wait()
+					left := len(n.Clients.Clients(frontend.Filter{}))
+					if got := fmt.Sprint(other.do("dump " + key)); got != want || left != 1 {
+						t.Errorf("%s, RESP%s: %q with %d clients, want %q", line(pop, "serial"), proto, got, left, want)
+					}
+				})
+			}
+		}
+	}
+}
