@@ -193,6 +193,7 @@ func TestPlacement(t *testing.T) {
 		a.expect("MSET cache:k a shared a", "OK")
 		a.expect("MSET eu:1 1 us:1 1", "-ERR keys with a home cannot*")
 		a.expect("QUORUM REGIONS 2 -- SET eu:1 1", "-ERR QUORUM REGIONS applies only*")
+		a.expect("QUORUM REGIONS 2; MULTI; INCR us:1; INCR us:2; EXEC", "-ERR QUORUM REGIONS applies only*")
 		w.settle()
 		b.expect("MGET cache:k cache:old shared", "[b nil a]")
 		if keys := b.Nodes[0].Store.Keys(nil); keys != 2 {

@@ -37,8 +37,12 @@ func isDeclined(reply []byte) bool {
 
 // runRemote runs commands on another node for the request's client, and returns the last reply. ran is false if no node
 // did anything.
-func runRemote(r *command.Request, commands [][][]byte, readOnly bool) (reply []byte, ran bool, err error) {
+func runRemote(r *command.Request, commands [][][]byte) (reply []byte, ran bool, err error) {
 	encoded := encodeForwarded(r, commands)
+	repeatable := !slices.ContainsFunc(commands, func(args [][]byte) bool {
+		spec := r.Handler.Table().Find(args)
+		return !spec.ChangesNothing() || spec.Publishes()
+	})
 	var slot object.Slot
 	if at := r.Spec().KeyPositions(r.Args); len(at) > 0 {
 		slot = object.SlotOf(r.Args[at[0]])
@@ -48,7 +52,7 @@ func runRemote(r *command.Request, commands [][][]byte, readOnly bool) (reply []
 		replies, err := r.Handler.Cluster.Forward(node, r.Session.User, encoded, forwardTimeout)
 		reply = lastReply(replies, len(commands))
 		switch {
-		case readOnly && len(reply) == 0, err != nil && cluster.NotForwarded(err):
+		case repeatable && len(reply) == 0, err != nil && cluster.NotForwarded(err):
 		case len(reply) == 0: // the node was lost or timed out
 			return nil, true, cluster.ErrNoQuorum
 		case isDeclined(reply):
@@ -137,7 +141,7 @@ func forwardableMulti(r *command.Request) [][][]byte {
 // Forward runs the result of Forwardable on another node, waits, and replies. It reports false, without replying, if no
 // node ran anything.
 func Forward(r *command.Request, commands [][][]byte) bool {
-	reply, ran, err := runRemote(r, commands, r.Spec().ChangesNothing())
+	reply, ran, err := runRemote(r, commands)
 	if !ran {
 		return false
 	}

@@ -25,8 +25,10 @@ func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 		commands = [][][]byte{r.Args}
 	}
 	var keys []object.Key
+	writes := false
 	for _, args := range commands {
 		spec := r.Handler.Table().Find(args)
+		writes = writes || (!spec.ChangesNothing() && !spec.Publishes())
 		positions := spec.KeyPositions(args)
 		if spec.Publishes() && regions.LivesElsewhere(args[1]) {
 			positions = []int{1}
@@ -38,10 +40,7 @@ func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 	for i := 0; len(commands) > 1 && i < len(r.Session.Watched); i++ {
 		keys = append(keys, object.Key{Name: r.Session.Watched[i].Name})
 	}
-	home, _ = regions.Route(region.Use{
-		Keys: slices.Values(keys), Writes: !r.Spec().ChangesNothing() && !r.Spec().Publishes(),
-		Regions: int(r.Quorum.Regions),
-	})
+	home, _ = regions.Route(region.Use{Keys: slices.Values(keys), Writes: writes, Regions: int(r.Quorum.Regions)})
 	return home, commands
 }
 

@@ -300,7 +300,7 @@ func Start(r *command.Request, out *resp.Writer, done func(error)) {
 // RunAsTransaction is the blocking form of beginSingle. It forwards the command if the disk is nearly full.
 func RunAsTransaction(r *command.Request, out *resp.Writer) error {
 	if r.ForwardsTransaction() {
-		if reply, ran, err := runRemote(r, [][][]byte{r.Args}, r.Spec().ChangesNothing()); ran {
+		if reply, ran, err := runRemote(r, [][][]byte{r.Args}); ran {
 			out.Raw(reply)
 			return err
 		}
