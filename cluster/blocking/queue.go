@@ -32,6 +32,7 @@ type queue struct {
 	again    bool                // elements may have arrived since the batch began
 	readers  readers             // for a shared type
 	refused  []ring.Quorum       // quorums that cannot be met now
+	skipped  map[*Waiter]bool    // waiters whose other keys may be unavailable now
 	took     int                 // how many clients were served in this round
 	offers   []func(offerResult) // callbacks of the offers that this round responds to
 	arrivals []*Waiter           // new clients that wait, or waited, for a batch to include them
@@ -65,7 +66,7 @@ func (q *queue) choose() (chosen []*Attempt) {
 		arriving := w.arrivingAt == q
 		switch {
 		case arriving:
-		case slices.Contains(q.refused, w.Quorum):
+		case slices.Contains(q.refused, w.Quorum), q.skipped[w]:
 			continue
 		case w.busy && len(chosen) == 0:
 			w.parked = append(w.parked, q)
@@ -123,6 +124,6 @@ type offerResult struct {
 func (q *queue) end(s state) (offers []func(offerResult), a offerResult) {
 	a = offerResult{q.took, s}
 	offers = q.offers
-	q.offers, q.refused, q.credit, q.took, q.readers = nil, nil, 0, 0, readers{}
+	q.offers, q.refused, q.skipped, q.credit, q.took, q.readers = nil, nil, nil, 0, 0, readers{}
 	return offers, a
 }

@@ -177,6 +177,11 @@ func (s *Service) batchDone(t *attemptBatch) {
 			continue
 		case Unavailable:
 			q.refused = append(q.refused, a.Waiter.Quorum)
+		case OthersUnavailable:
+			if q.skipped == nil {
+				q.skipped = map[*Waiter]bool{}
+			}
+			q.skipped[a.Waiter] = true
 		default:
 			empty = true
 		}
@@ -199,7 +204,7 @@ func (s *Service) endRound(q *queue) {
 		return // a waiter that left has started the next batch
 	}
 	if q.again {
-		q.again, q.refused = false, nil
+		q.again, q.refused, q.skipped = false, nil, nil
 		q.credit = max(q.credit, 1)
 		s.advance(q)
 		return

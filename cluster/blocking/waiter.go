@@ -18,6 +18,8 @@ const (
 	Completed
 	// Unavailable means that the attempt had no effect, because the quorum cannot be met now.
 	Unavailable
+	// OthersUnavailable is Unavailable for an attempt that also needs other slots. It says nothing about other waiters.
+	OthersUnavailable
 )
 
 // Attempt is one attempt to take something for a client.

@@ -43,6 +43,10 @@ func TestABlockingPopOfSerialKeysIsAtomic(t *testing.T) {
 			pop: "xread block 100 streams a b $ $", change: "multi;xadd a 1 k v;xadd b 1 k v;exec",
 			want: []string{"(nil)", "a 1-0 k v b 1-0 k v"},
 		},
+		"the last entry changes": {
+			before: "xadd a 1 k v", pop: "xread block 100 streams a +", change: "xadd a 2 k v",
+			want: []string{"a 1-0 k v", "a 2-0 k v"},
+		},
 		"two streams grow for a consumer": {
 			before: "xgroup create a g 0 mkstream;xgroup create b g 0 mkstream",
 			pop:    "xreadgroup group g w block 1000 streams a b > >", change: "multi;xadd a 1 k v;xadd b 1 k v;exec",
@@ -86,4 +90,30 @@ func TestABlockingPopOfSerialKeysIsAtomic(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Such a node cannot write in a transaction, and forwards it.
+func TestBlockingCommandsOnSerialKeysAtANodeWhoseClockWasAhead(t *testing.T) {
+	withSerialKeys(t, 3, func(t *testing.T, c *clients) {
+		c.Stop(0)
+		c.SetClock(0, time.Hour)
+		c.Start(0)
+		time.Sleep(5 * time.Second) // fake time
+		c.SetClock(0, 0)
+		c.AwaitConnected()
+		time.Sleep(5 * time.Second) // fake time, in which it reports itself as slow
+		c.repeat(1, 0, "xgroup create a g 0 mkstream;xgroup create b g 0 mkstream")
+		for _, row := range []struct{ wait, wake, want string }{
+			{"blpop k l 1", "rpush l x", "l x"},
+			{"xreadgroup group g w block 1000 streams a b > >", "xadd b 1 k v", "b 1-0 k v"},
+			{"xread block 1000 streams a b $ $", "xadd b 2 k v", "b 2-0 k v"},
+		} {
+			reply := c.begin(0, row.wait)
+			time.Sleep(50 * roundTrip) // fake time, in which the client blocks
+			c.repeat(1, 0, row.wake)
+			if got := <-reply; got != row.want {
+				t.Errorf("%s: %q, want %q", row.wait, got, row.want)
+			}
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
+	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
@@ -35,6 +36,7 @@ type streamRead struct {
 	block           int64 // milliseconds, -1 for not at all
 	minIdle         int64 // of CLAIM, in milliseconds; -1 without it
 	keys, from      [][]byte
+	options         [][]byte // with BLOCK, the other arguments before the keys
 	// failure is the error in the ID of the last key, reported unless an earlier key fails. Keys after it are dropped.
 	failure string
 }
@@ -52,10 +54,12 @@ const (
 // parseStreamRead parses the arguments. On failure it writes the error reply.
 func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 	s.block, s.minIdle, s.count = -1, -1, []byte("0")
+	next := 0 // the first argument that s.options lacks
 	for i := 1; i < len(r.Args); i++ {
 		more := len(r.Args) - 1 - i
 		switch {
 		case more > 0 && r.Is(i, "block"):
+			s.options, next = append(s.options, r.Args[next:i]...), i+2
 			i++
 			if !blockTime(r, &s, i) {
 				return s, false
@@ -74,6 +78,9 @@ func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 			s.count = strconv.AppendInt(nil, max(0, n), 10)
 			i++
 		case more > 0 && r.Is(i, "streams"):
+			if next > 0 {
+				s.options = append(s.options, r.Args[next:i+1]...)
+			}
 			return s, streams(r, &s, r.Args[i+1:], grouped)
 		case more > 1 && r.Is(i, "group"):
 			if !grouped {
@@ -191,7 +198,11 @@ func runStreams(r *command.Request, s *streamRead) {
 		return
 	}
 	read := func() bool { return readStreams(r, s) }
-	if r.Txn == nil && len(s.keys) > 1 && r.Handler.Cluster.IsSerial(r.Quorum, s.keys) {
+	severalSteps := len(s.keys) > 1 || string(s.from[0]) == "+"
+	switch serial := r.Txn == nil && severalSteps && r.Handler.Cluster.IsSerial(r.Quorum, s.keys); {
+	case serial && s.group != nil:
+		read = func() bool { return readWithoutBlock(r, s) }
+	case serial:
 		given := s.from
 		if replied := transaction.RunStep(r, func(r *command.Request) bool {
 			s.from = given
@@ -200,7 +211,7 @@ func runStreams(r *command.Request, s *streamRead) {
 			return
 		}
 		read = func() bool { return transaction.RunStep(r, func(r *command.Request) bool { return readStreams(r, s) }) }
-	} else if !prepareStreams(r, s) {
+	case !prepareStreams(r, s):
 		return
 	}
 	pending := s.group != nil && slices.ContainsFunc(s.from, func(from []byte) bool { return string(from) != ">" })
@@ -224,6 +235,19 @@ func runStreams(r *command.Request, s *streamRead) {
 		r.Reply.Buf = r.Reply.Buf[:start]
 		return outcome
 	})
+}
+
+// readWithoutBlock is readStreams as one transaction, which another node can run in place of this one.
+func readWithoutBlock(r *command.Request, s *streamRead) bool {
+	out := resp.Writer{Proto: r.Reply.Proto}
+	once := r.Handler.NewRequest(r.Session, r.Spec(), slices.Concat(s.options, s.keys, s.from), r.Quorum)
+	once.Ctx, once.Reply = r.Ctx, &out
+	transaction.RunAndReply(&once)
+	if command.IsNull(out.Buf) {
+		return false
+	}
+	r.Reply.Raw(out.Buf)
+	return true
 }
 
 func (s *streamRead) awaited() command.Awaited {

@@ -259,7 +259,9 @@ func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][
 	r.Ctx, r.Reply = context.Background(), &out
 	b.command.DB = r.Databases.Stored(b.waiter.Keys[0].DB) // for undo
 	transaction.Start(&r, &out, func(err error) {
-		b.recordOutcome(a, out.Buf, err)
+		if b.recordOutcome(a, out.Buf, err); a.Outcome == blocking.Unavailable {
+			a.Outcome = blocking.OthersUnavailable
+		}
 		done()
 	})
 }

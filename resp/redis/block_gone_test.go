@@ -155,3 +155,16 @@ func TestPopOfSerialKeysRepliesAndRollsBackLikeAnyOther(t *testing.T) {
 		}
 	}
 }
+
+func TestAClientThatNeedsALostSlotDoesNotHoldUpOthers(t *testing.T) {
+	for _, first := range []string{"blpop serial k 0", "blmove k lost left left 0"} {
+		waiters(t, func(t *testing.T, n *node, dial func() *client) {
+			older, younger := dial(), dial()
+			older.wait(first)
+			younger.wait("blpop k 0.5")
+			n.cluster.beforeTxn = func() { n.cluster.downAt = n.cluster.txns + 1 }
+			dial().do("rpush k 1")
+			younger.expect("[k 1]")
+		})
+	}
+}
