@@ -1,8 +1,6 @@
 package command
 
 import (
-	"slices"
-
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -46,8 +44,8 @@ func (h *Handler) DeniesOOM(args [][]byte) bool {
 	case spec == nil || !spec.Fits(len(args)):
 		return false
 	case spec.Inner != nil:
-		at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
-		return at > 0 && at+1 < len(args) && h.DeniesOOM(args[at+1:])
+		_, inner := CutInner(args)
+		return len(inner) > 0 && h.DeniesOOM(inner)
 	case spec.IsScript && !spec.ChangesNothing():
 		return NeedsMemory(h.ScriptCache.Flags(spec, args[1]))
 	}

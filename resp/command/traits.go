@@ -1,5 +1,7 @@
 package command
 
+import "slices"
+
 // OnKeys reports whether a command has key arguments. Shard channels, which are only routed like keys, do not count.
 func (s *Spec) OnKeys() bool {
 	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") &&
@@ -33,3 +35,11 @@ func (s *Spec) NeedsTransaction() bool {
 func (s *Spec) ChangesDatabases() bool { return s.Flushes() || s.fullName == "swapdb" }
 
 func (s *Spec) Flushes() bool { return s.fullName == "flushall" || s.fullName == "flushdb" }
+
+// CutInner splits a command that has Inner at "--". inner is empty if no command follows.
+func CutInner(args [][]byte) (outer, inner [][]byte) {
+	if at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" }); at > 0 {
+		return args[:at], args[at+1:]
+	}
+	return args, nil
+}

@@ -1,5 +1,7 @@
 package frontend
 
+import "github.com/kindredkv/kindred/cluster/ring"
+
 // Transaction holds the commands queued since MULTI.
 type Transaction struct {
 	// Commands are in order. The first Kept are copies; the remainder point into the running batch.
@@ -9,6 +11,8 @@ type Transaction struct {
 	Bytes int
 	// Aborted is true if a command could not be queued, so that EXEC must fail.
 	Aborted bool
+	// Quorum is that of MULTI, which QUORUM may have set for it alone.
+	Quorum ring.Quorum
 }
 
 // Watched is a watched key with its version at the time of WATCH.

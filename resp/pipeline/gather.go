@@ -101,6 +101,9 @@ func (p *pipeline) gatherExec(exec *command.Spec, args [][]byte, choice ring.Quo
 		p.reject(exec, command.ErrCrossSlot)
 		return
 	}
+	if p.s.Multi {
+		choice = p.s.Transaction.Quorum
+	}
 	packed, ok := transaction.PackExec(p.h, p.s, &p.scratch, &p.recorder)
 	if !ok {
 		p.setRequest(exec, args, choice)

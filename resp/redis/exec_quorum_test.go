@@ -14,6 +14,10 @@ func TestTransactionMeetsTheQuorumOfEachCommand(t *testing.T) {
 		"multi; set b 1; quorum r 1 w 3 -- set a 1":           {R: 2, W: 3},
 		"multi; quorum w 1 -- set a 1; quorum r 1 -- set b 1": {R: 2, W: 2},
 		"watch b; multi; quorum r 1 w 1 -- set a 1":           {R: 2, W: 2},
+		"multi; quorum serial; incr a":                        {R: 2, W: 2, Strict: ring.Serial},
+		"multi; quorum serial; quorum w 3; incr a":            {R: 2, W: 3, Strict: ring.Serial},
+		"quorum serial -- multi; incr a; incr b":              {Strict: ring.Serial},
+		"quorum w 3 -- multi; discard; multi; incr a; incr b": {},
 		"quorum w 3 strict; multi; quorum w 1 -- set a 1":     {R: 2, W: 3, Strict: ring.Strict},
 	} {
 		n := newKeyspace(t)

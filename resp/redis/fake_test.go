@@ -105,9 +105,10 @@ func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
 func (c *fakeCluster) SupportsTxns(object.Slot) bool { return true }
 func (c *fakeCluster) LagsForTxns(ring.Quorum) bool  { return false }
 
-// IsSerial is true for the key "serial", unless it comes with others.
-func (c *fakeCluster) IsSerial(_ ring.Quorum, names [][]byte) bool {
-	return slices.ContainsFunc(names, func(name []byte) bool { return string(name) == "serial" })
+// IsSerial is true for the key "serial" and under QUORUM SERIAL.
+func (c *fakeCluster) IsSerial(choice ring.Quorum, names [][]byte) bool {
+	return choice.Strict == ring.Serial ||
+		slices.ContainsFunc(names, func(name []byte) bool { return string(name) == "serial" })
 }
 
 func (c *fakeCluster) HasSerialKey(ring.Quorum, []object.Key) bool { return false }

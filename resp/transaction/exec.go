@@ -46,12 +46,15 @@ func execMulti(r *command.Request) {
 		}
 	}
 	e.keyed = last >= 0 || len(watched) > 0
-	quorum := r.Quorum // the connection's
+	if spec := e.splitsSerial(t.Commands); spec != nil {
+		r.Fail(command.ExecAbortPrefix + "'" + spec.FullName() + "' would split a transaction on serial keys")
+		return
+	}
 	if len(watched) > 0 {
-		e.require(quorum)
+		e.require(r.Quorum)
 	}
 	for i, args := range t.Commands {
-		e.add(args, quorum, i < last)
+		e.add(args, s.Quorum, i < last) // a queued QUORUM changes the connection's
 	}
 	e.commitPending()
 	e.reply()
@@ -62,7 +65,7 @@ func execMulti(r *command.Request) {
 // other command, such as HELLO, cannot be part of a transaction, and splits the EXEC into two.
 type execution struct {
 	r       *command.Request
-	watched []frontend.Watched // until the first transaction takes them
+	watched []frontend.Watched // until the first transaction that writes takes them
 	pending []queued           // commands of the next transaction
 	replies int
 	out     resp.Writer
@@ -80,6 +83,8 @@ type queued struct {
 	reply []byte // set if already known; spec is nil if ACL denied the command
 }
 
+func (q queued) writes() bool { return q.reply == nil && !q.spec.ChangesNothing() }
+
 // add processes the next command. If it cannot join the pending commands, they are committed first. keysFollow says
 // that a keyed command comes later.
 func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
@@ -93,8 +98,7 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 		return
 	}
 	h.Stats.AddCalls(command.CallCount{Spec: spec, Calls: 1})
-	if joinsTxn(spec) || (keysFollow && spec.Publishes()) ||
-		(e.keyed && (readsKeyspace(spec) || looksUpScripts(spec))) || e.includes(spec) {
+	if e.joins(spec, keysFollow) {
 		if !harmless(spec) {
 			e.require(quorum)
 		}
@@ -117,13 +121,54 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 		r.RunLocal()
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
 	default:
+		watched, writes := e.watched, slices.ContainsFunc(e.pending, queued.writes)
 		e.runBetween(r)
+		if keysFollow && !writes {
+			e.watched = watched
+		}
 	}
 }
 
-// includes reports whether a command is a flush or swap that can join the pending commands.
-func (e *execution) includes(spec *command.Spec) bool {
-	return e.keyed && spec.ChangesDatabases() && !e.r.Session.Replay
+// joins reports whether a command can join the pending commands.
+func (e *execution) joins(spec *command.Spec, keysFollow bool) bool {
+	return joinsTxn(spec) || (keysFollow && spec.Publishes()) ||
+		(e.keyed && (readsKeyspace(spec) || looksUpScripts(spec) || (spec.ChangesDatabases() && !e.r.Session.Replay)))
+}
+
+// splitsSerial returns a command that would separate keyed commands of a serial transaction, or nil.
+func (e *execution) splitsSerial(commands [][][]byte) (splitter *command.Spec) {
+	h, quorum := e.r.Handler, e.r.Quorum.Max(e.r.Session.Quorum)
+	var names [][]byte
+	var between *command.Spec // since the first keyed command
+	keyed := false
+	for _, args := range commands {
+		spec := h.Table().Find(args)
+		if spec.Inner != nil {
+			var options [][]byte
+			options, args = command.CutInner(args)
+			if slices.ContainsFunc(options, func(o []byte) bool { return command.EqualFold(o, "serial") }) {
+				quorum.Strict = ring.Serial
+			}
+			if len(args) == 0 {
+				continue
+			}
+			spec = h.PublicTable().Find(args)
+		}
+		switch {
+		case spec == nil || !spec.ArityOK(len(args)):
+		case spec.OnKeys():
+			names, keyed, splitter = spec.AppendKeyNames(names, args), true, between
+		case keyed && between == nil && !e.joins(spec, true) && !mayRunAhead(spec):
+			between = spec
+		}
+	}
+	for _, w := range e.watched {
+		names = append(names, []byte(w.Name))
+	}
+	if splitter == nil || e.r.Session.Replay || !h.Cluster.IsSerial(quorum, names) {
+		return nil
+	}
+	return splitter
 }
 
 // request returns the request for a queued command that runs outside a transaction.
@@ -175,7 +220,7 @@ func joinsTxn(s *command.Spec) bool { return s.OnKeys() || harmless(s) }
 func mayRunAhead(s *command.Spec) bool {
 	switch s.FullName() {
 	case "unwatch", "info", "role", "lastsave", "wait", "config|get", "acl|whoami", "script|load",
-		"script|exists", "function|list",
+		"script|exists", "function|list", "cluster|keyslot",
 		"client|id", "client|getname", "client|info", "client|list":
 		return true
 	}

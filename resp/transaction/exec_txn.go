@@ -15,7 +15,7 @@ import (
 type execTxn struct {
 	e        *execution
 	pending  []queued
-	watched  []frontend.Watched // nil except in the first transaction
+	watched  []frontend.Watched // nil after a transaction that wrote
 	keys     []object.Key
 	names    mem.Strings // of keys
 	readOnly bool

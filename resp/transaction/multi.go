@@ -74,7 +74,7 @@ func beginMulti(r *command.Request) {
 		r.Fail("ERR MULTI calls can not be nested")
 		return
 	}
-	r.Session.Update(func() { r.Session.Multi = true })
+	r.Session.Update(func() { r.Session.Multi, r.Session.Transaction.Quorum = true, r.Quorum })
 	r.OK()
 }
 
