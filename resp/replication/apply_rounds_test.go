@@ -2,6 +2,7 @@ package replication_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ type recorder struct {
 	refuse       func(line string) (errText string)
 	log, refused []string
 	transactions int
+	wantErr      error
 }
 
 func (r *recorder) Run(commands []replication.Command) (errs []string, err error) {
@@ -68,8 +70,8 @@ func (r *recorder) apply(t *testing.T, units []string) {
 				t.Fatal(err)
 			}
 		}
-		if err := a.Wait(); err != nil {
-			t.Fatal(err)
+		if err := a.Wait(); !errors.Is(err, r.wantErr) {
+			t.Fatalf("%v, want %v", err, r.wantErr)
 		}
 	})
 }
@@ -112,6 +114,20 @@ func TestAFullDiskRepeatsNoCommandOfAFile(t *testing.T) {
 	units := []string{"RPUSH l a", "RPUSH l b", "RPUSH l c", "LPOP l"}
 	if r.apply(t, units); !slices.Equal(r.log, units) {
 		t.Errorf("%q ran", r.log)
+	}
+}
+
+func TestACommandOfAFileThatMayHaveTakenEffectIsNotRepeated(t *testing.T) {
+	for _, row := range []struct {
+		unit, fails string
+		want        error
+	}{
+		{"INCR a", "INCR a", replication.ErrInDoubt},
+		{"INCR a;INCR b", "EXEC", replication.ErrInDoubt},
+		{"SET a 1", "SET a 1", nil},
+	} {
+		r := recorder{refuse: refuseOnce(row.fails, "NOQUORUM too few replicas confirmed it"), wantErr: row.want}
+		r.apply(t, []string{row.unit})
 	}
 }
 

@@ -20,6 +20,7 @@ type submission struct {
 	errs     []string
 	// atomic means that the commands are a transaction, and checkpointed that it also sets checkpoints.
 	atomic, checkpointed bool
+	repeatable           bool // the commands may run twice
 }
 
 // newSubmission makes units a transaction if they may not simply run again after some of them have failed.
@@ -31,7 +32,7 @@ func newSubmission(source string, entries []*entry) *submission {
 			s.commands, s.origins = append(s.commands, Command{db, args}), append(s.origins, e)
 		}
 	}
-	s.checkpointed = !repeatable && source != "" && len(entries[0].checkpoints) > 0
+	s.repeatable, s.checkpointed = repeatable, !repeatable && source != "" && len(entries[0].checkpoints) > 0
 	if s.checkpointed {
 		s.commands = append(s.commands, checkpointCommands(source, entries)...)
 	}
@@ -91,11 +92,14 @@ func (a *Applier) run(conn Conn, left ...*submission) (err error) {
 }
 
 // ErrInDoubt means that a unit without a checkpoint may or may not have taken effect, so the stream cannot resume.
-var ErrInDoubt = errors.New("it is unknown whether a command on whole databases has taken effect")
+var ErrInDoubt = errors.New("it is unknown whether a command has taken effect")
 
 // inDoubt reports whether a failed submission can neither be checked nor repeated.
 func (s *submission) inDoubt() bool {
-	return len(s.entries[0].checkpoints) == 0 && (s.atomic || command.EqualFold(s.commands[0].Args[0], "swapdb"))
+	if len(s.entries[0].checkpoints) == 0 { // it is on whole databases
+		return s.atomic || command.EqualFold(s.commands[0].Args[0], "swapdb")
+	}
+	return !s.repeatable && !s.checkpointed && slices.ContainsFunc(s.errs, isNoQuorum)
 }
 
 // try sends submissions, and returns those that have failed with a transient error.
@@ -164,6 +168,8 @@ func (a *Applier) report(s *submission) {
 		}
 	}
 }
+
+func isNoQuorum(errText string) bool { return strings.HasPrefix(errText, "NOQUORUM") }
 
 func isError(errText string) bool { return errText != "" }
 
