@@ -75,7 +75,7 @@ func (h *scriptHost) checkCall(spec *command.Spec, args [][]byte) string {
 		return errNotInScript
 	case h.debugged && spec.ChangesDatabases():
 		return errNotDebugged
-	case h.readOnly && spec.Flags&command.WriteFlag != 0:
+	case h.readOnly && (spec.Flags&command.WriteFlag != 0 || spec.Publishes()):
 		return ErrWriteInRO
 	case h.lacksReplicas && spec.Flags&command.WriteFlag != 0:
 		return command.ErrNoReplicas

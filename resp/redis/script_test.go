@@ -91,6 +91,7 @@ func TestScriptFlags(t *testing.T) {
 	run("x", "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run(eval.ErrWriteInRO, "eval", "#!lua flags=no-writes\nreturn redis.pcall('set','a','b')", "0")
 	run(eval.ErrWriteInRO, "eval_ro", "return redis.pcall('set','a','b')", "0")
+	run(eval.ErrWriteInRO, "eval_ro", "return redis.pcall('publish','a','b')", "0")
 	s.Persona = frontend.Cluster
 	run(transaction.ErrClusterFlag, "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run("OK", "eval", "#!lua\nreturn redis.call('set','a','b')", "0")

@@ -1,9 +1,11 @@
 package transaction
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
@@ -58,6 +60,10 @@ type queryResult struct {
 // must end.
 func (s *Txn) queryCluster(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	reply, ok := s.fetch(spec, args, w.Proto)
+	if ok && s.maxReply > 0 && bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) {
+		s.Abort(cluster.ErrClusterDown) // as a script's reply, the error would deny that its writes took effect
+		return false
+	}
 	return ok && s.amend(w, spec, args, reply)
 }
 
