@@ -83,7 +83,7 @@ func (n *Node) executeRun(route batchRoute, run []*Command) {
 		if finished := n.executeHere(run, func() { close(ended) }); !finished {
 			<-ended
 		}
-		confirm := sync.OnceValue(func() error { return n.confirm(route.regions) })
+		confirm := sync.OnceValue(func() error { return n.ConfirmRegions(route.regions) })
 		for _, c := range run {
 			if c.Err == nil && c.Mode&Write != 0 {
 				c.Err = confirm()
@@ -92,8 +92,8 @@ func (n *Node) executeRun(route batchRoute, run []*Command) {
 	}
 }
 
-// confirm waits until a number of regions have this one's acknowledged writes.
-func (n *Node) confirm(regions uint8) error {
+// ConfirmRegions waits until a number of regions have this one's acknowledged writes.
+func (n *Node) ConfirmRegions(regions uint8) error {
 	if regions <= 1 {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (n *Node) runRoutedTxn(s *Txn, done func()) bool {
 	}
 	confirm := func() {
 		if s.Err == nil {
-			s.Err = n.confirm(s.Quorum.Regions)
+			s.Err = n.ConfirmRegions(s.Quorum.Regions)
 		}
 		done()
 	}

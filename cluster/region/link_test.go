@@ -212,6 +212,7 @@ func TestPlacement(t *testing.T) {
 		a.expect("MGET shared cache:k eu:old", "[nil a 2]")
 		w.cut(a, b)
 		b.await("GET eu:old", "-CLUSTERDOWN*home region a*")
+		b.expect("SET shared b; QUORUM REGIONS 2 -- FLUSHALL", "-NOQUORUM*")
 	})
 }
 

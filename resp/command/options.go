@@ -89,6 +89,8 @@ type Cluster interface {
 	SwapDatabases(a, b uint8) error
 	// Flush empties a database, all of them when db is negative.
 	Flush(StoredDB int) error
+	// ConfirmRegions waits until a number of regions have this one's acknowledged writes.
+	ConfirmRegions(regions uint8) error
 	Status() cluster.Status
 	Presence(node string) cluster.Presence
 	// Preference is the preference list of a slot, as node ids.

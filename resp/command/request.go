@@ -276,10 +276,13 @@ func (r *Request) RunFlush(db int) (err error) {
 			err = h.Accounts.Shared.Set(FollowFlushed, []byte{1})
 		}
 	}
+	if err == nil {
+		err = h.Cluster.Flush(db)
+	}
 	if err != nil {
 		return err
 	}
-	return h.Cluster.Flush(db)
+	return h.Cluster.ConfirmRegions(r.Quorum.Regions)
 }
 
 // SwapDatabases exchanges two databases.

@@ -119,6 +119,7 @@ func (c *fakeCluster) SerialStatus() cluster.SerialStatus          { return clus
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 
 func (c *fakeCluster) LeavesRegion([]*cluster.Command) bool { return false }
+func (c *fakeCluster) ConfirmRegions(uint8) error           { return nil }
 
 func (c *fakeCluster) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 	return c.Standalone() && c.store.ViewAtOnce(funcs)
