@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -368,6 +369,10 @@ func readStreams(r *command.Request, s *streamRead) bool {
 			some, delivered = append(some, i), delivered || string(s.from[i]) == ">"
 		}
 	}
+	if i := slices.IndexFunc(commands, inDoubt); i >= 0 && !delivered { // another key's error would deny its effect
+		command.SendReply(r.Reply, commands[i])
+		return true
+	}
 	for _, c := range commands {
 		// A key that has changed its type since prepareStreams must not keep a blocked client from the others.
 		retyped := len(some) > 0 && bytes.HasPrefix(c.Reply, []byte("-WRONGTYPE"))
@@ -393,6 +398,10 @@ func readStreams(r *command.Request, s *streamRead) bool {
 		r.Reply.Raw(commands[i].Reply)
 	}
 	return true
+}
+
+func inDoubt(c *cluster.Command) bool {
+	return errors.Is(c.Err, cluster.ErrNoQuorum) || errors.Is(c.Err, cluster.ErrIndeterminate)
 }
 
 // kindred.xlast key [group] → the last ID of a stream, 0-0 where there is none

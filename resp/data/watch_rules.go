@@ -9,7 +9,7 @@ import (
 // aborts WATCH nor invalidates caches.
 var groupCommands = map[string]bool{
 	"xack": true, "xclaim": true, "xautoclaim": true, "xgroup": true, "kindred.xreadgroup": true,
-	"xnack": true, "xsetid": true, "xcfgset": true,
+	"xnack": true, "xsetid": true, "xcfgset": true, "kindred.xreadclaim": true,
 }
 
 // WithWatchRules makes the commands on consumer groups invisible to WATCH and to client-side caches.

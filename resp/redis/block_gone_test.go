@@ -168,3 +168,19 @@ func TestAClientThatNeedsALostSlotDoesNotHoldUpOthers(t *testing.T) {
 		})
 	}
 }
+
+// CLUSTERDOWN would mean that no stream has delivered anything.
+func TestAConsumerLearnsThatOneStreamIsInDoubt(t *testing.T) {
+	n := newKeyspace(t)
+	s := n.session()
+	n.run(s, "xgroup create a g 0 mkstream", "xgroup create b g 0 mkstream")
+	n.cluster.fail = func(c *cluster.Command) error {
+		if string(c.Args[0]) != "kindred.xreadgroup" {
+			return nil
+		}
+		return map[string]error{"a": cluster.ErrClusterDown, "b": cluster.ErrNoQuorum}[string(c.Args[1])]
+	}
+	if got := n.run(s, "xreadgroup group g c block 1 streams a b > >"); !strings.HasPrefix(got, "-NOQUORUM") {
+		t.Errorf("the reply is %q", got)
+	}
+}
