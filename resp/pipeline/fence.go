@@ -9,7 +9,7 @@ import (
 )
 
 // An in-process client with a lease starts no write after its Session.Deadline. That is checked after the admission,
-// which may wait, and again by whoever sends a command to its leader.
+// which may wait, and again by whoever sends a command to its leader or runs a transaction.
 
 // fenceSegment gives the segment's keyed commands the deadline, and reports whether they have failed by it.
 func (p *pipeline) fenceSegment() (late bool) {

@@ -7,10 +7,13 @@ import (
 
 // A command without keys ends one transaction of an EXEC. The watch must still guard the writes that follow it.
 func TestWatchGuardsWritesAfterACommandWithoutKeys(t *testing.T) {
-	for _, leading := range []string{"client setname x", "get k; client setname x; memory stats"} {
+	for _, queued := range []string{
+		"client setname x; set k mine", "get k; client setname x; memory stats; set k mine",
+		"client setname x; flushdb", "select 1; client setname x; set k mine",
+	} {
 		n := newKeyspace(t)
 		s := n.session()
-		n.run(s, strings.Split("set k old; watch k; multi; "+leading+"; set k mine", "; ")...)
+		n.run(s, strings.Split("set k old; watch k; multi; "+queued, "; ")...)
 		txns := 0
 		n.cluster.beforeTxn = func() {
 			if txns++; txns == 2 {
@@ -18,7 +21,7 @@ func TestWatchGuardsWritesAfterACommandWithoutKeys(t *testing.T) {
 			}
 		}
 		if got := n.run(s, "exec", "get k"); got != "*-1\r\n$6\r\ntheirs\r\n" {
-			t.Errorf("%s: %q", leading, got)
+			t.Errorf("%s: %q", queued, got)
 		}
 	}
 }
@@ -32,6 +35,7 @@ func TestAnExecOnSerialKeysIsNotSplit(t *testing.T) {
 		"multi; incr k; client setname x; quorum serial; incr k":       true,
 		"quorum serial; multi; incr k; client setname x; incr k":       true,
 		"watch serial; multi; incr k; client setname x; incr k":        true,
+		"quorum serial; quorum strict -- multi; incr k; hello; incr k": false,
 		"multi; incr k; client setname x; set j serial":                false,
 		"multi; incr serial; info; cluster keyslot k; incr k":          false,
 		"watch serial; multi; client setname x; incr k; incr serial":   false,
@@ -44,5 +48,14 @@ func TestAnExecOnSerialKeysIsNotSplit(t *testing.T) {
 		if strings.HasPrefix(got, "-EXECABORT") != refused || written == refused {
 			t.Errorf("%s: %.80q, and written is %v", commands, got, written)
 		}
+	}
+}
+
+func TestAnAbortedExecKeepsTheSelectedDatabase(t *testing.T) {
+	for _, queued := range []string{"incr a; incr b", "incr a; info; incr b", "incr k"} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, strings.Split("select 2; watch k; set k 1; multi; "+queued, "; ")...)
+		n.expect(t, s, "exec", "{}", "get k", "1")
 	}
 }

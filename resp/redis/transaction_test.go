@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
@@ -194,4 +195,38 @@ func TestWatchOfAbsentKey(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestWatchIgnoresAConsumerThatClaims(t *testing.T) {
+	n := newKeyspace(t)
+	s := n.session()
+	n.run(s, "xgroup create s g 0 mkstream", "xadd s 1 k v", "watch s")
+	n.run(n.session(), "xreadgroup group g c claim 1000 streams s >")
+	n.expect(t, s, "multi", "OK", "xadd s 2 k v", "QUEUED", "exec", "[2-0]")
+}
+
+// A node that follows a Redis must not replace its keys after a client has written.
+func TestAWriteAfterQuorumInATransactionIsNoticed(t *testing.T) {
+	n := newKeyspace(t)
+	if n.run(n.session(), "multi", "quorum w 1 -- get k", "exec"); n.Wrote() {
+		t.Error("a read counts as a write")
+	}
+	if n.run(n.session(), "multi", "quorum w 1 -- set k v", "exec"); !n.Wrote() {
+		t.Error("the write was not noticed")
+	}
+}
+
+// Another node may have taken over the lease of an in-process client while its transaction waited for locks.
+func TestATransactionDoesNotRunAfterItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newKeyspace(t)
+		s := n.session()
+		s.Deadline = time.Now().Add(time.Second)
+		n.cluster.beforeTxn = func() { time.Sleep(2 * time.Second) } // fake time
+		n.run(s, "multi", "incr a", "incr b")
+		if got := n.run(s, "exec"); !strings.HasPrefix(got, "-TRYAGAIN") {
+			t.Errorf("EXEC replies %q", got)
+		}
+		n.expect(t, s, "exists a b", "0")
+	})
 }

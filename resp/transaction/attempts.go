@@ -75,6 +75,10 @@ func (b *txnFunc) run(access *engine.Access) {
 	if b.session.Replay {
 		access.Replay()
 	}
+	if deadline := b.session.Deadline; !deadline.IsZero() && !b.runner.txn.ReadOnly && time.Now().After(deadline) {
+		b.Abort(cluster.ErrLate)
+		return
+	}
 	b.fn(&b.Txn)
 }
 
@@ -151,7 +155,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	s := &a.session
 	s.ID, s.RemoteAddr, s.Persona, s.User, s.Account = from.ID, from.RemoteAddr, from.Persona, from.User, from.Account
 	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
-	s.NoTouch = from.NoTouch
+	s.NoTouch, s.Deadline = from.NoTouch, from.Deadline
 	b := &a.fn
 	b.h, b.session, b.quorum = r.Handler, &a.session, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto

@@ -38,10 +38,11 @@ func execMulti(r *command.Request) {
 		r.Fail(refusal)
 		return
 	}
-	e := execution{r: r, watched: watched, admission: admitted}
+	e := execution{r: r, watched: watched, firstDB: s.DB, admission: admitted}
 	last := -1 // index of the last keyed command
 	for i, args := range t.Commands {
-		if spec := r.Handler.Table().Find(args); spec.OnKeys() || spec.Inner != nil {
+		if spec := r.Handler.Table().Find(args); spec.OnKeys() || spec.Inner != nil ||
+			(len(watched) > 0 && spec.ChangesDatabases()) {
 			last, e.mixesQuorums = i, e.mixesQuorums || spec.Inner != nil
 		}
 	}
@@ -66,6 +67,7 @@ func execMulti(r *command.Request) {
 type execution struct {
 	r       *command.Request
 	watched []frontend.Watched // until the first transaction that writes takes them
+	firstDB uint8              // selected again if a watched key has changed
 	pending []queued           // commands of the next transaction
 	replies int
 	out     resp.Writer
@@ -83,7 +85,9 @@ type queued struct {
 	reply []byte // set if already known; spec is nil if ACL denied the command
 }
 
-func (q queued) writes() bool { return q.reply == nil && !q.spec.ChangesNothing() }
+func (q queued) hasEffect() bool {
+	return q.reply == nil && (!q.spec.ChangesNothing() || q.spec.Publishes())
+}
 
 // add processes the next command. If it cannot join the pending commands, they are committed first. keysFollow says
 // that a keyed command comes later.
@@ -109,7 +113,7 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 	switch {
 	case spec.Inner != nil:
 		if inner := spec.Inner(r); inner != nil {
-			errText := admitInner(h, inner)
+			errText := admitInner(h, e.r.Session, inner)
 			if errText == "" {
 				e.add(inner, r.Quorum, keysFollow)
 				return
@@ -121,7 +125,7 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 		r.RunLocal()
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
 	default:
-		watched, writes := e.watched, slices.ContainsFunc(e.pending, queued.writes)
+		watched, writes := e.watched, slices.ContainsFunc(e.pending, queued.hasEffect)
 		e.runBetween(r)
 		if keysFollow && !writes {
 			e.watched = watched
@@ -137,7 +141,7 @@ func (e *execution) joins(spec *command.Spec, keysFollow bool) bool {
 
 // splitsSerial returns a command that would separate keyed commands of a serial transaction, or nil.
 func (e *execution) splitsSerial(commands [][][]byte) (splitter *command.Spec) {
-	h, quorum := e.r.Handler, e.r.Quorum.Max(e.r.Session.Quorum)
+	h, quorum := e.r.Handler, e.r.Quorum
 	var names [][]byte
 	var between *command.Spec // since the first keyed command
 	keyed := false
@@ -146,6 +150,7 @@ func (e *execution) splitsSerial(commands [][][]byte) (splitter *command.Spec) {
 		if spec.Inner != nil {
 			var options [][]byte
 			options, args = command.CutInner(args)
+			quorum = quorum.Max(e.r.Session.Quorum)
 			if slices.ContainsFunc(options, func(o []byte) bool { return command.EqualFold(o, "serial") }) {
 				quorum.Strict = ring.Serial
 			}
@@ -180,8 +185,8 @@ func (e *execution) request(spec *command.Spec, args [][]byte, quorum ring.Quoru
 }
 
 // admitInner returns the error for a command after QUORUM that could not have been queued by itself. Otherwise it
-// restores the command's canonical name.
-func admitInner(h *command.Handler, args [][]byte) (errText string) {
+// accepts the command.
+func admitInner(h *command.Handler, s *frontend.Session, args [][]byte) (errText string) {
 	spec := h.PublicTable().Find(args)
 	switch {
 	case spec == nil:
@@ -191,7 +196,7 @@ func admitInner(h *command.Handler, args [][]byte) (errText string) {
 	case spec.Flags&command.NoMulti != 0 || spec.RunsInMulti():
 		return errNotInMulti
 	}
-	h.Canonicalize(spec, args)
+	h.Accept(s, spec, args)
 	return ""
 }
 
@@ -200,6 +205,9 @@ func (e *execution) runBetween(r *command.Request) {
 	e.commitPending()
 	if e.failed {
 		return
+	}
+	if !e.mixesQuorums {
+		r.Quorum = e.r.Quorum // that of MULTI
 	}
 	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
 	r.Databases = r.Handler.Cluster.Databases() // the transaction may have swapped them

@@ -42,6 +42,7 @@ func MayStartExec(h *command.Handler, s *frontend.Session) bool {
 func (x *Exec) Start(r *command.Request, rec *command.Recorder) bool {
 	e := &x.e
 	e.r, e.watched, e.pending, e.admission.Granted = r, r.Session.Watched, x.pending[:0], true
+	e.firstDB = r.Session.DB
 	for _, args := range r.Session.Transaction.Commands {
 		spec := r.Handler.Table().Find(args)
 		e.pending = append(e.pending, queued{spec: spec, args: args})

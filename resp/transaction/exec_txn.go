@@ -120,6 +120,7 @@ func (t *execTxn) finish(err error) {
 		e.r.FailErr(err)
 	case t.changed:
 		e.failed = true
+		e.r.Session.Update(func() { e.r.Session.DB = e.firstDB })
 		e.r.Reply.NullArray()
 	case t.db != e.r.Session.DB:
 		e.r.Session.Update(func() { e.r.Session.DB = t.db })
