@@ -22,7 +22,7 @@ func restoreSpecs(sub func(command.Spec) command.Spec) []command.Spec {
 		sub(command.Spec{
 			Name: "settings", Arity: -2, Usage: "[<name> <value> ...]", Complexity: "O(N) with the number of settings",
 			Summary: "Returns the cluster-wide users, functions and directives, or sets them to end a restore.",
-			MayWait: backupSettings,
+			MayWait: backupSettings, Secrets: command.SecretsFrom(2),
 		}),
 		sub(command.Spec{
 			Name: "progress", Arity: -2, Usage: "[<text>]", Complexity: "O(1)",

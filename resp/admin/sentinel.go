@@ -42,6 +42,8 @@ func sentinelSpec() command.Spec {
 		none    = "Returns nothing: every node is a master."
 		refused = "Not supported. The error names the alternative."
 	)
+	set := row("set", -5, "<master-name> (<option> <value>) ...", refused, refuse)
+	set.Secrets = command.SecretsFrom(3)
 	return command.Spec{
 		Name: "sentinel", Arity: -2, Group: "sentinel", Since: command.Kindred,
 		Complexity: "Depends on subcommand.",
@@ -62,7 +64,7 @@ func sentinelSpec() command.Spec {
 			row("pending-scripts", 2, "", "Returns nothing: a node runs no notification scripts.", emptyArray),
 			row("monitor", 6, "<name> <ip> <port> <quorum>", refused, refuse),
 			row("remove", 3, "<master-name>", refused, refuse),
-			row("set", -5, "<master-name> (<option> <value>) ...", refused, refuse),
+			set,
 			command.HelpSpec(command.Kindred, "sentinel", command.CatConnection),
 		},
 	}

@@ -25,6 +25,7 @@ func TestCommandsThatTakePasswordsRedactThem(t *testing.T) {
 	for _, line := range []string{
 		"auth hidden", "follow start host 1 auth hidden", "acl setuser user >hidden", "quorum -- hello 3 auth u hidden",
 		"quorum -- quorum -- auth hidden", "config set maxmemory 1 masterauth hidden", "quorum --",
+		"sentinel set main auth-pass hidden", "backup settings user/a hidden",
 	} {
 		if got := string(n.MonitorLine(0, "", batchOf(line)[0])); strings.Contains(got, "hidden") {
 			t.Error(got)
