@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
@@ -35,7 +36,7 @@ func SiblingSpecs() []command.Spec {
 			Name: "resolve", Usage: "<key> <token> (<value> [FIELD <field>]|KIND <type>)",
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
-			Mode:     repeatable, Run: resolve,
+			Mode:     repeatable, Run: resolve, Notify: noteResolved,
 			Complexity: "O(N) where N is the number of values; with KIND, the size of what is removed",
 			Summary:    "Replaces the values that a context token covers in a key or field. Returns how many remain.",
 		}),
@@ -157,6 +158,20 @@ func resolve(c *command.Call) {
 	default:
 		writeString(c, key, c.Args[3], object.NoDeadline, false, seen)
 		c.Reply.Int(int64(countSiblings(c, c.Access.Raw(key))))
+	}
+}
+
+// noteResolved emits the event of SET or HSET. With KIND, which has no such counterpart, it emits "resolve".
+func noteResolved(n *command.Notifier) {
+	switch {
+	case !n.Changed(0):
+	case len(n.Args) == 4:
+		n.Replaced(0)
+		n.Emit(0, pubsub.StringEvents, "set")
+	case len(n.Args) == 5:
+		n.Emit(0, pubsub.GenericEvents, "resolve")
+	default:
+		n.Emit(0, pubsub.HashEvents, "hset")
 	}
 }
 

@@ -119,6 +119,7 @@ func xDelEx(c *command.Call) {
 		return
 	}
 	key, deleted := c.Key(1), false
+	before := touches(c, key)
 	c.Reply.Array(len(d.ids))
 	for _, id := range d.ids {
 		if d.needed(id, nil) {
@@ -137,6 +138,8 @@ func xDelEx(c *command.Call) {
 	}
 	if deleted {
 		kind.EndRemovals(c.Access.Edit(key))
+	} else {
+		markUnwatched(c, key, before)
 	}
 }
 
@@ -171,6 +174,7 @@ func xAckDel(c *command.Call) {
 	if len(acknowledged) == 0 {
 		return
 	}
+	before := touches(c, key)
 	e := c.Access.Edit(key)
 	e.Count(len(acknowledged))
 	if d.policy == kind.DeleteReferences {
@@ -184,6 +188,8 @@ func xAckDel(c *command.Call) {
 	}
 	if len(doomed) > 0 {
 		kind.EndRemovals(e)
+	} else {
+		e.MarkUnwatched(before)
 	}
 }
 

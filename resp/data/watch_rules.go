@@ -9,7 +9,7 @@ import (
 // aborts WATCH nor invalidates caches.
 var groupCommands = map[string]bool{
 	"xack": true, "xclaim": true, "xautoclaim": true, "xgroup": true, "kindred.xreadgroup": true,
-	"xnack": true, "xsetid": true, "xcfgset": true, "kindred.xreadclaim": true,
+	"xnack": true, "xsetid": true, "xcfgset": true, "xidmprecord": true, "kindred.xreadclaim": true,
 }
 
 // WithWatchRules makes the commands on consumer groups invisible to WATCH and to client-side caches.
@@ -36,9 +36,14 @@ func hideFromWatch(s *command.Spec) {
 		key := c.Key(first)
 		before := touches(c, key)
 		run(c)
-		if e := c.Access.Edited(key); e != nil {
-			e.MarkUnwatched(before)
-		}
+		markUnwatched(c, key, before)
+	}
+}
+
+// markUnwatched hides what a command has written to a stream since touches from WATCH and from client-side caches.
+func markUnwatched(c *command.Call, key object.Key, since int) {
+	if e := c.Access.Edited(key); e != nil {
+		e.MarkUnwatched(since)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
@@ -167,6 +168,19 @@ func TestRemovalCanBeResolved(t *testing.T) {
 		t.Fatalf("a removed key has values %v", values)
 	}
 	n.expect(t, s, "resolve k "+token+" again", "1", "get k", "again")
+}
+
+func TestResolveEmitsEvents(t *testing.T) {
+	n := newKeyspace(t)
+	s := n.session()
+	n.conflict(t, s, "k")
+	n.settings.Events, _ = pubsub.ParseEventClass("KAn")
+	token, _ := n.siblingsOf(t, s, "k")
+	field, _ := n.siblingsOf(t, s, "h field f")
+	n.run(s, "resolve k "+token+" px", "resolve h "+field+" v field f", "resolve k "+token+" kind string")
+	if got := fmt.Sprint(n.cluster.events()); got != "[set k new h hset h]" {
+		t.Errorf("the events are %s", got)
+	}
 }
 
 func TestInvalidTokenIsRefused(t *testing.T) {
