@@ -252,11 +252,14 @@ func (r *Request) Flush(db int) error {
 	if err := r.Handler.Cluster.Regions().MayFlush(); err != nil {
 		return err
 	}
-	if r.Txn == nil {
-		return r.RunFlush(db)
+	if r.Txn != nil {
+		r.Txn.Flush(db)
+		return nil
 	}
-	r.Txn.Flush(db)
-	return nil
+	if err := r.RunFlush(db); err != nil {
+		return err
+	}
+	return r.Handler.Cluster.ConfirmRegions(r.Quorum.Regions)
 }
 
 // RestoreProgress is the shared setting that holds the progress of a restore.
@@ -276,13 +279,10 @@ func (r *Request) RunFlush(db int) (err error) {
 			err = h.Accounts.Shared.Set(FollowFlushed, []byte{1})
 		}
 	}
-	if err == nil {
-		err = h.Cluster.Flush(db)
-	}
 	if err != nil {
 		return err
 	}
-	return h.Cluster.ConfirmRegions(r.Quorum.Regions)
+	return h.Cluster.Flush(db)
 }
 
 // SwapDatabases exchanges two databases.

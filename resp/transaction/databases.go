@@ -82,6 +82,9 @@ func finishDeferred(r *command.Request, d deferred) error {
 		return inDoubt(err)
 	}
 	err := second(r)
+	if err == nil && len(d.flushes) > 0 {
+		err = r.Handler.Cluster.ConfirmRegions(r.Quorum.Regions)
+	}
 	if err == nil && d.awaitsReplicas {
 		r.Handler.Cluster.WaitReplicas(r.Ctx, cluster.Writes{}, math.MaxInt) // it has succeeded with any number
 	}
