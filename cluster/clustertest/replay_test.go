@@ -14,7 +14,8 @@ import (
 func (c trio) replay(place int, lease time.Duration, line string) string {
 	client := c.sessionOf(c.Nodes[c.nodes[place]]).handler.NewInner("follow")
 	client.Replay()
-	client.SetDeadline(time.Now().Add(lease))
+	end := time.Now().Add(lease)
+	client.SetDeadline(func() time.Time { return end })
 	var batch [][][]byte
 	for command := range strings.SplitSeq(line, ";") {
 		batch = append(batch, bytes.Fields([]byte(command)))

@@ -59,8 +59,8 @@ type Session struct {
 	Replay bool
 	// Forwarded is true if another node has admitted the commands, and given them their canonical names.
 	Forwarded bool
-	// Deadline is when the lease of an in-process client ends, or zero.
-	Deadline time.Time
+	// Deadline returns when the lease of an in-process client ends. It is nil without a lease.
+	Deadline func() time.Time
 	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.
 	Capa string
 	// Replica is true if the client is a server that replicates this one; written inside Update.
@@ -256,3 +256,6 @@ func (s *Session) interrupt(cause error) {
 		s.cancel(cause)
 	}
 }
+
+// Late reports whether the client's lease has ended.
+func (s *Session) Late() bool { return s.Deadline != nil && !time.Now().Before(s.Deadline()) }

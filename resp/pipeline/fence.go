@@ -13,12 +13,13 @@ import (
 
 // fenceSegment gives the segment's keyed commands the deadline, and reports whether they have failed by it.
 func (p *pipeline) fenceSegment() (late bool) {
-	if p.s.Deadline.IsZero() || !p.segmentWrites() {
+	if p.s.Deadline == nil || !p.segmentWrites() {
 		return false
 	}
-	late = time.Now().After(p.s.Deadline)
+	deadline := p.s.Deadline()
+	late = time.Now().After(deadline)
 	for _, c := range p.commands[:p.used] {
-		if c.Before = p.s.Deadline; late {
+		if c.Before = deadline; late {
 			c.Err = cluster.ErrLate
 		}
 	}
@@ -31,7 +32,7 @@ func (p *pipeline) segmentWrites() bool {
 
 // fenceRequest is fenceSegment for the command that ended the segment.
 func (p *pipeline) fenceRequest() bool {
-	if p.s.Deadline.IsZero() || (p.request.Spec().ChangesNothing() && !p.s.Multi) || time.Now().Before(p.s.Deadline) {
+	if !p.s.Late() || (p.request.Spec().ChangesNothing() && !p.s.Multi) {
 		return false
 	}
 	command.EndMulti(p.s)

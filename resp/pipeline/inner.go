@@ -26,8 +26,9 @@ func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession
 // quorums, so that each one supersedes the one before it, even if another node coordinates it.
 func (i *Inner) Replay() { i.s.Replay, i.s.Quorum.Strict = true, ring.Strict }
 
-// SetDeadline sets the time after which writes are refused with TRYAGAIN instead of started.
-func (i *Inner) SetDeadline(t time.Time) { i.s.Deadline = t }
+// SetDeadline sets the source of the time after which writes are refused with TRYAGAIN instead of started. Any
+// goroutine may call it.
+func (i *Inner) SetDeadline(deadline func() time.Time) { i.s.Deadline = deadline }
 
 // Select sets the database of subsequent commands.
 func (i *Inner) Select(db uint8) { i.s.DB = db }

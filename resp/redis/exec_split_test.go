@@ -37,6 +37,7 @@ func TestAnExecOnSerialKeysIsNotSplit(t *testing.T) {
 		"watch serial; multi; incr k; client setname x; incr k":        true,
 		"quorum serial; quorum strict -- multi; incr k; hello; incr k": false,
 		"multi; incr k; client setname x; set j serial":                false,
+		"multi; incr serial; cluster countkeysinslot 1; incr k":        false,
 		"multi; incr serial; info; cluster keyslot k; incr k":          false,
 		"watch serial; multi; client setname x; incr k; incr serial":   false,
 		"multi; incr serial; incr k; client setname x; client getname": false,

@@ -197,12 +197,24 @@ func TestWatchOfAbsentKey(t *testing.T) {
 	}
 }
 
-func TestWatchIgnoresAConsumerThatClaims(t *testing.T) {
-	n := newKeyspace(t)
-	s := n.session()
-	n.run(s, "xgroup create s g 0 mkstream", "xadd s 1 k v", "watch s")
-	n.run(n.session(), "xreadgroup group g c claim 1000 streams s >")
-	n.expect(t, s, "multi", "OK", "xadd s 2 k v", "QUEUED", "exec", "[2-0]")
+// The expectations are those of Redis 8.8.
+func TestWatchOfAStreamIgnoresWhatKeepsItsEntries(t *testing.T) {
+	for line, want := range map[string]string{
+		"xreadgroup group other c claim 10 streams s >": "[PONG]", "xackdel s g acked ids 1 1-1": "[PONG]",
+		"xackdel s g ids 1 2-1": "[PONG]", "xdelex s delref ids 1 2-1": "[PONG]", "xidmprecord s p i 1-1": "[PONG]",
+		"xackdel s g ids 1 1-1": "{}", "xdelex s delref ids 1 1-1": "{}",
+	} {
+		t.Run(line, func(t *testing.T) {
+			n := newKeyspace(t)
+			s := n.session()
+			n.run(s, "xadd s 1-1 k v", "xadd s 2-1 k v", "xgroup create s g 0", "xgroup create s other 0",
+				"xreadgroup group g c streams s >", "xdel s 2-1", "watch s")
+			if got := n.run(n.session(), line); got[0] == '-' {
+				t.Fatal(got)
+			}
+			n.expect(t, s, "multi", "OK", "ping", "QUEUED", "exec", want)
+		})
+	}
 }
 
 // A node that follows a Redis must not replace its keys after a client has written.
@@ -217,16 +229,21 @@ func TestAWriteAfterQuorumInATransactionIsNoticed(t *testing.T) {
 }
 
 // Another node may have taken over the lease of an in-process client while its transaction waited for locks.
-func TestATransactionDoesNotRunAfterItsDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newKeyspace(t)
-		s := n.session()
-		s.Deadline = time.Now().Add(time.Second)
-		n.cluster.beforeTxn = func() { time.Sleep(2 * time.Second) } // fake time
-		n.run(s, "multi", "incr a", "incr b")
-		if got := n.run(s, "exec"); !strings.HasPrefix(got, "-TRYAGAIN") {
-			t.Errorf("EXEC replies %q", got)
-		}
-		n.expect(t, s, "exists a b", "0")
-	})
+func TestATransactionRunsOnlyUnderItsLease(t *testing.T) {
+	for renewal, want := range map[time.Duration]string{0: "-TRYAGAIN", 2 * time.Second: "*2"} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newKeyspace(t)
+			s, end := n.session(), time.Now().Add(time.Second)
+			s.Deadline = func() time.Time { return end }
+			n.cluster.beforeTxn = func() {
+				end = end.Add(renewal)
+				time.Sleep(2 * time.Second) // fake time
+			}
+			n.run(s, "multi", "incr a", "incr b")
+			got, written := n.run(s, "exec"), n.run(s, "exists a b") != ":0\r\n"
+			if !strings.HasPrefix(got, want) || written != (renewal > 0) {
+				t.Errorf("renewed by %v: EXEC replies %q, and written is %v", renewal, got, written)
+			}
+		})
+	}
 }

@@ -13,7 +13,6 @@ import (
 type LocalConn struct {
 	client *pipeline.Inner
 	db     int
-	lease  *lease // nil if it needs none
 }
 
 // NewLocalConn returns a connection that MONITOR shows under name. Its commands see expired keys and fields.
@@ -27,9 +26,6 @@ var errReplies = errors.New("unexpected reply from the node")
 
 // Run implements Conn.
 func (c *LocalConn) Run(commands []Command) (errs []string, err error) {
-	if c.lease != nil {
-		c.client.SetDeadline(c.lease.deadline())
-	}
 	batch, selects := Selecting(&c.db, commands)
 	replies := c.client.Run(batch)
 	all := make([]string, len(batch))

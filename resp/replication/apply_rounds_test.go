@@ -129,6 +129,10 @@ func TestACommandOfAFileThatMayHaveTakenEffectIsNotRepeated(t *testing.T) {
 		r := recorder{refuse: refuseOnce(row.fails, "NOQUORUM too few replicas confirmed it"), wantErr: row.want}
 		r.apply(t, []string{row.unit})
 	}
+	// Its failure is not the first on the connection.
+	set, incr := refuseOnce("SET a 1", "CLUSTERDOWN"), refuseOnce("INCR b", "NOQUORUM")
+	r := recorder{refuse: func(line string) string { return set(line) + incr(line) }, wantErr: replication.ErrInDoubt}
+	r.apply(t, []string{"SET a 1", "INCR b"})
 }
 
 func TestMemoryThatFillsBeforeExecOnlyDelaysAUnit(t *testing.T) {

@@ -75,15 +75,14 @@ func (a *Applier) run(conn Conn, left ...*submission) (err error) {
 		if left, err = a.try(conn, left); err != nil || len(left) == 0 {
 			return err
 		}
-		errText := firstTransient(left[0].errs)
-		if left[0].inDoubt() {
-			return fmt.Errorf("%w: %s", ErrInDoubt, errText)
+		if i := slices.IndexFunc(left, (*submission).inDoubt); i >= 0 {
+			return fmt.Errorf("%w: %s", ErrInDoubt, firstTransient(left[i].errs))
 		}
 		if err := a.failure(); err != nil {
 			return err
 		}
 		if a.o.Waits != nil {
-			a.o.Waits(errText)
+			a.o.Waits(firstTransient(left[0].errs))
 		}
 		time.Sleep(applyRetryPause)
 		left, err = a.toRetry(conn, left)

@@ -91,6 +91,6 @@ func (s *Follower) holdLease(target string, working bool) bool {
 // newConn returns a connection that writes only under the lease.
 func (s *Follower) newConn() *LocalConn {
 	c := NewLocalConn(s.o.Handler, "follow")
-	c.lease = &s.lease
+	c.client.SetDeadline(s.lease.deadline)
 	return c
 }

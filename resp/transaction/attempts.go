@@ -75,7 +75,7 @@ func (b *txnFunc) run(access *engine.Access) {
 	if b.session.Replay {
 		access.Replay()
 	}
-	if deadline := b.session.Deadline; !deadline.IsZero() && !b.runner.txn.ReadOnly && time.Now().After(deadline) {
+	if b.session.Late() && !b.runner.txn.ReadOnly {
 		b.Abort(cluster.ErrLate)
 		return
 	}

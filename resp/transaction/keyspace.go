@@ -12,13 +12,13 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// KEYS, SCAN, DBSIZE and RANDOMKEY read committed keys. Within a transaction, their replies are corrected for its
-// uncommitted changes.
+// KEYS, SCAN, DBSIZE, RANDOMKEY and their forms for a slot read committed keys. Within a transaction, their replies are
+// corrected for its uncommitted changes.
 
 // readsKeyspace reports whether a command is one of these.
 func readsKeyspace(s *command.Spec) bool {
 	switch s.FullName() {
-	case "keys", "scan", "dbsize", "randomkey":
+	case "keys", "scan", "dbsize", "randomkey", "cluster|countkeysinslot", "cluster|getkeysinslot":
 		return true
 	}
 	return false
