@@ -75,10 +75,10 @@ func TestABlockingPopOfSerialKeysIsAtomic(t *testing.T) {
 									time.Sleep(30 * roundTrip) // fake time, in which the client blocks
 									do(node+1, row.wake)
 								}
-								time.Sleep(offset)
+								time.Sleep(offset) // fake time, which moves the change along the pop
 								do(node+1, row.change)
 							})
-							time.Sleep(8 * roundTrip)
+							time.Sleep(8 * roundTrip) // fake time, so that early changes precede the pop
 							seen[do(node, row.pop)] = true
 							changer.Wait()
 						}

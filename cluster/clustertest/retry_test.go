@@ -301,7 +301,7 @@ func TestARollbackKeepsAcknowledgedWrites(t *testing.T) {
 		c.Start(nodes[2])
 		c.AwaitConnected()
 		c.Crash(nodes[1])
-		time.Sleep(10 * time.Second) // until blind writes no longer read first
+		time.Sleep(10 * time.Second) // fake time, after which a plain SET need not read first
 		c.StallAt(nodes[0], Running, 0, 3*time.Second)
 		reply := c.do(nodes[2], []string{"SET", "k", "new"})
 		time.Sleep(30 * time.Second) // the stall and the rollback end

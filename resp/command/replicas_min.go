@@ -49,8 +49,8 @@ func (t *Table) Writes(args [][]byte) bool {
 	if spec == nil || spec.Inner == nil {
 		return spec != nil && spec.Flags&WriteFlag != 0
 	}
-	at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
-	return at > 0 && at+1 < len(args) && t.Writes(args[at+1:])
+	_, inner := CutInner(args)
+	return len(inner) > 0 && t.Writes(inner)
 }
 
 // ReplicaGuard applies min-replicas-to-write. It is safe for concurrent use.

@@ -26,6 +26,9 @@ func (s *Spec) ChangesNothing() bool {
 	return s.Flags&WriteFlag == 0 && (!s.IsScript || s.Flags&ReadOnly != 0)
 }
 
+// HasEffect reports whether a command may change keys or send a message, so that it must not run twice.
+func (s *Spec) HasEffect() bool { return !s.ChangesNothing() || s.Publishes() }
+
 // NeedsTransaction reports whether a command's MayWait must run in a transaction to be atomic.
 func (s *Spec) NeedsTransaction() bool {
 	return s.IsScript || (s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.WaitsLong)

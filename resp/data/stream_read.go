@@ -369,7 +369,7 @@ func readStreams(r *command.Request, s *streamRead) bool {
 			some, delivered = append(some, i), delivered || string(s.from[i]) == ">"
 		}
 	}
-	if i := slices.IndexFunc(commands, inDoubt); i >= 0 && !delivered { // another key's error would deny its effect
+	if i := slices.IndexFunc(commands, inDoubt); i >= 0 && !delivered { // CLUSTERDOWN would mean no effect at all
 		command.SendReply(r.Reply, commands[i])
 		return true
 	}

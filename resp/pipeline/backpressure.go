@@ -139,12 +139,12 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 	case spec == nil || !spec.Fits(len(args)):
 		return false
 	case spec.Inner != nil:
-		end := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
-		if end < 0 || end+1 == len(args) {
+		_, rest := command.CutInner(args)
+		if len(rest) == 0 {
 			return false
 		}
-		inner := p.h.PublicTable().Find(args[end+1:])
-		return inner != nil && (inner.Inner != nil || p.mayReplicate(p.h.PublicTable(), args[end+1:]))
+		inner := p.h.PublicTable().Find(rest)
+		return inner != nil && (inner.Inner != nil || p.mayReplicate(p.h.PublicTable(), rest))
 	case spec.IsScript && spec.Flags&command.ReadOnly == 0:
 		return p.h.ScriptCache.Flags(spec, args[1])&script.NoWrites == 0
 	default:

@@ -85,9 +85,7 @@ type queued struct {
 	reply []byte // set if already known; spec is nil if ACL denied the command
 }
 
-func (q queued) hasEffect() bool {
-	return q.reply == nil && (!q.spec.ChangesNothing() || q.spec.Publishes())
-}
+func (q queued) hasEffect() bool { return q.reply == nil && q.spec.HasEffect() }
 
 // add processes the next command. If it cannot join the pending commands, they are committed first. keysFollow says
 // that a keyed command comes later.
@@ -125,9 +123,9 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 		r.RunLocal()
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
 	default:
-		watched, writes := e.watched, slices.ContainsFunc(e.pending, queued.hasEffect)
+		watched, hasEffect := e.watched, slices.ContainsFunc(e.pending, queued.hasEffect)
 		e.runBetween(r)
-		if keysFollow && !writes {
+		if keysFollow && !hasEffect { // the next transaction can still be aborted
 			e.watched = watched
 		}
 	}
@@ -137,43 +135,6 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 func (e *execution) joins(spec *command.Spec, keysFollow bool) bool {
 	return joinsTxn(spec) || (keysFollow && spec.Publishes()) ||
 		(e.keyed && (readsKeyspace(spec) || looksUpScripts(spec) || (spec.ChangesDatabases() && !e.r.Session.Replay)))
-}
-
-// splitsSerial returns a command that would separate keyed commands of a serial transaction, or nil.
-func (e *execution) splitsSerial(commands [][][]byte) (splitter *command.Spec) {
-	h, quorum := e.r.Handler, e.r.Quorum
-	var names [][]byte
-	var between *command.Spec // since the first keyed command
-	keyed := false
-	for _, args := range commands {
-		spec := h.Table().Find(args)
-		if spec.Inner != nil {
-			var options [][]byte
-			options, args = command.CutInner(args)
-			quorum = quorum.Max(e.r.Session.Quorum)
-			if slices.ContainsFunc(options, func(o []byte) bool { return command.EqualFold(o, "serial") }) {
-				quorum.Strict = ring.Serial
-			}
-			if len(args) == 0 {
-				continue
-			}
-			spec = h.PublicTable().Find(args)
-		}
-		switch {
-		case spec == nil || !spec.ArityOK(len(args)):
-		case spec.OnKeys():
-			names, keyed, splitter = spec.AppendKeyNames(names, args), true, between
-		case keyed && between == nil && !e.joins(spec, true) && !mayRunAhead(spec):
-			between = spec
-		}
-	}
-	for _, w := range e.watched {
-		names = append(names, []byte(w.Name))
-	}
-	if splitter == nil || e.r.Session.Replay || !h.Cluster.IsSerial(quorum, names) {
-		return nil
-	}
-	return splitter
 }
 
 // request returns the request for a queued command that runs outside a transaction.

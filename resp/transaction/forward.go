@@ -39,10 +39,8 @@ func isDeclined(reply []byte) bool {
 // did anything.
 func runRemote(r *command.Request, commands [][][]byte) (reply []byte, ran bool, err error) {
 	encoded := encodeForwarded(r, commands)
-	repeatable := !slices.ContainsFunc(commands, func(args [][]byte) bool {
-		spec := r.Handler.Table().Find(args)
-		return !spec.ChangesNothing() || spec.Publishes()
-	})
+	table := r.Handler.Table()
+	repeatable := !slices.ContainsFunc(commands, func(args [][]byte) bool { return table.Find(args).HasEffect() })
 	var slot object.Slot
 	if at := r.Spec().KeyPositions(r.Args); len(at) > 0 {
 		slot = object.SlotOf(r.Args[at[0]])

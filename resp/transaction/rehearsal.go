@@ -60,8 +60,8 @@ type queryResult struct {
 // must end.
 func (s *Txn) queryCluster(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	reply, ok := s.fetch(spec, args, w.Proto)
-	if ok && s.maxReply > 0 && bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) {
-		s.Abort(cluster.ErrClusterDown) // as a script's reply, the error would deny that its writes took effect
+	if inScript := s.maxReply > 0; ok && inScript && bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) {
+		s.Abort(cluster.ErrClusterDown) // the script could return it after a write, but it means that nothing changed
 		return false
 	}
 	return ok && s.amend(w, spec, args, reply)

@@ -315,14 +315,11 @@ func RunAsTransaction(r *command.Request, out *resp.Writer) error {
 // RunStep runs a part of the request's command as a transaction on its keys, and waits. step may run several times,
 // with a request whose reply only the last run passes on. RunStep returns what that returned, or true after an error.
 func RunStep(r *command.Request, step func(*command.Request) (replied bool)) (replied bool) {
-	out, result := resp.Writer{Proto: r.Reply.Proto}, make(chan error, 1)
-	completed, err := beginTransaction(r, namedKeys(r), r.Spec().ChangesNothing(), func(s *Txn) {
+	out := resp.Writer{Proto: r.Reply.Proto}
+	err := Atomically(r, namedKeys(r), r.Spec().ChangesNothing(), func(s *Txn) {
 		out.Buf, s.named = out.Buf[:0], s.hasKeysOf(r)
 		replied = step(s.request(&out, r.Spec(), r.Args))
-	}, func(err error) { result <- err })
-	if !completed {
-		err = <-result
-	}
+	})
 	if err != nil {
 		r.FailErr(err)
 		return true
