@@ -55,9 +55,8 @@ func drained(all []Progress, since int64) bool {
 	begun := func(p Progress) bool { return p.Overwrites || p.Marks != "" }
 	pending := func(p Progress) bool {
 		ended := p.Phase == command.FollowConnecting && p.Error != ""
-		idle := p.Phase == command.FollowStream && p.Offset >= p.Received &&
-			p.Beat-max(since, p.LastIO) > beatEvery.Milliseconds()
-		return p.ReplID == "" || p.Moving || !(ended || idle)
+		idle := p.Phase == command.FollowStream && p.Beat-max(since, p.LastIO) > beatEvery.Milliseconds()
+		return p.ReplID == "" || p.Moving || p.InDoubt || p.Offset < p.Received || !(ended || idle)
 	}
 	return !slices.ContainsFunc(all, begun) || !slices.ContainsFunc(all, pending)
 }

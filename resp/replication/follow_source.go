@@ -172,6 +172,9 @@ func (f *sourceFollower) report(before Progress, err error) {
 	}
 	failed := false
 	f.change(func(p *Progress) {
+		if f.here {
+			p.Received = p.Offset // the rest is the beginning of a unit
+		}
 		if p.Attempt != before.Attempt || p.Address != before.Address {
 			p.Phase = command.FollowConnecting
 			return

@@ -149,6 +149,12 @@ func TestDrained(t *testing.T) {
 		{"idle", func(*Progress) {}, true},
 		{"not begun", func(p *Progress) { *p = Progress{Phase: command.FollowChecking} }, true},
 		{"disconnected", func(p *Progress) { p.Phase, p.Error = command.FollowConnecting, "cut" }, true},
+		{"disconnected before all was applied", func(p *Progress) {
+			p.Phase, p.Error, p.Offset = command.FollowConnecting, "refused", 0
+		}, false},
+		{"disconnected in doubt", func(p *Progress) {
+			p.Phase, p.Error, p.InDoubt = command.FollowConnecting, "refused", true
+		}, false},
 		{"taken over", func(p *Progress) { p.Phase = command.FollowConnecting }, false},
 		{"behind", func(p *Progress) { p.Received++ }, false},
 		{"receiving", func(p *Progress) { p.LastIO = p.Beat }, false},
