@@ -97,7 +97,10 @@ func exists(name string) bool {
 // choose picks the file that a Redis would load from its directory: the append-only file if there is one, unless a
 // configuration file in the directory turns that off, and otherwise the RDB file.
 func choose(dir fs.FS) (name, choice string, err error) {
-	conf := readConf(dir)
+	conf, confErr := readConf(dir)
+	if _, err := fs.ReadDir(dir, conf["appenddirname"]); isUnreadable(err) && conf["appendonly"] != "no" {
+		return "", "", fmt.Errorf("%w: allow reading it, or name a file", err)
+	}
 	aof, err := pick(dir, conf["appenddirname"]+"/"+conf["appendfilename"]+".manifest", "*.manifest", "*/*.manifest",
 		conf["appendfilename"], "*.aof")
 	if err != nil && conf["appendonly"] != "no" {
@@ -108,6 +111,8 @@ func choose(dir fs.FS) (name, choice string, err error) {
 	switch {
 	case aof != "" && (inManifestDir || (dump == "" && err == nil)):
 		return aof, aof + ", the only data there", nil
+	case aof != "" && confErr != nil:
+		return "", "", fmt.Errorf("%w: it says whether %s is current; allow reading it, or name a file", confErr, aof)
 	case aof != "" && conf["appendonly"] != "no":
 		return aof, aof + ", as Redis does with appendonly yes. To import an RDB file instead, name it", nil
 	case err != nil:
@@ -119,6 +124,11 @@ func choose(dir fs.FS) (name, choice string, err error) {
 	default:
 		return dump, dump + ", since there is no append-only file", nil
 	}
+}
+
+// isUnreadable reports whether an error is about a file that exists.
+func isUnreadable(err error) bool {
+	return err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrInvalid)
 }
 
 // pick returns the file that matches the first of the patterns that any file matches, or "" if none does.
@@ -142,17 +152,21 @@ func pick(dir fs.FS, patterns ...string) (string, error) {
 }
 
 // readConf returns the directives that name a Redis's files, from a configuration file in the directory or by default.
-func readConf(dir fs.FS) map[string]string {
-	conf := map[string]string{
+// They are valid even if there is an error.
+func readConf(dir fs.FS) (conf map[string]string, unreadable error) {
+	conf = map[string]string{
 		"dbfilename": "dump.rdb", "appenddirname": "appendonlydir", "appendfilename": "appendonly.aof",
 	}
 	for _, name := range []string{"redis.conf", "valkey.conf"} {
-		text, _ := fs.ReadFile(dir, name) // most directories have none
+		text, err := fs.ReadFile(dir, name)
+		if isUnreadable(err) {
+			unreadable = err
+		}
 		for line := range strings.Lines(string(text)) {
 			if words := strings.Fields(line); len(words) == 2 {
 				conf[strings.ToLower(words[0])] = strings.Trim(words[1], `"'`)
 			}
 		}
 	}
-	return conf
+	return conf, unreadable
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,6 +42,42 @@ func TestChoose(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s with %q: %s, want %s", c.files, c.conf, got, c.want)
+		}
+	}
+}
+
+// deniedFS is a directory of which one name cannot be opened.
+type deniedFS struct {
+	fs.FS
+	denied string
+}
+
+func (d deniedFS) Open(name string) (fs.File, error) {
+	if name == d.denied || strings.HasPrefix(name, d.denied+"/") {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrPermission}
+	}
+	return d.FS.Open(name)
+}
+
+func TestUnreadableFilesAreNotTakenAsAbsent(t *testing.T) {
+	const manifest = "appendonlydir/appendonly.aof.manifest"
+	for _, c := range []struct{ files, conf, denied, want string }{
+		{"dump.rdb " + manifest, "", "appendonlydir", "open appendonlydir: permission denied"},
+		{"dump.rdb " + manifest, "appendonly no", "appendonlydir", "dump.rdb"},
+		{"dump.rdb " + manifest, "appendonly no", "redis.conf", "open redis.conf: permission denied"},
+		{"dump.rdb", "appendonly no", "redis.conf", "dump.rdb"},
+		{"dump.rdb lost+found/1", "", "lost+found", "dump.rdb"},
+	} {
+		dir := fstest.MapFS{"redis.conf": {Data: []byte(c.conf)}}
+		for name := range strings.FieldsSeq(c.files) {
+			dir[name] = &fstest.MapFile{}
+		}
+		got, _, err := choose(deniedFS{dir, c.denied})
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s with %q, without %s: %s, want %s", c.files, c.conf, c.denied, got, c.want)
 		}
 	}
 }
