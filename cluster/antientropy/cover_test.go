@@ -1,14 +1,17 @@
 package antientropy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -131,4 +134,25 @@ func TestFetchTakesWhateverThereIs(t *testing.T) {
 				a.value("k"), b.value("mine"), len(a.get("both").Cell(cell).Versions))
 		}
 	})
+}
+
+func TestFetchFailsUnlessItHasMergedEveryKey(t *testing.T) {
+	w := newHarness(t, 2, false)
+	a, b := w.nodes[0], w.nodes[1]
+	a.setClock(func() time.Time { return time.Now().Add(time.Minute) })
+	a.set("k", "v")
+	if err := b.Fetch(context.Background(), a.id, everySlot()); !errors.Is(err, causal.ErrDrift) {
+		t.Errorf("%v, and the key is %s", err, b.value("k"))
+	}
+}
+
+// A key that is in doubt also has the acknowledged writes from before.
+func TestFetchIncludesKeysInDoubt(t *testing.T) {
+	w := newHarness(t, 2, false)
+	a, b := w.nodes[0], w.nodes[1]
+	a.set("k", "v")
+	a.o.InDoubt = func(object.Key) bool { return true }
+	if err := b.Fetch(context.Background(), a.id, everySlot()); err != nil || b.value("k") != a.value("k") {
+		t.Errorf("%v, and the key is %s", err, b.value("k"))
+	}
 }

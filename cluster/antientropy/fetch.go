@@ -1,7 +1,10 @@
 package antientropy
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -60,11 +63,27 @@ func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Differenc
 			return err
 		}
 		items, err := r.mergeResponse(ctx, peer, found, theirs)
-		if err != nil {
+		if err = cmp.Or(err, skipped(theirs, items)); err != nil {
 			return err
 		}
 		r.stats.pulled.Add(uint64(len(items)))
 		found = found[len(theirs):]
+	}
+	return nil
+}
+
+// errWithheld is about a node of an earlier version, which does not give a key that is in doubt.
+var errWithheld = errors.New("the peer has withheld a key")
+
+// skipped returns why an object of a response was not merged, or nil. Unlike a repair, a fetch is not repeated later.
+func skipped(theirs []foundObject, items []*PageItem) error {
+	if slices.ContainsFunc(theirs, func(f foundObject) bool { return f.state == objectMoved }) {
+		return errWithheld
+	}
+	for _, i := range items {
+		if i.Err != nil {
+			return i.Err
+		}
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (r *Repairer) serveObjects(payload []byte, set *engine.SlotSet, all bool) (
 			out = append(out, objectLarge)
 		case err != nil:
 			return nil, err
-		case digestOf(own) != i.digest && !all, r.o.InDoubt(i.key):
+		case !all && (digestOf(own) != i.digest || r.o.InDoubt(i.key)):
 			out = append(out, objectMoved)
 		case own == nil:
 			out = append(out, objectNone)
