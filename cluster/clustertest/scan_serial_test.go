@@ -52,6 +52,23 @@ func TestKeyspaceCommandsSeeTheWritesOfALostLeader(t *testing.T) {
 	}
 }
 
+func TestFlushFailsIfItCannotWaitForTheWritesOfALostLeader(t *testing.T) {
+	for _, delay := range []time.Duration{200, 300, 400, 600} {
+		withSerialKeys(t, 3, func(t *testing.T, c *clients) {
+			nodes := c.preferred("k")
+			c.repeat(nodes[2], 0, "set k v")
+			c.Crash(nodes[0])
+			c.slowLinks(delay * time.Millisecond)
+			flushed, _ := c.repeat(nodes[2], 0, "flushall")
+			c.slowLinks(roundTrip / 2)
+			time.Sleep(5 * time.Second) // fake time, for the next leader to finish
+			if got, _ := c.repeat(nodes[2], 0, "exists k"); flushed == "OK" && got != "(integer) 0" {
+				t.Errorf("with a delay of %d ms, EXISTS replies %s", delay, got)
+			}
+		})
+	}
+}
+
 func TestKeyspaceCommandsWaitBrieflyForVotes(t *testing.T) {
 	for read, limit := range map[string]int{"keys *": 4, "dbsize": 1, "scan 0 count 1": 1, "scan 0 match {b}*": 1} {
 		withSerialKeys(t, 3, func(t *testing.T, c *clients) {

@@ -62,8 +62,8 @@ func (k *Keyspace) ServeFlush(payload []byte, sent time.Time) ([]byte, error) {
 		return nil, peers.ErrBootstrapping
 	}
 	q, err := decodeFlushRequest(payload)
-	if err == nil && q.from == 0 {
-		k.serial.CatchUp(q.slots)
+	if err == nil && q.from == 0 && !k.serial.CatchUp(q.slots) {
+		err = coordinator.ErrNoQuorum // an acknowledged write might survive
 	}
 	for more := true; more && err == nil; more = q.lease == 0 && q.from < peers.EndOfKeys {
 		q.from, err = k.flushPage(q, sent)
