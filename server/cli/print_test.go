@@ -87,8 +87,17 @@ func TestRepairRuns(t *testing.T) {
 		node("paused", &repairRun{State: "running"}),
 		node("paused", nil), node("paused", &repairRun{State: "finished", PeersFailed: 2}), {Error: "away"},
 	}}
-	if running, paused, failed := a.runs(); running != 1 || paused != 1 || failed != 3 {
+	if running, paused, failed := a.runs(false); running != 1 || paused != 1 || failed != 3 {
 		t.Errorf("%d running, %d paused, %d failed", running, paused, failed)
+	}
+	for name, run := range map[string]*repairRun{
+		"was lost in a restart":  nil,
+		"left a slot unverified": {State: "finished", Slots: 9, SlotsVerified: 8},
+	} {
+		a = repairResult{Nodes: []repairNode{node("active", run)}}
+		if _, _, failed := a.runs(true); failed != 1 {
+			t.Errorf("a run that %s: %d failed", name, failed)
+		}
 	}
 }
 

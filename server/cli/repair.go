@@ -56,7 +56,7 @@ type RepairStatusCommand struct {
 // Run shows the status, once or repeatedly.
 func (c *RepairStatusCommand) Run(out io.Writer) error {
 	if c.Watch {
-		return c.watch(out)
+		return c.watch(out, false)
 	}
 	result, err := c.repairStatus()
 	if err != nil {
@@ -86,7 +86,7 @@ func (c *RepairStartCommand) Run(out io.Writer) error {
 	if sent == 0 || !c.Watch {
 		return err
 	}
-	return cmp.Or(c.watch(out), err)
+	return cmp.Or(c.watch(out, true), err)
 }
 
 // RepairPauseCommand is kindred repair pause.
@@ -156,7 +156,7 @@ func (n *nodes) send(out io.Writer, quiet bool, done string, args ...any) (sent 
 const watchEvery = time.Second
 
 // watch shows the runs until all have ended or are paused. JSON output is one object per line.
-func (n *nodes) watch(out io.Writer) error {
+func (n *nodes) watch(out io.Writer, started bool) error {
 	for {
 		result, err := n.repairStatus()
 		if err != nil {
@@ -165,14 +165,14 @@ func (n *nodes) watch(out io.Writer) error {
 		if err := n.show(out, result, result.writeProgress); err != nil {
 			return err
 		}
-		switch running, paused, failed := result.runs(); {
+		switch running, paused, failed := result.runs(started); {
 		case running > 0:
 			time.Sleep(watchEvery)
 		case paused > 0:
 			return no("repair is paused at " + plural(paused,
 				"node") + ": a run continues there after kindred repair resume, with a repair-rate above 0")
 		case failed > 0:
-			return no(strconv.Itoa(failed) + " comparisons failed, or a node could not be queried")
+			return no(strconv.Itoa(failed) + " comparisons or verifications failed, or a node is down or has restarted")
 		default:
 			return nil
 		}

@@ -97,11 +97,11 @@ func (n *nodes) repairStatus() (*repairResult, error) {
 }
 
 // runs counts the active runs, the paused runs, and the failures of finished runs. An unresponsive node counts as a
-// failure.
-func (a *repairResult) runs() (running, paused, failed int) {
+// failure, and so does one that has no run although it has started one: it has restarted.
+func (a *repairResult) runs(started bool) (running, paused, failed int) {
 	for i := range a.Nodes {
 		switch n := &a.Nodes[i]; {
-		case n.Repair == nil:
+		case n.Repair == nil, n.Repair.Run == nil && started:
 			failed++
 		case n.Repair.Run == nil:
 		case n.Repair.Run.State == "running" && n.Repair.State == "paused":
@@ -109,7 +109,7 @@ func (a *repairResult) runs() (running, paused, failed int) {
 		case n.Repair.Run.State == "running":
 			running++
 		default:
-			failed += n.Repair.Run.PeersFailed
+			failed += n.Repair.Run.PeersFailed + n.Repair.Run.Slots - n.Repair.Run.SlotsVerified
 		}
 	}
 	return running, paused, failed
