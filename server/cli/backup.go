@@ -166,9 +166,15 @@ func (c *BackupCommand) write(
 	if err != nil {
 		return nil, 0, err
 	}
+	w := number(info, "write_quorum")
 	h, err := c.hold(dataMembers(members), c.Pause)
 	if unknown(err) {
-		return m, 0, copyLogical(ctx, to, node, dataMembers(members), m)
+		m.Logical, m.Time = true, time.Now()
+		listNodes(m, dataMembers(members))
+		if err := c.checkComplete(m, m.Away, w); err != nil {
+			return nil, 0, err
+		}
+		return m, 0, copyLogical(ctx, to, node, m)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -181,7 +187,7 @@ func (c *BackupCommand) write(
 	for _, n := range h.unreachable {
 		m.Away = append(m.Away, short(n.ID))
 	}
-	if err := c.copyAll(ctx, to, earlier, h, m, number(info, "write_quorum")); err != nil {
+	if err := c.copyAll(ctx, to, earlier, h, m, w); err != nil {
 		return nil, 0, err
 	}
 	return m, h.paused, nil
@@ -226,6 +232,16 @@ func databaseNames(all []byte) []int {
 	return out
 }
 
+// checkComplete marks a backup as incomplete if the lacking nodes could have a write to themselves. That is an error
+// unless it was allowed.
+func (c *BackupCommand) checkComplete(m *archive.Manifest, lacking []string, w int) error {
+	m.Incomplete = len(lacking) >= max(1, w) && len(m.Away) > 0
+	if m.Incomplete && !c.Incomplete {
+		return tooFew(lacking, w)
+	}
+	return nil
+}
+
 // roundBuckets is the number of buckets requested at a time.
 const roundBuckets = 4096
 
@@ -240,11 +256,10 @@ func (c *BackupCommand) copyAll(
 				lacking = append(lacking, short(node.ID)+" is filling")
 			}
 		}
-		m.Incomplete = len(lacking) >= max(1, w) && len(m.Away) > 0
-		if (m.Incomplete && !c.Incomplete) || len(m.Away) == len(h.holders)+len(h.unreachable) {
+		if len(m.Away) == len(h.holders)+len(h.unreachable) {
 			return tooFew(lacking, w)
 		}
-		return nil
+		return c.checkComplete(m, lacking, w)
 	}
 	if err := check(); err != nil {
 		return err

@@ -16,10 +16,8 @@ import (
 // dumpBatch is the COUNT of a logical backup's SCAN, and so roughly its pipeline length.
 const dumpBatch = 100
 
-// copyLogical backs up a cluster whose nodes lack the BACKUP command, with SCAN and DUMP. These read by quorum, so each
-// key has all writes acknowledged before the backup began, but the keys are not one snapshot.
-func copyLogical(ctx context.Context, to archive.Archive, node *client, members []member, m *archive.Manifest) error {
-	m.Logical, m.Time = true, time.Now()
+// listNodes records which nodes a logical backup reads.
+func listNodes(m *archive.Manifest, members []member) {
 	for _, n := range members {
 		if n.Alive {
 			m.Nodes, m.Version = append(m.Nodes, n.ID), n.Version
@@ -27,6 +25,11 @@ func copyLogical(ctx context.Context, to archive.Archive, node *client, members 
 			m.Away = append(m.Away, short(n.ID))
 		}
 	}
+}
+
+// copyLogical backs up a cluster whose nodes lack the BACKUP command, with SCAN and DUMP. These read by quorum, so each
+// key has all writes acknowledged before the backup began, but the keys are not one snapshot.
+func copyLogical(ctx context.Context, to archive.Archive, node *client, m *archive.Manifest) error {
 	out := to.NewWriter(ctx)
 	defer out.Close()
 	reporter := newReporter()

@@ -43,6 +43,8 @@ type restoreResult struct {
 	Settings int    `json:"settings"`
 	// Continuous means that Time may be later than the backup.
 	Continuous bool `json:"continuous,omitempty"`
+	// Incomplete is that of the backup.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // restoreCheckpoint is the progress of a restore. It is stored in the cluster, so that any machine can resume.
@@ -101,7 +103,7 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 		return fmt.Errorf("%w\nrepeat the command with --keep or --replace", err)
 	}
 	r.result.Backup, r.result.Time = r.manifest.Name, r.replay.reached.UnixMilli()
-	r.result.Continuous = r.manifest.Journal.Run != 0
+	r.result.Continuous, r.result.Incomplete = r.manifest.Journal.Run != 0, r.manifest.Incomplete
 	return cmp.Or(c.show(out, &r.result, r.result.write), r.replay.incomplete())
 }
 
@@ -110,6 +112,9 @@ func (a *restoreResult) write(out io.Writer) error {
 		a.Backup, plural(int(a.Written), "key"), a.Kept, plural(a.Settings, "shared setting"))
 	if err == nil && a.Resumed {
 		_, err = fmt.Fprintln(out, "An interrupted restore was resumed. Its keys are not counted.")
+	}
+	if err == nil && a.Incomplete {
+		_, err = fmt.Fprintln(out, "The backup is incomplete: it lacks writes that only nodes had which were down.")
 	}
 	if err == nil && a.Continuous {
 		_, err = fmt.Fprintf(out, "The keys are as of %s.\n", timeText(time.UnixMilli(a.Time)))

@@ -57,6 +57,16 @@ func TestLogicalBackup(t *testing.T) {
 	}
 }
 
+func TestLogicalBackupNeedsAllAcknowledgedWrites(t *testing.T) {
+	t.Parallel()
+	nodes := threeZones(t, "--rename-command", "BACKUP", "", "--read-quorum", "1", "--write-quorum", "1")
+	nodes[2].stop()
+	await(t, "the backup is refused", func() bool {
+		return strings.Contains(run(t, nil, "backup", t.TempDir(), "-s", nodes[0].address(0)).err, "and W is 1")
+	})
+	wantText(t, nodes[0].cli(0, "backup", t.TempDir(), "--incomplete").out, "not one snapshot", "are missing")
+}
+
 func TestBackupDoesNotBuildOnALostPack(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())

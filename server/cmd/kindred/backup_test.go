@@ -242,6 +242,7 @@ func TestABackupDoesNotReuseWhatAnIncompleteOneHasMissed(t *testing.T) {
 	nodes, dir := withAStaleNode(t), t.TempDir()
 	nodes[2].stop()
 	kindred(t, "backup", dir, "--incomplete", "-s", passing(t, nodes[1], "PAGE", nodes[1].kill))
+	wantText(t, serve(t, t.TempDir()).cli(0, "restore", dir).out, "The backup is incomplete")
 	for i, n := range nodes[1:] {
 		nodes[i+1] = launch(t, n.port, "", n.cmd.Args[2:]...)
 		nodes[i+1].ready()
