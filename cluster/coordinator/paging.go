@@ -3,6 +3,7 @@ package coordinator
 import (
 	"encoding/binary"
 	"io"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,7 +36,6 @@ const (
 type remainders struct {
 	mu   sync.Mutex // guards what follows
 	byID map[uint64]*keptRemainder
-	last uint64
 }
 
 // keptRemainder is an entry of remainders.
@@ -49,15 +49,14 @@ type keptRemainder struct {
 	left      []byte // the unsent part of the last chunk
 }
 
-// add registers a remainder and returns its id.
+// add registers a remainder and returns its id. That is random, because peers may hold ids of an earlier process.
 func (k *remainders) add(rest Remainder) uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.byID == nil {
 		k.byID = map[uint64]*keptRemainder{}
 	}
-	k.last++
-	r := &keptRemainder{of: k, id: k.last, remainder: rest}
+	r := &keptRemainder{of: k, id: rand.Uint64(), remainder: rest}
 	r.timer = time.AfterFunc(remainderTTL, r.drop)
 	k.byID[r.id] = r
 	return r.id
