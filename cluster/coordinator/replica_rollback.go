@@ -15,7 +15,8 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// resolve finds out whether a change was superseded and, if so, rolls it back.
+// resolve finds out whether a change was superseded and, if so, rolls it back. It is kept if all who could tell
+// have left the ring.
 func (rep *replica) resolve(r *rollback) {
 	for !r.superseded {
 		known := false
@@ -24,7 +25,7 @@ func (rep *replica) resolve(r *rollback) {
 			break
 		}
 		time.Sleep(rep.Settings().HedgeDelay)
-		if rep.running.closed() {
+		if rep.running.closed() || !rep.anyOtherIsMember(r.replicas) {
 			return
 		}
 	}
@@ -35,6 +36,15 @@ func (rep *replica) resolve(r *rollback) {
 	if err := rep.rollBack(r); err != nil {
 		rep.Logger.Warn("a superseded write could not be rolled back", "error", err)
 	}
+}
+
+// anyOtherIsMember reports whether one of the nodes, apart from this one, may still answer.
+func (rep *replica) anyOtherIsMember(nodes []ring.NodeID) bool {
+	table := rep.Ring()
+	return slices.ContainsFunc(nodes, func(id ring.NodeID) bool {
+		i, listed := table.Index(id)
+		return id != rep.Self && listed && !table.Nodes()[i].Gone()
+	})
 }
 
 // reserve asks the other replicas whether a later attempt has won. One response suffices if a write quorum without this

@@ -270,3 +270,28 @@ func TestOneRollbackServesAllCommandsOfAKey(t *testing.T) {
 		}
 	})
 }
+
+func TestDoubtEndsWhenTheOtherReplicasAreRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := standalone(t)
+		alone, removed := c.Ring(), time.Now().Add(time.Hour)
+		both := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 3)
+		c.Ring = func() *ring.Table {
+			if time.Now().Before(removed) {
+				return both
+			}
+			return alone
+		}
+		var resolved atomic.Bool
+		c.running.start(func() {
+			c.replica.resolve(&rollback{reqID: sampleID, replicas: []ring.NodeID{c.Self, otherNode}})
+			resolved.Store(true)
+		})
+		for _, want := range []bool{false, true} {
+			time.Sleep(40 * time.Minute) // fake time, first before and then after the removal
+			if resolved.Load() != want {
+				t.Errorf("%s from the removal, resolved is %v", time.Since(removed), !want)
+			}
+		}
+	})
+}
