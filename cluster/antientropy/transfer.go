@@ -21,7 +21,7 @@ import (
 // ready for it, so neither side holds the whole object in memory. The sender keeps a snapshot open
 // (transfer_served.go), so the pages are consistent. To push an object, a node asks the peer to fetch it.
 const (
-	// maxConcurrentFetches limits concurrent fetches. Further ones wait.
+	// maxConcurrentFetches limits concurrent fetches that are not throttled. Further ones wait.
 	maxConcurrentFetches = 2
 	// pageTries is the number of attempts per request, pagePause apart. A lost connection is usually restored quickly.
 	pageTries = 5
@@ -75,6 +75,8 @@ type Transfers struct {
 type largeFetch struct {
 	done chan struct{} // closed at the end
 	err  error         // why it failed, before done is closed
+	// hurry ends its throttling.
+	hurry context.CancelFunc
 }
 
 // NewTransfers returns a Transfers whose background work stops when ctx ends.
@@ -100,11 +102,15 @@ func (c *Transfers) Fetching(slot object.Slot) bool {
 }
 
 // Fetch makes this store cover the peer's current version of a key. throttle, if not nil, is called with the size of
-// each page and may block.
+// each page and may block, even for as long as an operator likes. It therefore delays no other fetch: it ends when
+// another one waits for the key.
 func (c *Transfers) Fetch(
 	ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error,
 ) error {
-	f, waited, err := c.begin(ctx, key)
+	unhurried, hurry := context.WithCancel(ctx)
+	defer hurry()
+	f := &largeFetch{done: make(chan struct{}), hurry: hurry}
+	waited, err := c.begin(ctx, key, f)
 	if err != nil {
 		return err
 	}
@@ -117,31 +123,39 @@ func (c *Transfers) Fetch(
 	if waited && c.PullChanges != nil && await(ctx, c.PullChanges, peer, key) == nil {
 		return nil // the earlier fetch has brought the rest
 	}
+	if throttle != nil {
+		return c.fetch(ctx, peer, key, func(ctx context.Context, size int) error {
+			if err := throttle(unhurried, size); unhurried.Err() == nil {
+				return err
+			}
+			return ctx.Err()
+		})
+	}
 	select {
 	case c.fetchSem <- struct{}{}:
 		defer func() { <-c.fetchSem }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return c.fetch(ctx, peer, key, throttle)
+	return c.fetch(ctx, peer, key, nil)
 }
 
-// begin waits until no other fetch of the key is running, and registers a new one.
-func (c *Transfers) begin(ctx context.Context, key object.Key) (_ *largeFetch, waited bool, _ error) {
+// begin waits until no other fetch of the key is running, and registers f.
+func (c *Transfers) begin(ctx context.Context, key object.Key, f *largeFetch) (waited bool, _ error) {
 	for ; ; waited = true {
 		c.mu.Lock()
 		before := c.fetching[key]
 		if before == nil {
-			f := &largeFetch{done: make(chan struct{})}
 			c.fetching[key] = f
 			c.mu.Unlock()
-			return f, waited, nil
+			return waited, nil
 		}
 		c.mu.Unlock()
+		before.hurry()
 		select {
 		case <-before.done:
 		case <-ctx.Done():
-			return nil, waited, ctx.Err()
+			return waited, ctx.Err()
 		}
 	}
 }
