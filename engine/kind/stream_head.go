@@ -98,16 +98,38 @@ func (h *StreamHead) IsHome(node causal.Node, first bool) bool {
 	return h.home == node || h.home == 0 && first
 }
 
+// join merges o into h, and may change o.
 func (h *StreamHead) join(o *StreamHead) {
 	h.Last, h.MaxDeleted = laterID(h.Last, o.Last), laterID(h.MaxDeleted, o.MaxDeleted)
 	h.first = earlierID(h.first, o.first)
 	if h.home == 0 || o.home != 0 && o.home < h.home {
 		h.home = o.home
 	}
+	h.uncount(o)
+	o.uncount(h)
 	h.before = max(h.before, o.before)
 	for i := range o.writers {
 		w := h.writer(o.writers[i].actor)
 		w.last, w.added = laterID(w.last, o.writers[i].last), max(w.added, o.writers[i].added)
+	}
+}
+
+// uncount takes from h's writers the entries that o has moved to its before, when it dropped the oldest writers.
+func (h *StreamHead) uncount(o *StreamHead) {
+	if o.before <= h.before || len(o.writers) < maxWriters {
+		return
+	}
+	var dropped []*streamWriter
+	for i := range h.writers {
+		if !slices.ContainsFunc(o.writers, func(w streamWriter) bool { return w.actor == h.writers[i].actor }) {
+			dropped = append(dropped, &h.writers[i])
+		}
+	}
+	slices.SortStableFunc(dropped, func(a, b *streamWriter) int { return a.last.Compare(b.last) })
+	moved := o.before - h.before
+	for _, w := range dropped {
+		n := min(moved, w.added)
+		w.added, moved = w.added-n, moved-n
 	}
 }
 

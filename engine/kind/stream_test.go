@@ -189,6 +189,45 @@ func TestWritersAreBounded(t *testing.T) {
 	}
 }
 
+func TestDroppedWritersAreCountedOnce(t *testing.T) {
+	const each = 10
+	for _, c := range []struct {
+		name      string
+		restarts  uint64      // on one side
+		otherSide causal.Node // writes on the other
+	}{
+		{"the latest writes concurrently", 1, maxWriters},
+		{"the dropped one writes concurrently", 1, 1},
+		{"a new one writes concurrently", 1, 200},
+		{"several are dropped", 5, 3},
+		{"several are dropped, and a new one writes", 5, 200},
+	} {
+		base := at(nil, 1, 1, func(e *object.Edit) {
+			MakeStream(e)
+			SetGroup(e, theGroup, StreamID{}, EntriesUnknown)
+		})
+		added := uint64(0)
+		add := func(o *object.Object, node causal.Node) *object.Object {
+			added++
+			return at(o, node, causal.Time(10*added), xadd(added))
+		}
+		for i := range maxWriters * each {
+			base = add(base, causal.Node(1+i/each))
+		}
+		one := base
+		for i := range c.restarts {
+			one = add(one, causal.Node(100+i))
+		}
+		o := object.Join(one, add(base, c.otherSide))
+		for _, when := range []string{"merged", "written again"} {
+			if got := HeadOf(o).Added(); got != added {
+				t.Errorf("%s, %s: %d added, want %d", c.name, when, got, added)
+			}
+			o = add(o, 100)
+		}
+	}
+}
+
 // What a removal leaves to look for is not looked for again and again.
 func TestRemovedLateEntriesAreNotLookedForTwice(t *testing.T) {
 	base := at(nil, 1, 10, func(e *object.Edit) {
