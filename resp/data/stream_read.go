@@ -128,10 +128,11 @@ func blockTime(r *command.Request, s *streamRead, i int) (ok bool) {
 	case s.block < 0:
 		r.Fail("ERR timeout is negative")
 		ok = false
-	case s.block > math.MaxInt64/int64(time.Millisecond):
-		r.Fail("ERR timeout is out of range")
+	case s.block > math.MaxInt64-r.Handler.Now().UnixMilli():
+		r.Fail(ErrTimeoutRange)
 		ok = false
 	}
+	s.block = min(s.block, math.MaxInt64/int64(time.Millisecond))
 	return ok
 }
 

@@ -134,6 +134,9 @@ func TestBlockedTimeoutIsBounded(t *testing.T) {
 		"blpop k x", data.ErrTimeoutFloat,
 		"blpop k 9223372036854775.807", data.ErrTimeoutRange, // the first value that overflows in milliseconds
 		"blpop k 1e300", data.ErrTimeoutRange,
+		"xread block 9223372036854775807 streams s 0", data.ErrTimeoutRange,
+		"xadd s 1-1 f v", "1-1",
+		"xread block 9007199254740991 streams s 0", "[[s [[1-1 [f v]]]]]", // JavaScript's largest integer
 	)
 }
 
