@@ -383,7 +383,7 @@ func setUser(u *acl.User) metadata.Change {
 // UsersFailed returns the error reply for a failed change of users.
 func UsersFailed(err error) string {
 	if errors.Is(err, metadata.ErrTooLarge) {
-		return "ERR the user has too many rules"
+		return "ERR the user has too long a name or too many rules"
 	}
 	return "ERR " + err.Error()
 }
