@@ -163,14 +163,10 @@ func (n *Node) Ready() error {
 	if n.settling() {
 		return errors.New("a node is taking its slots back after a restart")
 	}
-	table := n.peers.Ring()
-	for slot := range object.Slot(object.Slots) {
-		primaries := table.Primaries(slot)
-		up, within := n.peers.CountReachable(primaries), n.peers.Settings().Quorum.Within(len(primaries))
-		if up < int(max(within.R, within.W)) {
-			return fmt.Errorf("slot %d has %d of %d primaries, too few for R=%d W=%d",
-				slot, up, len(primaries), within.R, within.W)
-		}
+	quorum := n.peers.Settings().Quorum
+	if slots := n.keyspace.Assignment().WithoutQuorum(quorum); slots > 0 {
+		within := quorum.Within(len(n.peers.Ring().Primaries(0)))
+		return fmt.Errorf("%d slots have too few primaries for R=%d W=%d", slots, within.R, within.W)
 	}
 	return nil
 }

@@ -136,7 +136,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		MemoryFull: n.full, DiskFull: n.store.DiskNearlyFull, Evicting: n.needsBackpressure,
 		Usage: &n.usage, Renames: c.Renames,
 		Process: n.process(c, loaded.File), Store: n.storeFacts, Compact: n.store.Compact, Logger: log,
-		Now:      n.store.Now,
+		Now: n.store.Now, Ready: func() error { return n.ready(true) },
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
 	n.clients = frontend.NewServer(frontend.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,

@@ -24,8 +24,8 @@ type Assignment struct {
 	readers map[readerScope]targets
 }
 
-// reach is how many primaries a slot has, and how many of them are reachable.
-type reach struct{ primaries, up int }
+// reach is how many primaries a slot has, and how many of them count towards W and towards R.
+type reach struct{ primaries, up, readable int }
 
 // target is what a keyspace request reads: a node's own replicas, or the hints it keeps.
 type target struct {
@@ -59,7 +59,7 @@ func (k *Keyspace) Assignment() *Assignment {
 		for _, id := range primaries {
 			a.Replicated[id] += count
 		}
-		a.reach[reach{len(primaries), k.peers.CountReachable(primaries)}] += count
+		a.reach[reach{len(primaries), k.peers.CountReachable(primaries), k.peers.CountReadable(primaries)}] += count
 		if id := k.peers.PrimaryOf(table, first, nil); id != "" {
 			setOf(a.Slots, id).AddRun(first, end)
 			continue
@@ -87,7 +87,7 @@ func setOf(sets map[ring.NodeID]*engine.SlotSet, id ring.NodeID) *engine.SlotSet
 // WithoutQuorum returns how many slots have too few reachable primaries for the given R and W.
 func (a *Assignment) WithoutQuorum(choice ring.Quorum) (slots int) {
 	for reach, count := range a.reach {
-		if within := choice.Within(reach.primaries); reach.up < int(max(within.R, within.W)) {
+		if within := choice.Within(reach.primaries); reach.up < int(within.W) || reach.readable < int(within.R) {
 			slots += count
 		}
 	}

@@ -70,7 +70,7 @@ func (k *Keyspace) lacksPrimaries(readers targets, choice ring.Quorum) bool {
 	table := k.peers.Ring()
 	for _, set := range readers {
 		for slot := range object.Slot(object.Slots) {
-			if set.Has(slot) && k.peers.CountReachable(table.Primaries(slot)) < k.readStores(choice) {
+			if set.Has(slot) && k.peers.CountReadable(table.Primaries(slot)) < k.readStores(choice) {
 				return true
 			}
 		}

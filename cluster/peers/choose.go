@@ -27,6 +27,16 @@ func (p *Peers) CountReachable(nodes []ring.NodeID) (up int) {
 	return up
 }
 
+// CountReadable returns how many of the nodes are reachable and not bootstrapping, and so count towards R.
+func (p *Peers) CountReadable(nodes []ring.NodeID) (readable int) {
+	for _, id := range nodes {
+		if (id == p.Self || p.Up(string(id))) && !p.IsBootstrapping(id) {
+			readable++
+		}
+	}
+	return readable
+}
+
 // ReachableMembers returns how many of the ring's members are reachable, and the configured quorum for that ring.
 func (p *Peers) ReachableMembers() (up, all int, quorum ring.Quorum) {
 	table := p.Ring()

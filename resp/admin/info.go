@@ -390,18 +390,30 @@ func (w *infoWriter) keyspace(scope keyspace.Scope) {
 }
 
 func infoMembers(w *infoWriter, members []cluster.NodeStatus) {
-	alive, slow, tunneled, ahead := 0, 0, 0, 0
+	var alive, filling, slow, tunneled, ahead int
 	for i := range members {
 		alive += flag(members[i].Alive)
+		filling += flag(members[i].State == "filling")
 		slow += flag(members[i].Slow)
 		tunneled += flag(members[i].Proxy != "")
 		ahead += flag(members[i].ClockAhead > 0)
 	}
 	w.field("members_known", len(members))
 	w.field("members_alive", alive)
+	w.field("members_filling", filling)
 	w.field("members_slow", slow)
 	w.field("members_tunneled", tunneled)
 	w.field("members_refused_for_clock", ahead)
+}
+
+// readiness is "ok", or the reason that /readyz?strict gives.
+func readiness(h *command.Handler) string {
+	if h.Ready != nil {
+		if err := h.Ready(); err != nil {
+			return strings.Join(strings.Fields(err.Error()), " ")
+		}
+	}
+	return "ok"
 }
 
 func infoKindred(w *infoWriter) {
@@ -417,6 +429,7 @@ func infoKindred(w *infoWriter) {
 		self.State = "loading"
 	}
 	w.field("node_state", self.State)
+	w.field("readiness", readiness(w.h))
 	w.field("zone", self.Zone)
 	w.field("weight", self.Weight)
 	infoMembers(w, s.Nodes)

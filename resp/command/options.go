@@ -270,6 +270,8 @@ type Options struct {
 	Usage *keyspace.UsageTracker
 	// Store returns the store's statistics, for INFO.
 	Store func() StoreFacts
+	// Ready, if set, returns why the node should not receive clients or another should not be stopped, for INFO.
+	Ready func() error
 	// Compact, if set, starts a full compaction of the store.
 	Compact func()
 	// Replicas serves Redis replicas. It may be set later, before the first command; nil disables them.

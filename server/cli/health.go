@@ -18,7 +18,7 @@ type HealthCommand struct {
 	URL    string `env:"KINDRED_HEALTH_URL" placeholder:"URL" help:"The node's /readyz or /healthz. Default: the local node's."`
 	Server string `short:"s" placeholder:"HOST:PORT" help:"Check this node over its client port instead, with details. Without a URL, defaults to KINDRED_SERVER."`
 	Watch  bool   `short:"w" help:"Wait until it is healthy."`
-	All    bool   `help:"Healthy only when all members are up, so that any one may stop. Needs -p or -s."`
+	All    bool   `help:"Healthy only when all members are up and have their data, so that any one may stop. Needs -p or -s."`
 	ClientFlags
 }
 
@@ -94,6 +94,9 @@ func (c *HealthCommand) query() (*healthResult, error) {
 	if asked.Server != "" {
 		return asked.overRESP()
 	}
+	if asked.Watch && strings.HasSuffix(asked.URL, "/readyz") {
+		asked.URL += "?strict" // a caller that waits is about to stop the next node
+	}
 	return asked.overHTTP()
 }
 
@@ -136,13 +139,19 @@ func (c *HealthCommand) overRESP() (*healthResult, error) {
 		Reason: fmt.Sprintf("%d of %s reachable, %s without a quorum",
 			alive, plural(members, "node"), plural(without, "slot")),
 	}
-	switch {
+	filling, tunneled := number(info, "members_filling"), number(info, "members_tunneled")
+	switch readiness := cmp.Or(info["readiness"], "ok"); { // older nodes do not report it
 	case result.State != "member":
 		result.Reason = "the node is " + result.State + ", " + result.Reason
 	case info["restart_settling"] == "1":
 		result.Reason = "a node is taking its slots back after a restart, " + result.Reason
+	case without > 0, c.All && alive < members:
+	case readiness != "ok":
+		result.Reason = readiness + ", " + result.Reason
+	case c.All && filling+tunneled > 0:
+		result.Reason += fmt.Sprintf(", %d filling, %d reached only through others", filling, tunneled)
 	default:
-		result.Healthy = without == 0 && (!c.All || alive == members)
+		result.Healthy = true
 	}
 	return result, nil
 }

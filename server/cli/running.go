@@ -75,7 +75,4 @@ func (c *HealthCommand) targetRunning(node *config.Config) {
 	default:
 		c.URL = "http://" + local(node, node.HTTPPort()) + "/readyz"
 	}
-	if c.Watch && c.URL != "" {
-		c.URL += "?strict" // a caller that waits is about to stop the next node
-	}
 }
