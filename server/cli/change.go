@@ -18,7 +18,43 @@ func (c *changing) begin(out io.Writer, args ...any) error {
 	if err := c.sendRing(out, c.Watch, args...); err != nil || !c.Watch {
 		return err
 	}
-	return c.watchChange(out)
+	before, err := c.listMembers()
+	if err != nil {
+		return err
+	}
+	if err := c.watchChange(out); err != nil {
+		return err
+	}
+	after, err := c.listMembers()
+	if err != nil {
+		return err
+	}
+	return checkOutcome(before, after)
+}
+
+func (s *Server) listMembers() ([]member, error) {
+	node, members, err := s.discover()
+	if err == nil {
+		node.close()
+	}
+	return members, err
+}
+
+// checkOutcome fails if a later change has canceled the leave or the join of a node.
+func checkOutcome(before, after []member) error {
+	now := map[string]string{}
+	for _, m := range after {
+		now[m.ID] = m.State
+	}
+	for _, m := range before {
+		switch gone := now[m.ID] == "" || now[m.ID] == "removed"; {
+		case m.State == "leaving" && !gone:
+			return no("the leave of " + short(m.ID) + " was canceled: it still has its data, and must keep running")
+		case m.State == "joining" && gone:
+			return no(short(m.ID) + " was removed before it had joined")
+		}
+	}
+	return nil
 }
 
 // ringDone is the JSON output of commands that stage or start changes.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -97,6 +98,9 @@ func (s *RedisSource) connectMasters(timeout time.Duration) (*masters, error) {
 		err = fmt.Errorf("%s is a Sentinel: give the address of its master", address)
 	}
 	if err == nil && info["cluster_enabled"] != "1" {
+		if info["master_link_status"] == "down" {
+			fmt.Fprintf(os.Stderr, "%s is a replica that has lost its master, so its keys may be out of date\n", address)
+		}
 		return &masters{conns: []*client{first}}, nil
 	}
 	defer first.close()

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -47,10 +48,10 @@ func (c *FollowCommand) wait(node *client) (*followResult, error) {
 			return nil, errNotFollowing
 		case done || len(result.Masters) == 0 || result.failed():
 			return result, nil
-		case !slices.ContainsFunc(result.Masters, func(m followedRedis) bool { return m.Error != "" }):
+		case result.obstacle() == "":
 			healthy = time.Now()
 		case time.Since(healthy) > max(followErrorTimeout, c.Timeout):
-			return nil, no(result.line() + ". The cluster keeps trying")
+			return nil, no(result.obstacle() + ". The cluster keeps trying")
 		}
 		if c.Watch && c.Output != "json" && time.Since(shown) >= time.Second {
 			fmt.Fprintln(os.Stderr, result.line())
@@ -59,6 +60,20 @@ func (c *FollowCommand) wait(node *client) (*followResult, error) {
 		time.Sleep(followPause)
 	}
 }
+
+// obstacle returns what keeps a copy from catching up, or "" if it only needs time.
+func (a *followResult) obstacle() string {
+	switch {
+	case slices.ContainsFunc(a.Masters, func(m followedRedis) bool { return m.Error != "" }):
+		return a.line()
+	case slices.ContainsFunc(a.Masters, followedRedis.isBehind):
+		return ""
+	}
+	return "all that was received is applied, but the Redis does not confirm that it is current: " +
+		"it may be a replica that has lost its master"
+}
+
+func (m followedRedis) isBehind() bool { return m.Phase != "stream" || m.Offset < m.Received }
 
 // poll returns the state, and whether all that the masters had written at the time of the call is applied.
 func (c *FollowCommand) poll(node *client) (result *followResult, done bool, err error) {
@@ -71,8 +86,7 @@ func (c *FollowCommand) poll(node *client) (result *followResult, done bool, err
 		return nil, false, err
 	}
 	if older { // an older node knows only what it has received
-		after := func(m followedRedis) bool { return m.Phase != "stream" || m.Offset < m.Received }
-		done = !slices.ContainsFunc(result.Masters, after)
+		done = !slices.ContainsFunc(result.Masters, followedRedis.isBehind)
 	}
 	return result, done, nil
 }
@@ -96,7 +110,7 @@ func (c *FollowCommand) end(out io.Writer, node *client) error {
 	case failure != nil && !c.Force:
 		return fmt.Errorf("%w. To stop anyway, use --force", failure)
 	case !done && !result.failed():
-		return fmt.Errorf("not caught up: %s. To stop anyway, use --now", result.line())
+		return fmt.Errorf("not caught up: %s. To stop anyway, use --now", cmp.Or(result.obstacle(), result.line()))
 	}
 	_, err = node.do("FOLLOW", "STOP", "FORCE")                                   // the checks above replace the node's
 	if err != nil && strings.Contains(err.Error(), "wrong number of arguments") { // an older node has none

@@ -117,8 +117,12 @@ func (c *regionStatusCommand) Run(out io.Writer) error {
 	}
 	err = c.show(out, &s, s.write)
 	for _, l := range s.Links {
-		if err == nil && l.State != region.StateStreaming {
+		switch behind := max(l.Lag, l.Unconfirmed); {
+		case err != nil:
+		case l.State != region.StateStreaming:
 			err = no(fmt.Sprintf("the link from %s is %s", plain(l.Name), l.State))
+		case behind > maxRegionLag:
+			err = no(fmt.Sprintf("the link with %s lags %s", plain(l.Name), lagText(behind)))
 		}
 	}
 	return err
@@ -182,7 +186,8 @@ func withForce(force bool, args ...any) []any {
 // Run removes the region.
 func (c *regionRemoveCommand) Run(out io.Writer) error {
 	return c.changeRegions(out, withForce(c.Force, "REMOVE", c.Name), func(_ string, s *regionStatus) string {
-		if s.link(c.Name).Name == "" && s.State != region.StateLeaving {
+		leaves := s.State == region.StateLeaving || (s.State == region.StateLoading && s.Name == c.Name)
+		if s.link(c.Name).Name == "" && !leaves {
 			return ""
 		}
 		behind := int64(0)
@@ -213,7 +218,7 @@ func (c *regionPlaceCommand) Run(out io.Writer) error {
 	return c.changeRegions(out, withForce(c.Force, args...), func(string, *regionStatus) string { return "" })
 }
 
-// maxRegionLag is the lag from which the doctor reports a link, in milliseconds.
+// maxRegionLag is the lag from which a link counts as a problem, in milliseconds.
 const maxRegionLag = 10_000
 
 // checkRegions is a check of kindred doctor. All nodes have the same report, so it takes the first.
