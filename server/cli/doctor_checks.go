@@ -52,8 +52,8 @@ var checks = []struct {
 	name string
 	run  func(*checkup) []finding
 }{
-	{"quorum", checkQuorum}, {"nodes", checkNodes}, {"copies", checkCopies}, {"versions", checkVersions},
-	{"zones", checkZones},
+	{"quorum", checkQuorum}, {"serial keys", checkSerial}, {"nodes", checkNodes}, {"copies", checkCopies},
+	{"versions", checkVersions}, {"zones", checkZones},
 	{"clocks", checkClocks}, {"disk", checkDisk}, {"memory", checkMemory}, {"huge pages", checkHugePages},
 	{"clients", checkClients},
 	{"descriptors", checkDescriptors}, {"hints", checkHints}, {"tombstones", checkTombstones}, {"repair", checkRepair},
@@ -85,17 +85,33 @@ func (c *checkup) each(run func(*nodeFacts) (what, do string)) (out []finding) {
 	return out
 }
 
-func checkQuorum(c *checkup) []finding {
-	largest := int64(0)
+// largest returns the maximum of a field of INFO.
+func (c *checkup) largest(name string) (n int64) {
 	for i := range c.nodes {
-		largest = max(largest, c.nodes[i].number("slots_without_quorum"))
+		n = max(n, c.nodes[i].number(name))
 	}
+	return n
+}
+
+func checkQuorum(c *checkup) []finding {
+	largest := c.largest("slots_without_quorum")
 	if largest == 0 {
 		return nil
 	}
 	what := plural(int(largest), "slot") + " without a quorum of primaries: " +
 		"their keys are served by fallbacks, which may miss writes, or not at all where too few nodes are left"
 	return []finding{{What: what, Do: "start the nodes that are down, see kindred status"}}
+}
+
+func checkSerial(c *checkup) []finding {
+	closed := c.largest("serial_slots_closed")
+	if closed == 0 {
+		return nil
+	}
+	return []finding{{
+		What: "serial commands are refused in " + plural(int(closed), "slot") + ", after a loss of most of their stores",
+		Do:   "stop the holders of locks, then run RING ACCEPT-LOSS: see Lost stores in the manual's Serial keys",
+	}}
 }
 
 func checkNodes(c *checkup) (out []finding) {
@@ -111,6 +127,16 @@ func checkNodes(c *checkup) (out []finding) {
 				Node: p.ID, What: "it does not respond to this program: " + p.err.Error(),
 				Do: "check that " + p.address() + " can be reached from here",
 			})
+		case p.State == "filling":
+			out = append(out, finding{
+				Node: p.ID, What: "it has lost its store and serves no reads, so one more failure may cost a quorum",
+				Do: "stop no other node until it has its data; handoff-rate limits how fast that is",
+			})
+		case p.Slow:
+			out = append(out, finding{
+				Node: p.ID, What: "it is slow, so others coordinate its slots",
+				Do: "unless it is catching up after an outage, check its disk, processors and network",
+			})
 		case p.number("members_tunneled") > 0:
 			out = append(out, finding{
 				Node: p.ID,
@@ -123,12 +149,11 @@ func checkNodes(c *checkup) (out []finding) {
 }
 
 func checkCopies(c *checkup) []finding {
-	var members, replicas int64
+	members, replicas := int64(0), c.largest("replicas")
 	for i := range c.nodes {
-		if c.nodes[i].State == "member" {
+		if state := c.nodes[i].State; state == "member" || state == "filling" {
 			members++
 		}
-		replicas = max(replicas, c.nodes[i].number("replicas"))
 	}
 	if members >= replicas || members == 1 {
 		return nil // a standalone node is intentional

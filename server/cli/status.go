@@ -23,6 +23,8 @@ type statusResult struct {
 	Nodes              []statusNode `json:"nodes"`
 	SerialKeys         []string     `json:"serial_keys"`
 	WithoutMajority    int          `json:"slots_without_majority"`
+	// Closed is the most slots that a node has closed to serial commands.
+	Closed int `json:"slots_closed"`
 }
 
 // statusNode is one node. If it was not reached, Load and Hints are null and Error says why.
@@ -43,6 +45,8 @@ type statusNode struct {
 	Load        *statusLoad `json:"load"`
 	Hints       *hintTotal  `json:"hints"`
 	Error       string      `json:"error"`
+
+	closed int // slots
 }
 
 // statusLoad is a node's load and resource usage.
@@ -95,6 +99,7 @@ func (c *StatusCommand) Run(out io.Writer) error {
 	errs := c.queryEach(members, func(i int, peer *client) error { return result.Nodes[i].query(peer) })
 	for i, err := range errs {
 		result.Nodes[i].Error = errorText(err)
+		result.Closed = max(result.Closed, result.Nodes[i].closed)
 	}
 	return c.show(out, result, result.write)
 }
@@ -105,7 +110,7 @@ func (n *statusNode) query(c *client) error {
 	if err != nil {
 		return err
 	}
-	n.Leads = number(info, "serial_slots_led")
+	n.Leads, n.closed = number(info, "serial_slots_led"), number(info, "serial_slots_closed")
 	n.Load = &statusLoad{
 		OpsPerSecond: int64(number(info, "instantaneous_ops_per_sec")),
 		Clients:      int64(number(info, "connected_clients")),
@@ -190,13 +195,16 @@ func (a *statusResult) write(out io.Writer) error {
 
 // serialLine describes the serial keys, if any are in use.
 func (a *statusResult) serialLine() string {
-	var leaders []string
+	var sentences []string
 	for i := range a.Nodes {
 		if n := &a.Nodes[i]; n.Leads > 0 {
-			leaders = append(leaders, fmt.Sprintf(" %s leads %s.", short(n.ID), plural(n.Leads, "slot")))
+			sentences = append(sentences, fmt.Sprintf(" %s leads %s.", short(n.ID), plural(n.Leads, "slot")))
 		}
 	}
-	if len(a.SerialKeys)+len(leaders) == 0 {
+	if a.Closed > 0 {
+		sentences = append(sentences, fmt.Sprintf(" %s closed until RING ACCEPT-LOSS.", plural(a.Closed, "slot")))
+	}
+	if len(a.SerialKeys)+len(sentences) == 0 {
 		return ""
 	}
 	keys := "by QUORUM SERIAL"
@@ -204,5 +212,5 @@ func (a *statusResult) serialLine() string {
 		keys = strings.Join(a.SerialKeys, " ")
 	}
 	return fmt.Sprintf("Serial keys (%s): %s without a majority.%s\n",
-		keys, plural(a.WithoutMajority, "slot"), strings.Join(leaders, ""))
+		keys, plural(a.WithoutMajority, "slot"), strings.Join(sentences, ""))
 }

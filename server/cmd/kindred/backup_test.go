@@ -4,10 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -222,14 +219,7 @@ func TestANodeThatLostItsStoreDoesNotCompleteABackup(t *testing.T) {
 	t.Parallel()
 	nodes := withAStaleNode(t)
 	nodes[2].kill()
-	nodes[1].kill()
-	args := nodes[1].cmd.Args[2:]
-	dir, empty := &args[slices.Index(args, "--dir")+1], t.TempDir()
-	if err := os.Rename(filepath.Join(*dir, "node-id"), filepath.Join(empty, "node-id")); err != nil {
-		t.Fatal(err)
-	}
-	*dir = empty
-	launch(t, nodes[1].port, "", args...)
+	loseStore(t, nodes[1])
 	c := nodes[0].client()
 	await(t, "it is filling", func() bool { return strings.Contains(c.do("RING", "NODES"), " filling ") })
 	await(t, "the backup is refused for that", func() bool {

@@ -48,6 +48,15 @@ export function findings(c) {
       todo: gone.length > 0 ? `Start ${names}.` : "Check the nodes' logs and the network between them.",
     });
   }
+  const closed = Math.max(0, ...members.map((m) => Number(m.info?.serial_slots_closed ?? 0)));
+  if (closed > 0) {
+    out.push({
+      level: "bad",
+      what: `${percent(closed / slots)} of serial keys have lost most of their stores`,
+      means: `Serial commands on ${many(closed, "slot")} get -CLUSTERDOWN, since acknowledged writes may be gone.`,
+      todo: "Stop the holders of locks, then run RING ACCEPT-LOSS.",
+    });
+  }
   for (let i = 0; about?.[`region_link${i}`]; i++) {
     const link = Object.fromEntries(about[`region_link${i}`].split(",").map((field) => field.split("=")));
     if (link.state === "streaming" && Math.max(link.lag_ms, link.unconfirmed_ms) < 10000) continue;
@@ -86,6 +95,14 @@ export function findings(c) {
         what: `${m.address} reaches some nodes only through others`,
         means: "A direct link is down. Another failure may cost a quorum.",
         todo: "Check routes and firewalls. Its log names those nodes.",
+      });
+    }
+    if (m.alive && m.state === "filling") {
+      out.push({
+        level: "warn",
+        what: `${m.address} is filling after the loss of its store`,
+        means: "It serves no reads yet. Another failure may cost a quorum.",
+        todo: "Stop no other node until it has its data.",
       });
     }
     if (m.slow) {
