@@ -271,7 +271,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
-		CopyRegisters: n.consensus.CopyFrom, CloseSlots: n.consensus.Serial.CloseSlots, Founder: o.Founder,
+		CopyRegisters: n.copyMetadata, CloseSlots: n.consensus.Serial.CloseSlots, Founder: o.Founder,
 		Removed: o.Removed, Planner: n.planner, AutoRemoval: o.AutoRemoval, Logger: o.Logger,
 	})
 	n.guard = peers.NewGuard(peers.GuardOptions{

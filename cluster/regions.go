@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -26,6 +27,14 @@ func (n *Node) newRegions(o *Options) (*region.Service, error) {
 		SerialKeys: func() []string { return n.SerialStatus().Patterns },
 		Swapped:    func() bool { return n.Databases().Swapped() },
 	})
+}
+
+// copyMetadata fetches what a bootstrap needs from a primary before its objects: the checkpoint and the votes.
+func (n *Node) copyMetadata(from ring.NodeID, slots *engine.SlotSet) error {
+	if err := n.regions.CopyCheckpoint(from); err != nil {
+		return err
+	}
+	return n.consensus.CopyFrom(from, slots)
 }
 
 // batchRoute is how a run of a batch's commands is executed.

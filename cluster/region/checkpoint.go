@@ -6,6 +6,9 @@ import (
 	"maps"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 )
 
@@ -50,6 +53,36 @@ func (c *checkpoint) save(more positions) error {
 	}
 	c.saved.Store(&merged)
 	return nil
+}
+
+// CopyCheckpoint merges the checkpoint of a node that this one bootstraps from. It must precede the copying of that
+// node's objects, which then include what the checkpoint claims.
+func (s *Service) CopyCheckpoint(from ring.NodeID) error {
+	if s.o.Peers.SpeaksOnlyBelow(string(from), transport.VersionRegions) {
+		return nil // it has none
+	}
+	a, err := s.ask(from, question{Op: opStatus})
+	switch {
+	case err != nil || len(a.Positions) == 0:
+		return err
+	case a.Ring != s.o.Peers.Ring().Version(): // it may yet confirm a later checkpoint that leaves this node out
+		return peers.ErrNotYet
+	}
+	return s.checkpoint.save(a.Positions)
+}
+
+// savedPosition returns this region's checkpoint for another. It fails if no node that would have it answers, since
+// the other region takes a missing checkpoint for a restored disk.
+func (s *Service) savedPosition(id string) (position, error) {
+	if s.o.Peers.IsRemoved(s.o.Peers.Self) {
+		return position{}, peers.ErrRemoved
+	}
+	p := s.poll(question{Op: opStatus})
+	p.discard("it is recovering", func(a *answer) bool { return a.Unsettled && len(a.Positions) == 0 })
+	if len(p.answers) == 0 {
+		return position{}, p.require(Acknowledged)
+	}
+	return p.positions()[id], nil
 }
 
 // positions returns the most advanced positions in the answers to opStatus.

@@ -120,7 +120,7 @@ func (g *gateway) save() error {
 			current[id] = p
 		}
 	}
-	saved := g.poll(question{Op: opSave, Positions: current}).coverage()
+	saved := g.poll(question{Op: opSave, Positions: current}).onRing().coverage() // a node may be joining
 	loaded := true
 	for _, from := range g.sources {
 		loaded = loaded && (current[from.id].Acknowledged.Mark.Time > 0 || from.added > g.t.self.added)

@@ -246,7 +246,10 @@ func (s *Service) serveFetch(r *request, send func(*response) error) error {
 
 // serveFollow streams the journal until the link ends.
 func (s *Service) serveFollow(ctx context.Context, r *request, send func(*response) error) error {
-	saved := s.poll(question{Op: opStatus}).positions()[r.ID]
+	saved, err := s.savedPosition(r.ID)
+	if err != nil {
+		return err
+	}
 	if err := send(&response{Saved: saved.Complete.Mark.Time, Remembered: saved.Remembered}); err != nil {
 		return err
 	}
