@@ -91,6 +91,11 @@ func (s *Service) Add(ctx context.Context, address string) (name string, err err
 		first := member{id: rand.Text(), name: own.Name, addresses: own.Addresses}
 		changes = append(first.settings(), setting(selfSetting, first.id))
 	}
+	if len(own.Others) == 0 { // its last link may have ended while it was loading or leaving
+		for _, old := range s.list(loadingSetting, leavingSetting) {
+			changes = append(changes, metadata.Change{Name: old.Name, Deleted: true})
+		}
+	}
 	for _, old := range s.list(userSetting, functionSetting, scriptSetting) {
 		if c.Changed { // so that nothing that it has deleted, as with FUNCTION FLUSH, is deleted here
 			changes = append(changes, metadata.Change{Name: old.Name, Value: old.Value})

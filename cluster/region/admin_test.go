@@ -1,0 +1,31 @@
+package region_test
+
+import "testing"
+
+func TestRegionThatWasLeftAloneStopsLeaving(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.linked(1), w.linked(1)
+		b.kill(0, 0)
+		a.expect("REGION REMOVE a; SET k 1", "-READONLY*")
+		a.expect("REGION REMOVE b FORCE; SET k 2", "OK")
+		c := w.start(1)
+		a.expect("REGION ADD "+c.address(), "c")
+		a.expect("SET k 3", "OK")
+		w.settle(a, c)
+		c.expect("GET k", "3")
+	})
+}
+
+func TestRegionThatWasLeftAloneStopsLoading(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.start(1), w.start(1)
+		a.expect("REGION ADD "+b.address(), "b")
+		a.kill(0, 0)
+		b.expect("GET k", "-LOADING*")
+		b.expect("REGION REMOVE a FORCE; SET k 1", "OK")
+		c := w.start(1)
+		b.expect("REGION ADD "+c.address(), "c")
+		b.expect("GET k", "1")
+		c.await("GET k", "1")
+	})
+}
