@@ -44,6 +44,7 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 			}
 		}
 	})
+	began := time.Now()
 	for left, first := len(requests), true; err == nil && left > 0; first = false {
 		var m *response
 		if m, err = route.await(c, first, requests[0].impatient); err != nil {
@@ -55,6 +56,9 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 			err = errDeclined
 		} else if err = s.received(m, visit); err == nil {
 			route.noteResponse(c)
+		}
+		if err == nil && requests[0].waits(m, began) {
+			err = s.recheck(to, route, m, began)
 		}
 		if m.End {
 			left--

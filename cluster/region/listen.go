@@ -113,9 +113,9 @@ func (s *Service) serveRequest(c *conn[request], r *request) error {
 		case <-c.ctx.Done():
 			return context.Cause(c.ctx)
 		}
-		waits := r.Method == methodSubscribe || (m.Heartbeat && time.Since(began) > silenceLimit)
-		if r.MayDecline && waits && !s.majority(s.o.Peers.IsReachable) {
-			return errMinority // the messages or elements that it waits for go to the others
+		m.Minority = r.waits(m, began) && s.inMinority()
+		if m.Minority && r.MayDecline {
+			return errMinority
 		}
 		m.Wall = s.o.Store.Now().UnixMilli()
 		if err := c.encoder.Encode(m); err != nil {

@@ -64,6 +64,8 @@ type response struct {
 	Heartbeat, End bool
 	// Declined means that nothing more is run on this connection.
 	Declined bool
+	// Minority tells the sender of a request that waits, and may not be declined, that this node reaches no majority.
+	Minority bool
 	// Error ends a request that failed. Removed is the id of one of the two regions, if its removal is the reason.
 	Error, Removed string
 	Wall           int64

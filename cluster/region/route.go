@@ -36,6 +36,9 @@ type route struct {
 	next  atomic.Uint32 // selects that node's address
 	bytes atomic.Int64  // on the wire, in both directions
 
+	probing atomic.Bool
+	fitAt   atomic.Int64 // when a probe last found a node that is fit for commands, in Unix nanoseconds
+
 	mu          sync.Mutex // guards the fields below
 	idle        []idleConn
 	handshake   time.Duration // of the latest connection, with connecting
