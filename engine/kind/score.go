@@ -94,6 +94,32 @@ func (s *scoreState) set(score float64, dot causal.Dot) {
 	s.hasBase, s.base, s.baseDot, s.settled = true, score, dot, s.settled.latest(maxSettled)
 }
 
+// A state with maxRunning totals moves the oldest foldedAtOnce into its base. That leaves room for concurrent actors
+// within the maxSettled totals that an assignment can settle.
+const (
+	maxRunning   = 48
+	foldedAtOnce = 32
+)
+
+// foldOldest bounds the running totals. The new base and its dot depend only on the folded totals, so writers that fold
+// concurrently agree on them, and a concurrent assignment is newer.
+func (s *scoreState) foldOldest() {
+	if len(s.running) < maxRunning {
+		return
+	}
+	oldest := slices.Clone(s.running)
+	slices.SortStableFunc(oldest, func(a, b total) int { return cmp.Compare(a.epoch, b.epoch) })
+	folded := scoreState{base: s.base, settled: s.settled, running: oldest[:foldedAtOnce]}
+	s.hasBase, s.base = true, folded.score()
+	s.baseDot.Time++
+	for _, t := range folded.running {
+		s.settled, s.baseDot.Time = s.settled.add(t), max(s.baseDot.Time, t.at)
+	}
+	s.running = oldest[foldedAtOnce:]
+	slices.SortFunc(s.running, total.compare)
+	s.settled = s.settled.latest(maxSettled)
+}
+
 // count makes the increment that results in score, and drops the running totals that no longer contribute.
 func (s *scoreState) count(score float64, dot causal.Dot) {
 	own := s.ownTotal(dot)

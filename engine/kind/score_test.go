@@ -132,3 +132,36 @@ func FuzzScoreState(f *testing.F) {
 		s.payload(&object.Edit{}, 1)
 	})
 }
+
+func TestConcurrentIncrementsAddUpAfterAnyNumberOfActors(t *testing.T) {
+	member, now := []byte("m"), causal.Time(0)
+	write := func(o *object.Object, node int, change func(*object.Edit)) *object.Object {
+		now++
+		return at(o, causal.Node(node), now, change)
+	}
+	add := func(n float64) func(*object.Edit) { return func(e *object.Edit) { AddToScore(e, member, n) } }
+	var base *object.Object
+	for actors := 1; actors <= 3*maxSettled; actors++ {
+		base = write(base, actors, add(1000))
+		a, b := write(base, 1001, add(1)), write(base, 1002, add(10))
+		assigned := write(base, 1003, func(e *object.Edit) { SetScore(e, member, 5) })
+		both, before := object.Join(a, b), float64(1000*actors)
+		for name, c := range map[string]struct {
+			one, other *object.Object
+			want       float64
+		}{
+			"two new actors":         {a, b, before + 11},
+			"one continues":          {write(both, 1004, add(100)), write(b, 1002, add(10)), before + 121},
+			"the first one returns":  {write(base, 1, add(100)), a, before + 101},
+			"an earlier assignment":  {assigned, write(base, 1005, add(1)), 6},
+			"the latest one goes on": {write(base, actors, add(100)), a, before + 101},
+		} {
+			if got, _ := Score(object.Join(c.one, c.other), member); got != c.want {
+				t.Errorf("after %d actors, %s: %v, want %v", actors, name, got, c.want)
+			}
+		}
+		if s := scoreStateOf(base.Cells[len(base.Cells)-1].Versions); len(s.running)+len(s.settled) > 2*maxSettled {
+			t.Fatalf("%d running and %d settled totals", len(s.running), len(s.settled))
+		}
+	}
+}

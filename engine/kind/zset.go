@@ -67,8 +67,7 @@ func SetScore(e *object.Edit, member []byte, score float64) bool {
 }
 
 // AddToScore adds to a member's score, which is 0 if it is missing, and returns the new score and whether the member is
-// new. The sum must not be NaN. It is stored as an assignment if it is infinite, or if there are too many running
-// totals.
+// new. The sum must not be NaN. It is stored as an assignment if it is infinite.
 func AddToScore(e *object.Edit, member []byte, delta float64) (score float64, added bool) {
 	name := editedName(e, object.ZSet, member)
 	var s scoreState
@@ -77,10 +76,11 @@ func AddToScore(e *object.Edit, member []byte, delta float64) (score float64, ad
 		s = scoreStateFor(c.Versions, e.Dot().Actor)
 	}
 	score = s.score() + delta
-	s.count(score, e.Dot())
-	if math.IsInf(score, 0) || max(len(s.running), len(s.settled)) > maxSettled {
+	s.foldOldest()
+	if math.IsInf(score, 0) || math.IsInf(s.base, 0) {
 		return score, SetScore(e, member, score)
 	}
+	s.count(score, e.Dot())
 	e.Put(name, s.payload(e, score))
 	return score, c == nil
 }
