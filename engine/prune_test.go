@@ -2,12 +2,13 @@ package engine
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // writtenBy is a key as actors left it that wrote it a second apart, from a time on; the first of them has a version
@@ -28,44 +29,37 @@ func writtenBy(actors int, from int64) *object.Object {
 	return o
 }
 
-// TestContextsArePruned gives two stores what many actors have written, in different portions.
-func TestContextsArePruned(t *testing.T) {
-	const day = 24 * 3600 * 1000
-	now := int64(1_700_000_000_000)
-	key := object.Key{Name: "k"}
-	old := writtenBy(80, now-3*day)
-	e := object.NewEdit(old,
-		causal.Dot{Actor: causal.Actor{Node: 7, Birth: causal.TimeAt(now)}, Time: causal.TimeAt(now)})
-	e.Put(object.ValueCell, []byte("new"))
-	newest, _ := e.Finish()
-
-	var after []*object.Object
-	for _, portions := range [][]*object.Object{{newest}, {old, newest}} {
-		s := open(t, testOptions(t, disktest.New()))
-		for _, o := range portions {
-			do(t, s, key, func(access *Access) { access.Merge(key, o) })
+func TestContextsArePrunedOnlyWhileNoNodeIsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		key, old := object.Key{Name: "k"}, writtenBy(80, time.Now().UnixMilli()-100_000)
+		options := testOptions(t, disktest.New())
+		options.Dir, options.Now = "", time.Now
+		s, replica := open(t, options), open(t, options)
+		defer closeStore(t, s)
+		defer closeStore(t, replica)
+		for _, store := range []*Store{s, replica} {
+			do(t, store, key, func(access *Access) { access.Merge(key, old) })
 		}
-		after = append(after, raw(t, s, key))
-		closeStore(t, s)
-	}
-	if !after[0].Context.Equal(after[1].Context) {
-		t.Errorf("the stores differ:\n%v\n%v", after[0].Context, after[1].Context)
-	}
-	o := after[0]
-	if len(o.Context) != causal.PruneAbove {
-		t.Errorf("%d entries, want %d", len(o.Context), causal.PruneAbove)
-	}
-	for i := range o.Cells {
-		for _, v := range o.Cells[i].Versions {
-			if !o.Context.Covers(v.Dot) {
-				t.Errorf("a live version of %v is not covered", v.Dot)
+		setAfter := func(wait time.Duration, entries int) {
+			t.Helper()
+			time.Sleep(wait) // fake time
+			do(t, s, key, func(access *Access) {
+				kind.Clear(access.Edit(key))
+				access.Edit(key).Put(object.ValueCell, []byte("new"))
+			})
+			o := raw(t, s, key)
+			do(t, replica, key, func(access *Access) { access.Merge(key, o) })
+			if theirs := raw(t, replica, key); len(o.Context) != entries || !theirs.Context.Equal(o.Context) {
+				t.Errorf("after %s: %d entries, and %d on the replica, want %d",
+					wait, len(o.Context), len(theirs.Context), entries)
 			}
 		}
-	}
-	if o.Cell(object.ExpiryCell) == nil || string(kind.Value(o)) != "new" {
-		t.Errorf("the cells are %+v", o.Cells)
-	}
-	if young := writtenBy(80, now); len(txn.Pruned(young).Context) != 80 {
-		t.Error("entries younger than a day were pruned")
-	}
+		setAfter(0, 81)
+		setAfter(object.PrunePeriod, 81) // the first period has seen the oldest version alive
+		s.SetAway(true)
+		setAfter(object.PrunePeriod, 81)
+		s.SetAway(false)
+		setAfter(time.Minute, 81)
+		setAfter(time.Hour, causal.PruneAbove)
+	})
 }

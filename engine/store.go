@@ -91,6 +91,9 @@ func (s *Store) SetMaxSiblings(n int) { s.base.MaxSiblings.Store(int64(n)) }
 // SetRevisions says whether writes that change nothing keep the revision of their key, as they do by default.
 func (s *Store) SetRevisions(on bool) { s.base.SetRevisions(on) }
 
+// SetAway says whether another node of the cluster is unreachable. Contexts then keep what supersedes its versions.
+func (s *Store) SetAway(away bool) { s.base.SetAway(away, s.Now().UnixMilli()) }
+
 // SetStandalone sets whether the store is standalone. When a call that clears the flag returns, all writes that relied
 // on the flag are visible to readers.
 func (s *Store) SetStandalone(standalone bool) {

@@ -60,6 +60,7 @@ func (p *Peers) applyRecords(records []membership.Record) {
 	p.generation.Add(1)
 	if p.Transport != nil {
 		p.SetPeers(remote)
+		p.noteAway()
 	}
 }
 
@@ -177,6 +178,16 @@ func (p *Peers) ConnectionsChanged() {
 	p.allV20.Store(p.AllSpeak(transport.Version20))
 	p.options.Store.SetRevisions(p.AllSpeak(transport.VersionClusterAdmin))
 	p.generation.Add(1)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.noteAway()
+}
+
+// noteAway tells the store whether a member is disconnected. mu must be held.
+func (p *Peers) noteAway() {
+	p.options.Store.SetAway(slices.ContainsFunc(p.records, func(r membership.Record) bool {
+		return r.ID != p.Self && r.State != ring.Removed && !p.Up(string(r.ID))
+	}))
 }
 
 // Generation changes whenever the ring does, or a peer connects or disconnects.

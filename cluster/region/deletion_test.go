@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 func TestTombstonesWaitForAllRegions(t *testing.T) {
@@ -72,7 +73,7 @@ func TestContextsAreNotPruned(t *testing.T) {
 		a.expect("SET k old", "OK")
 		b.receive(a)
 		b.kill(100, 0)
-		for range causal.PruneAbove + 1 { // each run of a node is another actor
+		for range causal.PruneAbove + 2*int(object.PrunePeriod/time.Hour) { // each run of a node is another actor
 			a.kill(100, 0)
 			time.Sleep(time.Hour) // fake time
 			a.restart(0)

@@ -2,7 +2,6 @@ package causal
 
 import (
 	"slices"
-	"time"
 )
 
 // Entry means that a context covers every dot of Actor up to and including Time.
@@ -113,22 +112,17 @@ func (c Context) Newest() Time {
 	return newest
 }
 
-const (
-	// PruneAbove is the number of entries up to which a context is never pruned.
-	PruneAbove = 50
-	// PruneAge is the age below which an entry is never pruned.
-	PruneAge = 24 * time.Hour
-)
+// PruneAbove is the number of entries up to which a context is never pruned.
+const PruneAbove = 50
 
-// Prune drops the oldest entries beyond PruneAbove, except those younger than PruneAge and those for which keep returns
-// true. A pruned dot is no longer covered, so a stale copy of its write would be applied again. keep must therefore
-// accept the actors of all live versions.
-func (c Context) Prune(now Time, keep func(Actor) bool) Context {
+// Prune drops the oldest entries beyond PruneAbove, if they are before limit and keep returns false for them. A pruned
+// dot is no longer covered, so a stale copy of its write would be applied again. keep must therefore accept the actors
+// of all live versions.
+func (c Context) Prune(limit Time, keep func(Actor) bool) Context {
 	surplus := len(c) - PruneAbove
 	if surplus <= 0 {
 		return c
 	}
-	limit := TimeAt(now.Milliseconds() - PruneAge.Milliseconds())
 	var old []Entry
 	for _, e := range c {
 		if e.Time < limit && !keep(e.Actor) {

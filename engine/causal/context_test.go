@@ -84,8 +84,8 @@ func FuzzDecodeContext(f *testing.F) {
 }
 
 func TestPrune(t *testing.T) {
-	const day = int64(PruneAge / time.Millisecond)
-	now := TimeAt(10 * day)
+	const day = int64(24 * time.Hour / time.Millisecond)
+	limit := TimeAt(9 * day)
 	old, young := TimeAt(2*day), TimeAt(10*day-1)
 	var c Context
 	add := func(node int, time Time) {
@@ -95,14 +95,14 @@ func TestPrune(t *testing.T) {
 		add(i+1, old+Time(i))
 	}
 	nobody := func(Actor) bool { return false }
-	if !c.Prune(now, nobody).Equal(c) {
+	if !c.Prune(limit, nobody).Equal(c) {
 		t.Fatal("pruned below the limit")
 	}
 	for i := range 20 {
 		add(i+100, young)
 	}
 	kept := Actor{Node: 1, Birth: 1} // the oldest, which names a live version
-	pruned := c.Prune(now, func(a Actor) bool { return a == kept })
+	pruned := c.Prune(limit, func(a Actor) bool { return a == kept })
 	if len(pruned) != PruneAbove {
 		t.Fatalf("%d entries left, want %d", len(pruned), PruneAbove)
 	}
@@ -115,7 +115,7 @@ func TestPrune(t *testing.T) {
 	for i := range 60 {
 		add(i+200, young)
 	}
-	if got := c.Prune(now, nobody); len(got) != 80 {
-		t.Fatalf("%d entries left, want the 80 that are younger than a day", len(got))
+	if got := c.Prune(limit, nobody); len(got) != 80 {
+		t.Fatalf("%d entries left, want the 80 that are after the limit", len(got))
 	}
 }

@@ -65,7 +65,8 @@ type Base struct {
 	// Shared, if set, reports whether other regions write a key too.
 	Shared atomic.Pointer[func(object.Key) bool]
 
-	noRevisions atomic.Bool // see SetRevisions
+	noRevisions atomic.Bool  // see SetRevisions
+	repairedAt  atomic.Int64 // see SetAway
 }
 
 // Standalone reports whether no other store holds any of this store's data.

@@ -179,7 +179,7 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 			p.invalidate(e, g)
 			return true
 		default:
-			e.result = access.pruned(e.Key.Key, access.resultOf(e.edit))
+			e.result = access.prunedResultOf(e.Key.Key, e.edit)
 			if !p.store.CanPut(&e.Stored, e.result) {
 				return false
 			}

@@ -116,35 +116,6 @@ func (b *Base) IsShared(key object.Key) bool {
 	return shared != nil && (*shared)(key)
 }
 
-// pruned is Pruned, except for shared keys: a region may be away for any time, and would bring removed values back.
-func (access *Access) pruned(key object.Key, o *object.Object) *object.Object {
-	if len(o.Context) <= causal.PruneAbove || (access.Shared(key) && !mutant.Breaks("region-prunes")) {
-		return o
-	}
-	return Pruned(o)
-}
-
-// Pruned returns o with a pruned context. Age is measured against the context's newest time rather than a clock,
-// because replicas prune at different times. Collections are not pruned: with a tree, finding the live actors
-// needs a full scan, and the local choice of layout must not make replicas differ.
-func Pruned(o *object.Object) *object.Object {
-	if len(o.Context) <= causal.PruneAbove || o.Outline != nil {
-		return o
-	}
-	alive := map[causal.Actor]bool{}
-	for i := range o.Cells {
-		if o.Cells[i].Name.InTree() {
-			return o
-		}
-		for j := range o.Cells[i].Versions {
-			alive[o.Cells[i].Versions[j].Dot.Actor] = true
-		}
-	}
-	out := *o
-	out.Context = o.Context.Prune(o.Context.Newest(), func(a causal.Actor) bool { return alive[a] })
-	return &out
-}
-
 // RollBack replaces the local object with o, the other replicas' version, to undo a local write that none of them
 // accepted. It reports false and changes nothing if this store has seen another store's write that o misses.
 //

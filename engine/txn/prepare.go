@@ -65,7 +65,7 @@ func (access *Access) finish(e *entry) bool {
 	case e.part.Changes == nil:
 		return false
 	case e.edit != nil:
-		e.result = access.pruned(e.Key.Key, access.resultOf(e.edit))
+		e.result = access.prunedResultOf(e.Key.Key, e.edit)
 		if e.isHint() {
 			e.hint = &record.Hint{Debts: record.Owe(e.debts(), e.part.FallbackFor, access.opts.Now), Object: e.result}
 		}
