@@ -64,3 +64,17 @@ func TestHealthWaitsThroughClosedClientPort(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestHealthWaitsForTheStrictCheck(t *testing.T) {
+	var strict atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		strict.Store(r.URL.Query().Has("strict"))
+	}))
+	defer server.Close()
+	for _, watch := range []bool{false, true} {
+		err := (&HealthCommand{URL: server.URL + "/readyz", Watch: watch}).Run(io.Discard)
+		if err != nil || strict.Load() != watch {
+			t.Errorf("with -w %v it is strict %v: %v", watch, strict.Load(), err)
+		}
+	}
+}

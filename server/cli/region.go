@@ -115,17 +115,26 @@ func (c *regionStatusCommand) Run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	err = c.show(out, &s, s.write)
+	return cmp.Or(c.show(out, &s, s.write), s.problem())
+}
+
+// problem returns an error unless all links are current in both directions.
+func (s *regionStatus) problem() error {
 	for _, l := range s.Links {
 		switch behind := max(l.Lag, l.Unconfirmed); {
-		case err != nil:
 		case l.State != region.StateStreaming:
-			err = no(fmt.Sprintf("the link from %s is %s", plain(l.Name), l.State))
+			return no(fmt.Sprintf("the link from %s is %s", plain(l.Name), l.State))
 		case behind > maxRegionLag:
-			err = no(fmt.Sprintf("the link with %s lags %s", plain(l.Name), lagText(behind)))
+			return no(fmt.Sprintf("the link with %s lags %s", plain(l.Name), lagText(behind)))
 		}
 	}
-	return err
+	return nil
+}
+
+// isRemoving reports whether the removal of a region, which may be this one, is still under way.
+func (s *regionStatus) isRemoving(name string) bool {
+	return s.link(name).Name != "" || s.State == region.StateLeaving ||
+		(s.State == region.StateLoading && s.Name == name)
 }
 
 // changeRegions runs a REGION subcommand. It shows the status once pending, which gets the reply, has nothing to say.
@@ -186,8 +195,7 @@ func withForce(force bool, args ...any) []any {
 // Run removes the region.
 func (c *regionRemoveCommand) Run(out io.Writer) error {
 	return c.changeRegions(out, withForce(c.Force, "REMOVE", c.Name), func(_ string, s *regionStatus) string {
-		leaves := s.State == region.StateLeaving || (s.State == region.StateLoading && s.Name == c.Name)
-		if s.link(c.Name).Name == "" && !leaves {
+		if !s.isRemoving(c.Name) {
 			return ""
 		}
 		behind := int64(0)
