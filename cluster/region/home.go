@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
@@ -83,6 +84,17 @@ func (s *Service) LivesElsewhere(name []byte) bool {
 	t := s.topology.Load()
 	home := t.rules.of(string(name)).home()
 	return home != "" && home != t.self.name
+}
+
+// Misplaced reports whether a command that waits here for some keys would run in another region if it were repeated.
+// forwarded means that another region has sent it to this one as their home.
+func (s *Service) Misplaced(keys []object.Key, forwarded bool) bool {
+	if home, _ := s.Route(Use{Keys: slices.Values(keys)}); home != "" {
+		return true
+	}
+	t := s.topology.Load()
+	hasHome := func(key object.Key) bool { return t.rules.of(key.Name).home() != "" }
+	return forwarded && len(keys) > 0 && !slices.ContainsFunc(keys, hasHome)
 }
 
 // MayFlush returns why FLUSHALL and FLUSHDB are refused, or nil.

@@ -127,3 +127,66 @@ func TestSubscriptionLeavesARemovedRegion(t *testing.T) {
 		after.expect("2")
 	})
 }
+
+func TestBlockedClientsAreToldThatTheirKeyHasMoved(t *testing.T) {
+	const moved = "-TRYAGAIN*"
+	for _, c := range []struct{ from, to, inA, inB string }{
+		{"HOME b", "HOME a", moved, moved},
+		{"HOME b", "LOCAL", moved, ""},
+		{"HOME b", "SHARED", moved, ""},
+		{"SHARED", "HOME a", "", moved},
+		{"HOME b", "HOME b", "", ""},
+	} {
+		t.Run(c.from+" to "+c.to, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				a, b := w.linked(1), w.linked(3)
+				a.expect("REGION PLACE q* "+c.from, "OK")
+				w.settle()
+				var replies []func() string
+				for _, command := range []string{"BLPOP q 60", "XREAD BLOCK 60000 STREAMS qs $"} {
+					replies = append(replies, a.begin(command), b.begin(command))
+				}
+				unmoved := b.begin("BLPOP other 60")
+				a.expect("REGION PLACE q* "+c.to, "OK")
+				w.settle()
+				for i, reply := range replies {
+					if got, want := reply(), []string{c.inA, c.inB}[i%2]; !matches(got, want) {
+						w.t.Errorf("client %d got %q, want %q", i, got, want)
+					}
+				}
+				if got := unmoved(); got != "" {
+					w.t.Errorf("the client of another key got %q", got)
+				}
+				time.Sleep(time.Minute) // fake time, for the other clients to time out
+			})
+		})
+	}
+}
+
+// The former home learns of the move first, so a worker of the other region retries there for a while.
+func TestWorkersGetEachJobOnceWhileTheirQueueMoves(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.linked(1), w.linked(1)
+		a.expect("REGION PLACE q HOME b", "OK")
+		w.settle()
+		jobs := make(chan string, 2)
+		for _, s := range w.sites {
+			go func() {
+				got := "-TRYAGAIN"
+				for ; matches(got, "-TRYAGAIN*"); time.Sleep(10 * time.Millisecond) { // fake time, between retries
+					got = s.do("BLPOP q 30")
+				}
+				jobs <- got
+			}()
+		}
+		time.Sleep(time.Second) // fake time, for the workers to block
+		b.expect("REGION PLACE q HOME a", "OK")
+		w.settle()
+		a.expect("RPUSH q 1 2 3", "3")
+		got := []string{<-jobs, <-jobs}
+		if slices.Sort(got); !slices.Equal(got, []string{"[q 1]", "[q 2]"}) {
+			w.t.Errorf("the workers got %q", got)
+		}
+		a.expect("LRANGE q 0 -1", "[3]")
+	})
+}

@@ -254,9 +254,12 @@ func batchOf(commands string) (batch [][][]byte) {
 	return batch
 }
 
+var lastClientID atomic.Uint64
+
 // serve returns the replies to a batch of a new client.
 func serve(h *pipeline.Handler, address string, batch [][][]byte) []byte {
 	session := &frontend.Session{Authenticated: true, User: "default", RemoteAddr: address, Out: resp.Writer{Proto: 2}}
+	session.ID, session.Forwarded = lastClientID.Add(1), address == command.PeerAddress
 	ended := make(chan struct{})
 	if finished := h.Serve(session, batch, func() { close(ended) }); !finished {
 		<-ended

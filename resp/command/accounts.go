@@ -10,6 +10,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -56,6 +57,8 @@ func (h *Handler) Share(r *metadata.Register) {
 	h.Accounts.Shared = r
 	h.Accounts.known.Store(false)
 	r.Subscribe(userPrefix, h.applyUsers)
+	// On a goroutine, because a client that resumes may change the register.
+	r.Subscribe(region.SettingsPrefix, func([]metadata.Change) { go h.endMisplacedWaits() })
 }
 
 // PresumeUsers puts the configured rules of the default user into effect until ConfiguredUsers, so that a new node is

@@ -41,6 +41,7 @@ const (
 	MaxWaitKeys  = 8192
 	ErrManyKeys  = "ERR too many keys to wait for"
 	ErrUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
+	ErrMoved     = "TRYAGAIN the key has moved to another region"
 )
 
 // WaitEnd is why a client stopped waiting without being served.
@@ -51,6 +52,7 @@ const (
 	EndedByTimeout
 	EndedByUnblock // CLIENT UNBLOCK id ERROR
 	EndedByHangUp
+	EndedByMove // REGION PLACE has moved a key
 )
 
 // TookNothing reports whether a pop found nothing: its reply is null or an empty array.

@@ -7,13 +7,49 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/blocking"
+	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 // waiting holds the node's blocked clients by id.
 type waiting struct {
 	mu      sync.Mutex // guards clients
-	clients map[uint64]Waiter
+	clients map[uint64]waitingClient
+}
+
+// waitingClient is a blocked client and its command.
+type waitingClient struct {
+	Waiter
+	spec      *Spec
+	args      [][]byte // valid until EndWait
+	forwarded bool
+}
+
+// misplaced reports whether the client waits in the wrong region.
+func (c waitingClient) misplaced(regions *region.Service) bool {
+	if !regions.Routes() {
+		return false
+	}
+	var keys []object.Key
+	for _, i := range c.spec.KeyPositions(c.args) {
+		keys = append(keys, object.Key{Name: string(c.args[i])})
+	}
+	return regions.Misplaced(keys, c.forwarded)
+}
+
+// endMisplacedWaits ends the waits for keys that have moved to another region.
+func (h *Handler) endMisplacedWaits() {
+	var misplaced []Waiter
+	h.Waiting.mu.Lock()
+	for _, c := range h.Waiting.clients {
+		if c.misplaced(h.Cluster.Regions()) {
+			misplaced = append(misplaced, c.Waiter)
+		}
+	}
+	h.Waiting.mu.Unlock()
+	for _, w := range misplaced {
+		w.End(EndedByMove)
+	}
 }
 
 // Waiter is a blocked client.
@@ -24,11 +60,11 @@ type Waiter interface {
 	Timed() bool
 }
 
-func (w *waiting) add(id uint64, c Waiter) {
+func (w *waiting) add(id uint64, c waitingClient) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.clients == nil {
-		w.clients = map[uint64]Waiter{}
+		w.clients = map[uint64]waitingClient{}
 	}
 	w.clients[id] = c
 }
@@ -42,9 +78,9 @@ func (w *waiting) remove(id uint64) {
 // End ends a client's wait. It reports false if the client is not blocked.
 func (w *waiting) End(id uint64, why WaitEnd) bool {
 	w.mu.Lock()
-	c := w.clients[id]
+	c, ok := w.clients[id]
 	w.mu.Unlock()
-	if c == nil {
+	if !ok {
 		return false
 	}
 	c.End(why)
@@ -68,10 +104,14 @@ func (w *waiting) Timed() (n int) {
 func (r *Request) BeginWait(w Waiter, copied int) {
 	s := r.Session
 	r.waited, r.shown = true, true
-	r.Handler.Waiting.add(s.ID, w)
+	c := waitingClient{w, r.spec, r.Args, s.Forwarded}
+	r.Handler.Waiting.add(s.ID, c)
 	s.SetLastCommand(&r.spec.fullName)
 	r.Handler.Show(s, r.spec, r.Args)
 	s.BeginWait(copied)
+	if c.misplaced(r.Handler.Cluster.Regions()) { // a key may have moved since the command was routed
+		w.End(EndedByMove)
+	}
 }
 
 // EndWait undoes BeginWait.
@@ -238,6 +278,8 @@ func (a *awaiting) finish(left bool) {
 	case !left:
 	case a.ending == EndedByUnblock:
 		a.r.Fail(ErrUnblocked)
+	case a.ending == EndedByMove:
+		a.r.Fail(ErrMoved)
 	default:
 		a.r.Reply.NullArray()
 	}

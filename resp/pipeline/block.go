@@ -129,6 +129,8 @@ func (b *blocked) Done(left bool) {
 		p.s.Out.Raw(b.reply)
 	case b.ending == command.EndedByUnblock:
 		p.s.Out.Error(command.ErrUnblocked)
+	case b.ending == command.EndedByMove:
+		p.s.Out.Error(command.ErrMoved)
 	default:
 		p.s.Out.NullArray()
 	}

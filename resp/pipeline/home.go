@@ -43,8 +43,11 @@ type remoteWait struct {
 	ending atomic.Uint32 // a command.WaitEnd
 }
 
-// End ends the client's waiting.
+// End ends the client's waiting. After a move that is left to the former home, which may be sending an element.
 func (w *remoteWait) End(why command.WaitEnd) {
+	if why == command.EndedByMove {
+		return
+	}
 	w.ending.Store(uint32(why))
 	w.cancel()
 }
