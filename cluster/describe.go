@@ -21,7 +21,7 @@ func (n *Node) Status() Status {
 	slices.SortFunc(records, func(a, b membership.Record) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	assigned := n.keyspace.Assignment()
 	s := Status{
-		ClockBehind: n.peers.ClockBehind(),
+		ClockBehind: n.peers.ClockBehind(), ClusterID: uint64(n.peers.Members.ClusterID()),
 		RingVersion: n.peers.Ring().Version(), Stats: n.Stats(),
 		WithoutQuorum: assigned.WithoutQuorum(n.peers.Settings().Quorum),
 	}

@@ -15,6 +15,8 @@ type Status struct {
 	Nodes []NodeStatus
 	// Replicas is the configured N.
 	Replicas int
+	// ClusterID is generated when a cluster is founded. It is 0 while this node does not know it.
+	ClusterID uint64
 	// RingVersion identifies the placement of slots. It is equal on nodes that know the same members.
 	RingVersion uint64
 	// WithoutQuorum is the number of slots with too few reachable primaries for the configured R and W.

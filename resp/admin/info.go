@@ -425,6 +425,9 @@ func infoKindred(w *infoWriter) {
 	w.section("Kindred")
 	w.field("kindred_version", w.h.Process.Version)
 	w.field("node_id", self.ID)
+	if s.ClusterID != 0 {
+		w.field("cluster_id", fmt.Sprintf("%016x", s.ClusterID))
+	}
 	if w.h.Loading() {
 		self.State = "loading"
 	}

@@ -21,9 +21,10 @@ type Manifest struct {
 	// Nodes are the members that were read, and Away those that were unreachable.
 	Nodes []string `json:"nodes"`
 	Away  []string `json:"away,omitempty"`
-	// Cluster is the cluster-name, and Members are the ids of all nodes. Both are missing from older backups.
-	Cluster string   `json:"cluster,omitempty"`
-	Members []string `json:"members,omitempty"`
+	// Cluster is the cluster-name, and Members are the ids of all nodes. Older backups miss some of the three.
+	Cluster   string   `json:"cluster,omitempty"`
+	ClusterID string   `json:"cluster_id,omitempty"`
+	Members   []string `json:"members,omitempty"`
 	// Adopts names the latest backup of each other cluster whose series this backup continues.
 	Adopts []string `json:"adopts,omitempty"`
 	// Journal is where the archived journal stood before the snapshot, for a continuous backup.

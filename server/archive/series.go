@@ -6,17 +6,23 @@ import "slices"
 type Origin struct {
 	// Cluster is its cluster-name, empty if unknown.
 	Cluster string
+	// ID is its cluster id, empty if unknown.
+	ID string
 	// Members are the ids of its nodes.
 	Members []string
 }
 
 // Origin returns the cluster that the backup was taken from.
-func (m *Manifest) Origin() Origin { return Origin{m.Cluster, slices.Concat(m.Nodes, m.Members)} }
+func (m *Manifest) Origin() Origin {
+	return Origin{m.Cluster, m.ClusterID, slices.Concat(m.Nodes, m.Members)}
+}
 
 // same reports whether two origins are the same cluster. The name is not enough, since most clusters have the default
-// one. Nor are node ids, since a cluster can be started from copies of another's directories.
+// one. Nor are node ids, since a cluster can be started from copies of another's directories, and in-memory nodes
+// keep their ids when all restart empty.
 func (o Origin) same(other Origin) bool {
-	if o.Cluster != "" && other.Cluster != "" && o.Cluster != other.Cluster {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	if differ(o.Cluster, other.Cluster) || differ(o.ID, other.ID) {
 		return false
 	}
 	return slices.ContainsFunc(o.Members, func(id string) bool { return slices.Contains(other.Members, id) })

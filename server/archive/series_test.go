@@ -19,6 +19,7 @@ func TestPruneRemovesOnlyOwnBackups(t *testing.T) {
 	adopting, partial, late := of("k", "xy"), of("k", "ab"), of("k", "ab")
 	adopting.Adopts = []string{begun.Format(TimeForm)}
 	partial.Incomplete = true
+	founded := func(id string) *Manifest { return &Manifest{Cluster: "k", ClusterID: id, Nodes: []string{"a"}} }
 	late.Time = begun.Add(-time.Hour)
 	for _, test := range []struct {
 		name    string
@@ -29,6 +30,7 @@ func TestPruneRemovesOnlyOwnBackups(t *testing.T) {
 		{"other name", []*Manifest{of("one", "a"), of("two", "b")}, "01"},
 		{"same name, other nodes", []*Manifest{of("k", "ab"), of("k", "cd"), of("k", "cd")}, "02"},
 		{"copied directories", []*Manifest{of("live", "ab"), of("test", "ab")}, "01"},
+		{"founded again", []*Manifest{of("k", "a"), founded("1"), founded("2"), founded("2")}, "013"},
 		{"backups without names", []*Manifest{of("", "ab"), of("", "cd"), of("k", "ab")}, "12"},
 		{"nodes replaced one by one", []*Manifest{of("k", "ab"), of("k", "bc"), of("k", "cd")}, "2"},
 		{"adopted", []*Manifest{of("k", "ab"), adopting}, "1"},

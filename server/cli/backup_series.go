@@ -15,6 +15,9 @@ func originOf(node *client, members []member) archive.Origin {
 	if config, err := redis.StringMap(node.do("CONFIG", "GET", "cluster-name")); err == nil {
 		o.Cluster = config["cluster-name"]
 	}
+	if info, err := node.info("kindred"); err == nil {
+		o.ID = info["cluster_id"]
+	}
 	for _, m := range members {
 		o.Members = append(o.Members, m.ID)
 	}
@@ -24,7 +27,7 @@ func originOf(node *client, members []member) archive.Origin {
 // newManifest starts the manifest of a cluster's next backup, and returns the previous one, if any. It rejects a
 // location that holds only backups of other clusters.
 func (c *BackupCommand) newManifest(all []*archive.Manifest, o archive.Origin) (m, last *archive.Manifest, err error) {
-	m = &archive.Manifest{Cluster: o.Cluster, Members: o.Members}
+	m = &archive.Manifest{Cluster: o.Cluster, ClusterID: o.ID, Members: o.Members}
 	groups := archive.Group(all)
 	own := archive.Find(groups, o)
 	if own != nil {
@@ -50,6 +53,7 @@ func candidates(all []*archive.Manifest, target archive.Origin, where string) (a
 	if len(groups) == 1 {
 		return groups[0], nil
 	}
+	target.ID = "" // in-memory nodes that have all restarted want the backups from before
 	if own := archive.Find(groups, target); own != nil {
 		return own, nil
 	}

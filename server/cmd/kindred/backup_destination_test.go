@@ -26,6 +26,18 @@ func TestBackupRefusesDestinationOfAnotherCluster(t *testing.T) {
 	wantText(t, one.cli(1, "backup", dir).err, "another cluster")
 }
 
+func TestBackupsOutliveTheRestartOfAnInMemoryCluster(t *testing.T) {
+	t.Parallel()
+	n, dir := serve(t, ""), t.TempDir()
+	n.client().want("OK", "SET", "k", "v")
+	n.cli(0, "backup", dir)
+	n.kill()
+	n = launch(t, n.port, "", n.cmd.Args[2:]...)
+	n.ready()
+	wantText(t, n.cli(1, "backup", dir, "--keep", "1").err, "--adopt")
+	wantText(t, n.cli(0, "restore", dir).out, "1 key written")
+}
+
 // A release without the BACKUP command can be backed up, and restored to itself and to this one.
 func TestLogicalBackup(t *testing.T) {
 	t.Parallel()
