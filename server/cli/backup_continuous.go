@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/engine/causal"
@@ -88,10 +89,10 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 // reconnect connects to any node, and turns the journal on.
 func (a *archiver) reconnect() error {
 	a.Server = a.given
-	node, members, err := a.discover()
+	node, members, err := a.discoverMember()
 	for i := 0; err != nil && i < len(a.members); i++ {
 		a.Server.Server, a.Host, a.Port = a.members[i].address(), "", 0
-		node, members, err = a.discover()
+		node, members, err = a.discoverMember()
 	}
 	if err != nil {
 		return err
@@ -102,6 +103,16 @@ func (a *archiver) reconnect() error {
 	}
 	a.node, a.members = node, members
 	return nil
+}
+
+// discoverMember is discover, but rejects a node that has left its cluster and still runs.
+func (a *archiver) discoverMember() (*client, []member, error) {
+	node, members, err := a.discover()
+	if err == nil && slices.ContainsFunc(members, func(m member) bool { return m.Self && m.State == "removed" }) {
+		node.close()
+		return nil, nil, errors.New("the node has left its cluster")
+	}
+	return node, members, err
 }
 
 func (a *archiver) stop() error {
