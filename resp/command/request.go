@@ -268,21 +268,40 @@ const RestoreProgress = "restore/progress"
 // FollowFlushed is the shared setting that exists once a client has flushed the copy of a Redis that is being followed.
 const FollowFlushed = FollowPrefix + "flushed"
 
-// RunFlush runs a flush. The progress of a restore or of following a Redis then no longer describes the keys.
-func (r *Request) RunFlush(db int) (err error) {
-	h := r.Handler
-	if _, restoring := h.Accounts.Shared.Get(RestoreProgress); restoring {
-		err = h.Accounts.Shared.Delete(RestoreProgress)
+// ForgetRestore makes an interrupted restore start over, because the keys that it has written may be gone.
+func (h *Handler) ForgetRestore() error {
+	if _, restoring := h.Accounts.Shared.Get(RestoreProgress); !restoring {
+		return nil
 	}
+	return h.Accounts.Shared.Delete(RestoreProgress)
+}
+
+// NoteFlush records that the progress of a restore or of following a Redis does not describe the keys any more.
+func (r *Request) NoteFlush() error {
+	h := r.Handler
+	err := h.ForgetRestore()
 	if err == nil && h.Follower != nil && r.Session.Account != h.Accounts.inner {
 		if target, _ := h.Follower.State(); target != nil {
 			err = h.Accounts.Shared.Set(FollowFlushed, []byte{1})
 		}
 	}
-	if err != nil {
+	return err
+}
+
+// RunFlush runs a flush outside any transaction.
+func (r *Request) RunFlush(db int) error {
+	if err := r.NoteFlush(); err != nil {
 		return err
 	}
-	return h.Cluster.Flush(db)
+	return r.Handler.Cluster.Flush(db)
+}
+
+// RunSwap runs a swap outside any transaction.
+func (r *Request) RunSwap(a, b uint8) error {
+	if err := r.Handler.ForgetRestore(); err != nil {
+		return err
+	}
+	return r.Handler.Cluster.SwapDatabases(a, b)
 }
 
 // SwapDatabases exchanges two databases.
@@ -291,7 +310,7 @@ func (r *Request) SwapDatabases(a, b uint8) error {
 		return region.ErrSwap
 	}
 	if r.Txn == nil {
-		return r.Handler.Cluster.SwapDatabases(a, b)
+		return r.RunSwap(a, b)
 	}
 	r.Txn.SwapDatabases(a, b)
 	return nil

@@ -50,6 +50,9 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 		t.ID, t.Attempt, t.Replace = current.ID, current.Attempt+1, current.Replace
 		return s.o.Register.Set(targetName, encode(&t))
 	}
+	if err := s.o.Handler.ForgetRestore(); err != nil {
+		return err
+	}
 	t.ID = fmt.Sprint(time.Now().UnixNano())
 	changes := []metadata.Change{{Name: targetName, Value: encode(&t)}}
 	for _, m := range masters {

@@ -166,8 +166,11 @@ const maxReasons = 10
 func (f *sourceFollower) refused(u *Unit, errText string) {
 	// Each master of a Redis Cluster is given the same functions, and replicates that.
 	repeated := strings.Contains(errText, "already exists") || strings.Contains(errText, "not found")
-	if f.slots != nil && repeated && command.EqualFold(u.Commands[0][0], "function") {
-		return
+	if repeated && command.EqualFold(u.Commands[0][0], "function") {
+		if f.slots != nil {
+			return
+		}
+		errText += " (start again with --replace)"
 	}
 	f.skip(Reason(u, errText))
 }

@@ -56,15 +56,14 @@ type deferred struct {
 	swaps   [][2]uint8
 	// swapsFirst means that a flush followed a swap. The order does not affect the result, but other clients see it.
 	swapsFirst bool
-	// awaitsReplicas means that the transaction has deleted keys for a flush. Its quorum need not include the replicas
-	// that DBSIZE counts.
-	awaitsReplicas bool
+	// hasFlushed means that the transaction has deleted the keys for a flush itself.
+	hasFlushed bool
 	// messages publish what followed a flush or swap.
 	messages []func()
 }
 
 func (d deferred) empty() bool {
-	return len(d.flushes)+len(d.swaps)+len(d.messages) == 0 && !d.awaitsReplicas
+	return len(d.flushes)+len(d.swaps)+len(d.messages) == 0 && !d.hasFlushed
 }
 
 // finishDeferred runs deferred work up to the first error. It blocks on other nodes.
@@ -85,8 +84,12 @@ func finishDeferred(r *command.Request, d deferred) error {
 	if err == nil && len(d.flushes) > 0 {
 		err = r.Handler.Cluster.ConfirmRegions(r.Quorum.Regions)
 	}
-	if err == nil && d.awaitsReplicas {
-		r.Handler.Cluster.WaitReplicas(r.Ctx, cluster.Writes{}, math.MaxInt) // it has succeeded with any number
+	if err == nil && d.hasFlushed {
+		err = r.NoteFlush()
+		// The quorum need not include the replicas that DBSIZE counts. It has succeeded with any number of them.
+		if !r.Handler.Cluster.Standalone() {
+			r.Handler.Cluster.WaitReplicas(r.Ctx, cluster.Writes{}, math.MaxInt)
+		}
 	}
 	return inDoubt(err)
 }
@@ -102,7 +105,7 @@ func (d deferred) runFlushes(r *command.Request) error {
 
 func (d deferred) runSwaps(r *command.Request) error {
 	for _, swap := range d.swaps {
-		if err := r.Handler.Cluster.SwapDatabases(swap[0], swap[1]); err != nil {
+		if err := r.RunSwap(swap[0], swap[1]); err != nil {
 			return err
 		}
 	}
@@ -227,7 +230,7 @@ func (s *Txn) completeFlushes(listed []object.Key) {
 	for _, db := range s.deferredOps.flushes {
 		s.flushed = s.flushed.with(db)
 	}
-	s.deferredOps.flushes, s.deferredOps.awaitsReplicas = nil, !s.h.Cluster.Standalone()
+	s.deferredOps.flushes, s.deferredOps.hasFlushed = nil, true
 }
 
 // removeAll deletes the listed keys and the transaction's other keys in the flushed databases. It emits no events.

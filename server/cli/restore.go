@@ -200,7 +200,7 @@ type restorer struct {
 	reporter   *reporter
 }
 
-// resumeWithin is how long an interrupted restore takes precedence over newer backups.
+// resumeWithin is how long an interrupted restore is resumed. It takes precedence over newer backups.
 const resumeWithin = 24 * time.Hour
 
 // prepare checks that the cluster may be written to, and whether this run resumes an earlier one.
@@ -221,8 +221,7 @@ func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
 	r.settings, r.complete = r.Settings || (whole && !r.Keep && !r.Replace), map[int]bool{}
 	if earlier := &r.checkpoint; len(text) > 0 && json.Unmarshal(text, earlier) == nil && earlier.What == string(what) {
 		for _, m := range all {
-			if m.Name == earlier.Backup && m.Index == earlier.Index &&
-				(m == r.manifest || time.Since(earlier.Saved) < resumeWithin) {
+			if m.Name == earlier.Backup && m.Index == earlier.Index && time.Since(earlier.Saved) < resumeWithin {
 				fmt.Fprintf(os.Stderr, "resuming the restore of %s; to restore another state, use --at\n", m.Name)
 				r.manifest, r.result.Resumed = m, true
 				return nil

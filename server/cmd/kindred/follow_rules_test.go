@@ -179,6 +179,9 @@ func TestFlushMakesACopyIncomplete(t *testing.T) {
 	from.signal(syscall.SIGCONT)
 	n.cli(0, "follow", from.url(), "--replace", "--wait")
 	n.client().want("v", "GET", "k")
+
+	n.client().all("MULTI\nFLUSHALL\nSET other v\nEXEC")
+	wantText(t, n.cli(2, "follow", "--wait").err, "flushed")
 }
 
 func TestEvictionMakesACopyIncomplete(t *testing.T) {

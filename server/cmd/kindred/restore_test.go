@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -53,10 +54,25 @@ func TestRestoreResumesUnlessTheKeysWereFlushed(t *testing.T) {
 		kindred(t, "restore", folder, "-s", passing(t, to, "WRITE", func() { progress = c.do("BACKUP", "PROGRESS") }))
 		c.want("OK", "BACKUP", "PROGRESS", strings.Replace(progress, `"done":0`, `"done":1`, 1))
 	}
-	for _, flush := range [][]string{{"FLUSHALL"}, {"FLUSHDB"}, {"EVAL", "return redis.call('flushall')", "0"}} {
+	for _, flush := range [][]string{
+		{"FLUSHALL"}, {"FLUSHDB"}, {"EVAL", "return redis.call('flushall')", "0"},
+		{"EVAL", "redis.call('get', 'k') return redis.call('flushall')", "0"},
+	} {
 		interrupt()
 		c.want("OK", flush...)
 		wantText(t, to.cli(0, "restore", folder).out, "1 key written")
+		c.want("OK", "FLUSHALL")
+	}
+	for _, outdate := range []func(){
+		func() { c.want("OK", "SWAPDB", "1", "2") },
+		func() {
+			saved := regexp.MustCompile(`"saved":"\d{4}`)
+			c.want("OK", "BACKUP", "PROGRESS", saved.ReplaceAllString(c.do("BACKUP", "PROGRESS"), `"saved":"2020`))
+		},
+	} {
+		interrupt()
+		outdate()
+		wantText(t, to.cli(1, "restore", folder).err, "the cluster has keys")
 		c.want("OK", "FLUSHALL")
 	}
 	interrupt()
@@ -104,6 +120,22 @@ func TestContinuousBackupReturnsToItsAddress(t *testing.T) {
 	replaced.Store(true)
 	c := second.client()
 	await(t, "it reads the new node", func() bool { return strings.Contains(c.do("CLIENT", "LIST"), "cmd=backup") })
+}
+
+func TestContinuousBackupLeavesANodeThatHasLeft(t *testing.T) {
+	t.Parallel()
+	a, folder := serve(t, t.TempDir()), t.TempDir()
+	b := serve(t, t.TempDir(), joining(a)...)
+	awaitMembers(t, a, b)
+	archiver := startArchiver(a, folder)
+	await(t, "a backup", func() bool { return archiver.logged(": copied ") })
+	b.cli(0, "leave", a.address(0), "-w")
+	b.client().want("OK", "SET", "later", "v")
+	to := serve(t, "")
+	await(t, "the write is archived", func() bool {
+		run(t, nil, "restore", folder, "--replace", "-s", to.address(0))
+		return to.client().do("GET", "later") == "v"
+	})
 }
 
 // A manual backup has no journal, so the continuous one before it reaches further.
