@@ -68,16 +68,18 @@ func (n *Node) shareImport(found string, state importState) (importState, error)
 	shared.Subscribe(importSetting, func(changes []metadata.Change) {
 		last := changes[len(changes)-1]
 		n.handler.Load(!last.Deleted)
-		if importer := string(last.Value); !last.Deleted && importer != n.cluster.ID() {
+		switch importer := string(last.Value); {
+		case last.Deleted:
+		case importer != n.cluster.ID():
 			n.running.Go(func() { n.awaitImporter(importer) })
+		case state == noImport:
+			n.running.Go(n.abandonImport)
 		}
 	})
 	nodes := n.cluster.Status().Nodes
 	mayHaveServed := func(node cluster.NodeStatus) bool { return n.cluster.Presence(node.ID).Started == 0 }
-	importer, announced := shared.Get(importSetting)
+	_, announced := shared.Get(importSetting)
 	switch {
-	case state == noImport && string(importer) == n.cluster.ID(): // it has stopped just after its import
-		return state, shared.Delete(importSetting)
 	case state == noImport:
 		return state, nil
 	case state == importInterrupted && len(nodes) > 1 && (!announced || slices.ContainsFunc(nodes, mayHaveServed)):
@@ -133,6 +135,15 @@ func (n *Node) endImport() error {
 		return err
 	}
 	return n.cluster.Register().Delete(importSetting)
+}
+
+// abandonImport ends an import of this node that its store knows nothing of. Either the node has stopped just after the
+// import, or it has lost its store.
+func (n *Node) abandonImport() {
+	n.log.Error("this node did not end its import of Redis data: if it has lost its store, the data is incomplete")
+	if err := n.cluster.Register().Delete(importSetting); err != nil {
+		n.log.Error("the import could not be ended", "error", err)
+	}
 }
 
 // awaitImporter ends another node's import if an operator removes that node.

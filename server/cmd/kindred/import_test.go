@@ -187,6 +187,15 @@ func TestNodesOfAnImportCanBeRemoved(t *testing.T) {
 	}
 }
 
+func TestAnImportEndsIfItsNodeLosesItsStore(t *testing.T) {
+	t.Parallel()
+	importer, other := joinAnImport(t, t.TempDir())
+	importer = loseStore(t, importer, joining(other)...)
+	c := other.client()
+	await(t, "the cluster serves", func() bool { return c.do("SET", "new", "v") == "OK" })
+	wantText(t, importer.log.String(), "the data is incomplete")
+}
+
 func TestShutdownEndsAnImport(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
