@@ -40,6 +40,9 @@ func (s *share) take(c *config.Config, names []string) {
 // reconcileShare starts a ring change if the weight or zone was reconfigured since the last start.
 func (n *Node) reconcileShare(c *config.Config) {
 	stored, known, err := n.loadShare()
+	if c.Dir == "" { // it remembers no earlier start, so whatever is not the default counts as reconfigured
+		stored, known = share{weight: 1}, true
+	}
 	switch {
 	case err != nil:
 	case !known:
