@@ -34,7 +34,8 @@ func (n *Node) openJoining(c *config.Config, store *engine.Store) (*engine.Store
 	if err != nil {
 		return nil, fmt.Errorf("set an empty store aside: %w", err)
 	}
-	n.log.Warn("this node was an empty standalone cluster: moving its store aside to join the seeds", "aside", movedTo)
+	n.log.Warn("this node was an empty standalone cluster: moving its store aside to join the seeds. Users, passwords "+
+		"and functions that commands have set stay there", "aside", movedTo)
 	return n.openStore(c)
 }
 
