@@ -101,8 +101,8 @@ const (
 	foldedAtOnce = 32
 )
 
-// foldOldest bounds the running totals. The new base and its dot depend only on the folded totals, so writers that fold
-// concurrently agree on them, and a concurrent assignment is newer.
+// foldOldest bounds the running totals. The new base depends only on the folded totals, so writers that fold
+// concurrently agree on it. Its dot is just after the old one, so that a concurrent assignment is newer.
 func (s *scoreState) foldOldest() {
 	if len(s.running) < maxRunning {
 		return
@@ -113,7 +113,7 @@ func (s *scoreState) foldOldest() {
 	s.hasBase, s.base = true, folded.score()
 	s.baseDot.Time++
 	for _, t := range folded.running {
-		s.settled, s.baseDot.Time = s.settled.add(t), max(s.baseDot.Time, t.at)
+		s.settled = s.settled.add(t)
 	}
 	s.running = oldest[foldedAtOnce:]
 	slices.SortFunc(s.running, total.compare)

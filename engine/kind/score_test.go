@@ -133,6 +133,18 @@ func FuzzScoreState(f *testing.F) {
 	})
 }
 
+func TestFoldingOverridesNoConcurrentAssignment(t *testing.T) {
+	member := []byte("m")
+	o := at(nil, 1, 10, func(e *object.Edit) { SetScore(e, member, 10_000) })
+	assigned := at(o, 3, 100, func(e *object.Edit) { SetScore(e, member, 5) })
+	for i := range 2 * maxRunning {
+		o = at(o, causal.Node(1+i%2), causal.Time(200+i), func(e *object.Edit) { AddToScore(e, member, 1) })
+	}
+	if got, _ := Score(object.Join(o, assigned), member); got <= 5 || got > 5+2*maxRunning {
+		t.Errorf("the score is %v", got)
+	}
+}
+
 func TestConcurrentIncrementsAddUpAfterAnyNumberOfActors(t *testing.T) {
 	member, now := []byte("m"), causal.Time(0)
 	write := func(o *object.Object, node int, change func(*object.Edit)) *object.Object {
