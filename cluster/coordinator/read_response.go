@@ -129,7 +129,7 @@ func (q *readRequest) compareItem(item *readItem) (pull bool) {
 	if !q.fallback && !theirs.CoversAll(own) {
 		q.b.noteStale(staleReplica{item.key, q.peer, q.ring, theirs})
 	}
-	if own.CoversAll(theirs) {
+	if own.CoversAll(theirs) || (q.pulls && q.b.hasMerged(item.key, theirs)) {
 		q.b.viewStale = q.b.viewStale || q.b.view != nil
 		return false
 	}
@@ -137,6 +137,12 @@ func (q *readRequest) compareItem(item *readItem) (pull bool) {
 		q.queueMerge(item)
 	}
 	return item.theirs == nil
+}
+
+// hasMerged reports whether a pull has succeeded although the local context is pruned.
+func (b *batch) hasMerged(key object.Key, theirs causal.Context) bool {
+	own, err := b.c.Store.Peek(key)
+	return err == nil && own != nil && own.HasMerged(theirs)
 }
 
 // context returns the local store's current context of a key.

@@ -36,13 +36,13 @@ func (a *Arena) Apply(o *Object, d *Delta) (*Object, bool) {
 	if o == nil {
 		o = &Object{}
 	}
-	context := a.contextOf(d)
-	if o.Context.CoversAll(context) {
+	if o.Context.Covers(d.Dot) { // a part of the base may have been pruned since
 		return o, true
 	}
 	if !o.Context.CoversAll(d.Base) {
 		return o, false
 	}
+	context := a.contextOf(d)
 	touched := d.Touched
 	if d.Patch != nil {
 		if touched = d.patched(o); touched == nil {

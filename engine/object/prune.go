@@ -49,7 +49,7 @@ func (e *Edit) UpdateHorizon(mayAdvance bool) {
 		return
 	}
 	defer e.MarkRedundant(e.Touches())
-	if e.base.isCollection() {
+	if e.base.isCollection() || isLong(e.base.Cell(ValueCell)) || isLong(e.Cell(ValueCell)) {
 		if e.Cell(horizonCell) != nil {
 			e.Remove(horizonCell)
 		}
@@ -69,6 +69,21 @@ func (e *Edit) UpdateHorizon(mayAdvance bool) {
 		b = binary.BigEndian.AppendUint64(b, uint64(t))
 	}
 	e.Put(horizonCell, b)
+}
+
+// maxPrunedValue is the length in bytes above which a string gets no horizon. Longer ones may travel as patches and in
+// pages, which rely on contexts that only grow.
+const maxPrunedValue = 4000
+
+func isLong(c *Cell) bool {
+	return c != nil && slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return v.Len() > maxPrunedValue })
+}
+
+// HasMerged reports whether o's context is what merging an object with context c leaves.
+func (o *Object) HasMerged(c causal.Context) bool {
+	joined := *o
+	joined.Context = o.Context.Merge(c)
+	return joined.Pruned().Context.Equal(o.Context)
 }
 
 // Pruned returns o without the oldest actors that are behind its horizon. That depends on o alone, so replicas that

@@ -82,3 +82,31 @@ func TestTheContextOfAnOverwrittenKeyStaysShort(t *testing.T) {
 		t.Errorf("%d entries in the end", len(o.Context))
 	}
 }
+
+func TestAWriteThatPrunesIsRecognizedAgain(t *testing.T) {
+	h := history{now: time.Unix(1_700_000_000, 0)}
+	for range 3 * causal.PruneAbove {
+		h.write(time.Hour, overwrite)
+	}
+	before, after := h.states[len(h.states)-2], h.states[len(h.states)-1]
+	if after.Context.CoversAll(before.Context) {
+		t.Fatal("nothing was pruned")
+	}
+	delta := &Delta{Base: before.Context, Dot: after.Cell(ValueCell).Newest().Dot, Cleared: true, Touched: after.Cells}
+	if o, ok := Apply(after, delta); !ok || o != after {
+		t.Error("its delta cannot be repeated")
+	}
+	if !after.HasMerged(before.Context) || before.HasMerged(after.Context) {
+		t.Error("the later state must have merged the earlier, and not the reverse")
+	}
+}
+
+func TestLongStringsAreNotPruned(t *testing.T) {
+	h := history{now: time.Unix(1_700_000_000, 0)}
+	for i := range 3 * causal.PruneAbove {
+		o := h.write(time.Hour, func(e *Edit) { e.Put(ValueCell, make([]byte, maxPrunedValue+1)) })
+		if len(o.Context) != i+1 {
+			t.Fatalf("%d entries after %d actors", len(o.Context), i+1)
+		}
+	}
+}
