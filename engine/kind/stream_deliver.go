@@ -118,7 +118,7 @@ func (g *StreamGroup) count(s *streamCounts, id StreamID) {
 		}
 		return
 	}
-	if g.Read != EntriesUnknown && !s.removedFrom(id) {
+	if first, _ := s.first(); g.Read != EntriesUnknown && !g.Last.Before(first) && !s.removedFrom(g.Last) {
 		g.Read++
 	} else if s.h.Added() > 0 {
 		g.Read = s.upTo(id)
@@ -130,8 +130,11 @@ func (g *StreamGroup) count(s *streamCounts, id StreamID) {
 func (g *StreamGroup) Lag(o *object.Object, h *StreamHead) (int64, bool) {
 	s := &streamCounts{o: o, h: h}
 	added := int64(h.Added())
-	if added == 0 {
+	switch first, some := s.first(); {
+	case added == 0 || !some:
 		return 0, true
+	case g.Last.Before(first) && h.MaxDeleted.Before(first): // what it has missed may have been trimmed
+		return StreamLength(o), true
 	}
 	read := g.Read
 	if read == EntriesUnknown || s.removedFrom(g.Last) {

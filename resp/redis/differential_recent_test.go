@@ -37,6 +37,7 @@ func TestRecentCommandsBehaveLikeTheirServers(t *testing.T) {
 		{"scans", testkit.Valkey, (*generator).noScoresWords, stateless(inAnyOrder)},
 		{"polygons", testkit.Valkey, (*generator).polygonWords, nil},
 		{"groups", testkit.Redis8, (*generator).referenceWords, stateless(withoutIdleTimes)},
+		{"counters of groups", testkit.Redis8, (*generator).lagWords, nil},
 		{"producers", testkit.Redis8, (*generator).producerWords, func() func([][]byte, any) any {
 			return new(automaticIDs).number
 		}},

@@ -113,7 +113,7 @@ func dumpedStreams() map[string][]string {
 	return map[string][]string{
 		"one entry": {"xadd k 5-3 f v"},
 		"empty":     {"xgroup create k g 0 mkstream"},
-		"emptied":   {"xadd k 5-3 f v", "xadd k 6-1 f v", "xdel k 5-3 6-1", "xgroup create k g 0 entriesread 1"},
+		"emptied":   {"xadd k 5-3 f v", "xadd k 6-1 f v", "xdel k 5-3 6-1", "xgroup create k g 0 entriesread 2"},
 		"long": {"xadd k 5-3 f " + long, "xadd k 5-4 " + long + " v",
 			"xadd k 18446744073709551615-18446744073709551614 f v"},
 		"many": many,
