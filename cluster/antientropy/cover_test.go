@@ -11,7 +11,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -136,12 +135,13 @@ func TestFetchTakesWhateverThereIs(t *testing.T) {
 	})
 }
 
-func TestFetchFailsUnlessItHasMergedEveryKey(t *testing.T) {
+func TestFetchDoesNotWaitForAKeyFromTheFuture(t *testing.T) {
 	w := newHarness(t, 2, false)
 	a, b := w.nodes[0], w.nodes[1]
-	a.setClock(func() time.Time { return time.Now().Add(time.Minute) })
 	a.set("k", "v")
-	if err := b.Fetch(context.Background(), a.id, everySlot()); !errors.Is(err, causal.ErrDrift) {
+	a.setClock(func() time.Time { return time.Now().Add(time.Minute) })
+	a.set("ahead", "v")
+	if err := b.Fetch(context.Background(), a.id, everySlot()); err != nil || b.value("k") != a.value("k") {
 		t.Errorf("%v, and the key is %s", err, b.value("k"))
 	}
 }

@@ -1,7 +1,6 @@
 package antientropy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,7 +10,8 @@ import (
 )
 
 // Fetch makes this node cover all versions that a peer currently holds of the slots. Unlike a repair exchange, it does
-// not skip writes that may be in flight, and sends no objects.
+// not skip writes that may be in flight, and sends no objects. It does skip objects from the future, which every
+// other replica refuses too, and which would delay a bootstrap until their time.
 func (r *Repairer) Fetch(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet) error {
 	return r.compare(ctx, peer, slots, r.pull)
 }
@@ -62,8 +62,11 @@ func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Differenc
 		if err != nil {
 			return err
 		}
+		if slices.ContainsFunc(theirs, func(f foundObject) bool { return f.state == objectMoved }) {
+			return errWithheld
+		}
 		items, err := r.mergeResponse(ctx, peer, found, theirs)
-		if err = cmp.Or(err, skipped(theirs, items)); err != nil {
+		if err != nil {
 			return err
 		}
 		r.stats.pulled.Add(uint64(len(items)))
@@ -73,20 +76,7 @@ func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Differenc
 }
 
 // errWithheld is about a node of an earlier version, which does not give a key that is in doubt.
-var errWithheld = errors.New("the peer has withheld a key")
-
-// skipped returns why an object of a response was not merged, or nil. Unlike a repair, a fetch is not repeated later.
-func skipped(theirs []foundObject, items []*PageItem) error {
-	if slices.ContainsFunc(theirs, func(f foundObject) bool { return f.state == objectMoved }) {
-		return errWithheld
-	}
-	for _, i := range items {
-		if i.Err != nil {
-			return i.Err
-		}
-	}
-	return nil
-}
+var errWithheld = errors.New("the peer withholds a key that is in doubt: if this lasts, restart or upgrade it")
 
 // Spend charges n bytes of other traffic to the Repairer's throttle, and waits until the throttle admits them.
 func (r *Repairer) Spend(ctx context.Context, n int) error {
