@@ -222,7 +222,7 @@ func (a *archiver) flush(ctx context.Context) error {
 func (a *archiver) backUp(ctx context.Context, out io.Writer) (err error) {
 	select {
 	case err = <-a.backups:
-		a.backups = nil
+		a.backups, a.Adopt = nil, a.Adopt && err != nil // a cluster that restarts empty later must not adopt too
 	default:
 	}
 	if err != nil {

@@ -36,6 +36,12 @@ func TestBackupsOutliveTheRestartOfAnInMemoryCluster(t *testing.T) {
 	n.ready()
 	wantText(t, n.cli(1, "backup", dir, "--keep", "1").err, "--adopt")
 	wantText(t, n.cli(0, "restore", dir).out, "1 key written")
+
+	archiver := startArchiver(n, dir, "--adopt", "--keep", "1", "--every", "1s")
+	await(t, "two backups", func() bool { return strings.Count(archiver.log.String(), ": copied ") >= 2 })
+	n.kill()
+	launch(t, n.port, "", n.cmd.Args[2:]...)
+	await(t, "it adopts only once", func() bool { return archiver.logged("add --adopt once") })
 }
 
 // A release without the BACKUP command can be backed up, and restored to itself and to this one.
