@@ -99,7 +99,7 @@ func (s *RedisSource) connectMasters(timeout time.Duration) (*masters, error) {
 	}
 	if err == nil && info["cluster_enabled"] != "1" {
 		if info["master_link_status"] == "down" {
-			fmt.Fprintf(os.Stderr, "%s is a replica that has lost its master, so its keys may be out of date\n", address)
+			fmt.Fprintf(os.Stderr, "%s is a replica that has lost its master, so its keys may be stale\n", address)
 		}
 		return &masters{conns: []*client{first}}, nil
 	}

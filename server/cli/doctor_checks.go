@@ -109,7 +109,7 @@ func checkSerial(c *checkup) []finding {
 		return nil
 	}
 	return []finding{{
-		What: "serial commands are refused in " + plural(int(closed), "slot") + ", after a loss of most of their stores",
+		What: "serial commands are refused in " + plural(int(closed), "slot") + " that have lost most of their stores",
 		Do:   "stop the holders of locks, then run RING ACCEPT-LOSS: see Lost stores in the manual's Serial keys",
 	}}
 }

@@ -110,3 +110,10 @@ func TestTransferLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusNamesClosedSlots(t *testing.T) {
+	a := statusResult{SerialKeys: []string{"lock:*"}, Nodes: []statusNode{{}, {Closed: 7}}}
+	if got := a.serialLine(); !strings.Contains(got, "7 slots closed until RING ACCEPT-LOSS") {
+		t.Error(got)
+	}
+}

@@ -23,8 +23,6 @@ type statusResult struct {
 	Nodes              []statusNode `json:"nodes"`
 	SerialKeys         []string     `json:"serial_keys"`
 	WithoutMajority    int          `json:"slots_without_majority"`
-	// Closed is the most slots that a node has closed to serial commands.
-	Closed int `json:"slots_closed"`
 }
 
 // statusNode is one node. If it was not reached, Load and Hints are null and Error says why.
@@ -45,8 +43,7 @@ type statusNode struct {
 	Load        *statusLoad `json:"load"`
 	Hints       *hintTotal  `json:"hints"`
 	Error       string      `json:"error"`
-
-	closed int // slots
+	Closed      int         `json:"slots_closed"` // to serial commands
 }
 
 // statusLoad is a node's load and resource usage.
@@ -99,7 +96,6 @@ func (c *StatusCommand) Run(out io.Writer) error {
 	errs := c.queryEach(members, func(i int, peer *client) error { return result.Nodes[i].query(peer) })
 	for i, err := range errs {
 		result.Nodes[i].Error = errorText(err)
-		result.Closed = max(result.Closed, result.Nodes[i].closed)
 	}
 	return c.show(out, result, result.write)
 }
@@ -110,7 +106,7 @@ func (n *statusNode) query(c *client) error {
 	if err != nil {
 		return err
 	}
-	n.Leads, n.closed = number(info, "serial_slots_led"), number(info, "serial_slots_closed")
+	n.Leads, n.Closed = number(info, "serial_slots_led"), number(info, "serial_slots_closed")
 	n.Load = &statusLoad{
 		OpsPerSecond: int64(number(info, "instantaneous_ops_per_sec")),
 		Clients:      int64(number(info, "connected_clients")),
@@ -196,13 +192,15 @@ func (a *statusResult) write(out io.Writer) error {
 // serialLine describes the serial keys, if any are in use.
 func (a *statusResult) serialLine() string {
 	var sentences []string
+	closed := 0
 	for i := range a.Nodes {
+		closed = max(closed, a.Nodes[i].Closed)
 		if n := &a.Nodes[i]; n.Leads > 0 {
 			sentences = append(sentences, fmt.Sprintf(" %s leads %s.", short(n.ID), plural(n.Leads, "slot")))
 		}
 	}
-	if a.Closed > 0 {
-		sentences = append(sentences, fmt.Sprintf(" %s closed until RING ACCEPT-LOSS.", plural(a.Closed, "slot")))
+	if closed > 0 {
+		sentences = append(sentences, fmt.Sprintf(" %s closed until RING ACCEPT-LOSS.", plural(closed, "slot")))
 	}
 	if len(a.SerialKeys)+len(sentences) == 0 {
 		return ""
