@@ -69,6 +69,16 @@ func TestFlushFailsIfItCannotWaitForTheWritesOfALostLeader(t *testing.T) {
 	}
 }
 
+func TestScanOfAnUnknownTypeFindsNothing(t *testing.T) {
+	withDistantNodes(t, func(t *testing.T, c *clients) {
+		c.repeat(0, 0, "set k v")
+		got, _ := c.repeat(0, 0, "scan 0 count 1000 match k type string;scan 0 count 1000 type ReJSON-RL")
+		if got != "0 k 0" {
+			t.Errorf("%q", got)
+		}
+	})
+}
+
 func TestKeyspaceCommandsWaitBrieflyForVotes(t *testing.T) {
 	for read, limit := range map[string]int{"keys *": 4, "dbsize": 1, "scan 0 count 1": 1, "scan 0 match {b}*": 1} {
 		withSerialKeys(t, 3, func(t *testing.T, c *clients) {

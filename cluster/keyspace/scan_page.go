@@ -131,7 +131,10 @@ func appendScan(b []byte, r ScanRequest, from uint64) []byte {
 }
 
 const (
-	// withExpired replaces the type in a request to encode ScanRequest.Expired.
+	// NoKind is a type that no key has.
+	NoKind object.Kind = 0xfe
+	// withExpired replaces the type in a request to encode ScanRequest.Expired. Nodes below VersionClusterAdmin send it
+	// for NoKind.
 	withExpired object.Kind = 0xff
 
 	// maxScanCount bounds the memory used by one page.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/storage"
@@ -30,7 +31,7 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	if err != nil || r.Failed() {
 		return nil, coordinator.ErrMalformed
 	}
-	if p.kind == withExpired {
+	if p.kind == withExpired && k.peers.AllSpeak(transport.VersionClusterAdmin) {
 		p.kind, p.now = object.None, 0
 	}
 	p.others, p.response = max(scanSkipBudget, p.budget), binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)

@@ -118,7 +118,7 @@ func (o *scanOptions) set(option, value []byte) (failure string) {
 		o.Count = int(min(n, maxScanCount))
 	case command.EqualFold(option, "type"):
 		o.Kind = data.KindOf(value)
-		if o.Kind == data.NoKind {
+		if o.Kind == keyspace.NoKind {
 			return "ERR unknown type name '" + command.Quoted(value) + "'"
 		}
 	case command.EqualFold(option, "slot"):

@@ -52,17 +52,14 @@ func ScanFor(r *command.Request, request keyspace.ScanRequest, pattern []byte) (
 	return result, err
 }
 
-// NoKind is a type that no key has.
-const NoKind object.Kind = 255
-
-// KindOf is the type that a client names, NoKind for an unknown name.
+// KindOf is the type that a client names, keyspace.NoKind for an unknown name.
 func KindOf(name []byte) object.Kind {
 	for _, k := range []object.Kind{object.String, object.Hash, object.Set, object.ZSet, object.List, object.Stream} {
 		if command.EqualFold(name, k.String()) {
 			return k
 		}
 	}
-	return NoKind
+	return keyspace.NoKind
 }
 
 const ErrCursor = "ERR invalid cursor"
