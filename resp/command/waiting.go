@@ -9,6 +9,9 @@ import (
 	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // waiting holds the node's blocked clients by id.
@@ -189,11 +192,24 @@ func (a *awaiting) attempt(try func() blocking.Outcome, first bool) blocking.Out
 	if r.Session.Tracker != nil {
 		r.Handler.Tracker.ReadsWithin(r.Session, r.spec, r.Args)
 	}
-	a.outcome = blocking.Unavailable
-	if first || !r.Handler.IsPaused(r.spec) {
+	switch {
+	case !first && r.Handler.IsPaused(r.spec):
+		a.outcome = blocking.Unavailable
+	case !first && r.Handler.RefusesWaiter(r.Reply, r.Session, r.spec, r.Args):
+		a.outcome = blocking.Completed
+	default:
 		a.outcome = try()
 	}
 	return a.outcome
+}
+
+// RefusesWaiter replies with an error, and reports true, if a blocked client has lost the permission for its command.
+func (h *Handler) RefusesWaiter(w *resp.Writer, s *frontend.Session, spec *Spec, args [][]byte) bool {
+	errText := h.Authorize(s, spec, args, acl.TopLevel)
+	if errText != "" {
+		w.Error("NOPERM " + errText)
+	}
+	return errText != ""
 }
 
 // awaiting is a client blocked in Await, on its own goroutine.

@@ -195,6 +195,10 @@ func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 		if !a.First && h.IsPaused(c.spec) {
 			continue // retried at the next notification
 		}
+		if refusal := (resp.Writer{}); !a.First && h.RefusesWaiter(&refusal, c.p.s, c.spec, c.args) {
+			a.Outcome, c.reply = blocking.Completed, refusal.Buf
+			continue
+		}
 		args := c.attempt(a)
 		if spec := h.Table().Find(args); spec.Run == nil || spec.CrossesSlots(args) {
 			open.Add(1)

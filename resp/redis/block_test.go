@@ -248,6 +248,26 @@ func TestBlockedWithoutQuorum(t *testing.T) {
 }
 
 // Errors are returned immediately, or once the command can never succeed.
+func TestBlockedClientThatLosesItsPermissionTakesNothing(t *testing.T) {
+	for _, c := range []struct{ wait, write, served string }{
+		{"blpop k 0", "rpush k x", "[k x]"},
+		{"xreadgroup group g c block 0 streams s >", "xadd s 1-1 f v", "[[s [[1-1 [f v]]]]]"},
+	} {
+		waiters(t, func(t *testing.T, _ *node, dial func() *client) {
+			revoked, next, admin := dial(), dial(), dial()
+			admin.do("xgroup create s g 0 mkstream")
+			admin.do("acl setuser u on nopass +@all ~*")
+			revoked.do("auth u any")
+			revoked.wait(c.wait)
+			next.wait(c.wait)
+			admin.do("acl setuser u resetkeys")
+			admin.do(c.write)
+			revoked.expect("NOPERM No permissions to access a key")
+			next.expect(c.served)
+		})
+	}
+}
+
 func TestBlockedWrongType(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		a, b, pusher := dial(), dial(), dial()
