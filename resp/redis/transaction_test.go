@@ -197,6 +197,21 @@ func TestWatchOfAbsentKey(t *testing.T) {
 	}
 }
 
+func TestWatchNoticesAFieldThatExpires(t *testing.T) {
+	const aborted = "{}"
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
+		n.run(s, "hset h f 1 g 2 kept 3", "hpexpire h 100 fields 1 f", "hpexpire h 200 fields 1 g")
+		for _, c := range []struct {
+			wait time.Duration
+			want string
+		}{{50, "[3]"}, {100, aborted}, {10, "[2]"}, {100, aborted}} {
+			n.run(s, "watch h")
+			pass(c.wait * time.Millisecond)
+			n.expect(t, s, "multi", "OK", "hlen h", "QUEUED", "exec", c.want)
+		}
+	})
+}
+
 // The expectations are those of Redis 8.8.
 func TestWatchOfAStreamIgnoresWhatKeepsItsEntries(t *testing.T) {
 	for line, want := range map[string]string{

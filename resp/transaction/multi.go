@@ -130,15 +130,19 @@ func KeyVersion(c *command.Call) { c.Reply.Bulk(versionOf(c.Access, c.Key(1))) }
 func versionOf(access *engine.Access, key object.Key) []byte {
 	o := access.Raw(key)
 	version := make([]byte, versionSize)
-	if access.Visible(o) != nil {
+	expiredFields := int64(0) // they change the key before their removal changes its revision
+	if shown := access.Visible(o); shown != nil {
 		version[0] = 1
+		if shown != o {
+			expiredFields = o.Count(object.Hash) - shown.Count(object.Hash)
+		}
 	}
 	if absence, ok := access.Absence(key); ok {
 		version[0] = forgotten
 		binary.BigEndian.PutUint32(version[1:], absence.Created)
 		binary.BigEndian.PutUint32(version[5:], absence.Removed)
 	} else if o != nil {
-		binary.BigEndian.PutUint64(version[1:], uint64(o.Revision().Watched))
+		binary.BigEndian.PutUint64(version[1:], uint64(o.Revision().Watched)+uint64(expiredFields))
 	}
 	return version
 }
