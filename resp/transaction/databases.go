@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -138,6 +139,17 @@ func (s *Txn) SwapDatabases(a, b uint8) {
 		s.record.addEffect(func(s *Txn) {
 			s.databases, s.deferredOps.swaps = swapped, append(s.deferredOps.swaps, [2]uint8{a, b})
 		})
+	}
+}
+
+// addEvents collects a command's events. They are published before the transaction's swaps take effect, so they get the
+// stored number that clients then know by the command's database.
+func (s *Txn) addEvents(events []pubsub.Event) {
+	first := len(s.events)
+	s.events = append(s.events, events...)
+	for i := first; i < len(s.events) && len(s.deferredOps.swaps) > 0; i++ {
+		db := &s.events[i].Key.DB
+		*db = s.h.Cluster.Databases().Stored(s.databases.Shown(*db))
 	}
 }
 

@@ -219,7 +219,7 @@ func (s *Txn) run(c *cluster.Command) {
 	c.AtFirstPrimary = s.atFirstPrimary()
 	s.Access.NextCommand()
 	s.h.RunAdmitted(s.Access, c, &s.admission, s.maxReply)
-	s.events = append(s.events, c.Events...)
+	s.addEvents(c.Events)
 	if table := s.h.Usage.Table(); table != nil && s.reportsUses && c.Mode&cluster.NoTouch == 0 {
 		for key := range c.Keys {
 			if len(s.used) < maxReportedUses && table.Counts(s.Access.WasAbsent(key)) {
@@ -336,7 +336,7 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 	s.Access.NextCommand()
 	c := &command.Call{Access: s.Access, Handler: r.Handler, Settings: r.Settings(), Command: &cluster.Command{}}
 	run(c)
-	s.events = append(s.events, c.Command.Events...)
+	s.addEvents(c.Command.Events)
 }
 
 // show sends a command to MONITOR clients after the commit.

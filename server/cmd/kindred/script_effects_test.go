@@ -46,3 +46,14 @@ func TestSlowScriptOnANodeWithoutItsKey(t *testing.T) {
 		n.client().want("1", "EVAL", find, "1", "list")
 	}
 }
+
+func TestEventsOfATransactionNameTheDatabaseOfTheirCommand(t *testing.T) {
+	t.Parallel()
+	n := serve(t, "", "--notify-keyspace-events", "KA")
+	c, events := n.client(), n.client()
+	events.do("PSUBSCRIBE", "__keyspace@*")
+	c.all("MULTI\nSET before v\nSWAPDB 0 15\nSET after v\nEXEC")
+	c.want("OK", "EVAL", "redis.call('swapdb', 0, 3) return redis.call('set', 'scripted', 'v')", "0")
+	got := events.next() + events.next() + events.next()
+	wantText(t, got, "@0__:before", "@0__:after", "@0__:scripted")
+}
