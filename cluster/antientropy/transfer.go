@@ -75,8 +75,8 @@ type Transfers struct {
 type largeFetch struct {
 	done chan struct{} // closed at the end
 	err  error         // why it failed, before done is closed
-	// hurry ends its throttling.
-	hurry context.CancelFunc
+	// unthrottle lets it continue at full speed.
+	unthrottle context.CancelFunc
 }
 
 // NewTransfers returns a Transfers whose background work stops when ctx ends.
@@ -102,14 +102,14 @@ func (c *Transfers) Fetching(slot object.Slot) bool {
 }
 
 // Fetch makes this store cover the peer's current version of a key. throttle, if not nil, is called with the size of
-// each page and may block, even for as long as an operator likes. It therefore delays no other fetch: it ends when
-// another one waits for the key.
+// each page, and blocks while repair or handoff is paused. So a throttled fetch takes no permit, and its throttling
+// ends when another fetch waits for the key.
 func (c *Transfers) Fetch(
 	ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error,
 ) error {
-	unhurried, hurry := context.WithCancel(ctx)
-	defer hurry()
-	f := &largeFetch{done: make(chan struct{}), hurry: hurry}
+	throttled, unthrottle := context.WithCancel(ctx)
+	defer unthrottle()
+	f := &largeFetch{done: make(chan struct{}), unthrottle: unthrottle}
 	waited, err := c.begin(ctx, key, f)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (c *Transfers) Fetch(
 	}
 	if throttle != nil {
 		return c.fetch(ctx, peer, key, func(ctx context.Context, size int) error {
-			if err := throttle(unhurried, size); unhurried.Err() == nil {
+			if err := throttle(throttled, size); throttled.Err() == nil {
 				return err
 			}
 			return ctx.Err()
@@ -151,7 +151,7 @@ func (c *Transfers) begin(ctx context.Context, key object.Key, f *largeFetch) (w
 			return waited, nil
 		}
 		c.mu.Unlock()
-		before.hurry()
+		before.unthrottle()
 		select {
 		case <-before.done:
 		case <-ctx.Done():

@@ -30,7 +30,7 @@ func (p *Peers) CountReachable(nodes []ring.NodeID) (up int) {
 // CountReadable returns how many of the nodes are reachable and not bootstrapping, and so count towards R.
 func (p *Peers) CountReadable(nodes []ring.NodeID) (readable int) {
 	for _, id := range nodes {
-		if (id == p.Self || p.Up(string(id))) && !p.IsBootstrapping(id) {
+		if p.IsReachable(id) && !p.IsBootstrapping(id) {
 			readable++
 		}
 	}

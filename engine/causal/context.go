@@ -116,7 +116,7 @@ func (c Context) Newest() Time {
 const PruneAbove = 50
 
 // Prune drops the oldest entries beyond PruneAbove, if they are before limit and keep returns false for them. A pruned
-// dot is no longer covered, so a stale copy of its write would be applied again. keep must therefore accept the actors
+// dot is not covered, so a stale copy of its write would be applied again. keep must therefore accept the actors
 // of all live versions.
 func (c Context) Prune(limit Time, keep func(Actor) bool) Context {
 	surplus := len(c) - PruneAbove

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// A context that loses an entry no longer supersedes the versions of that actor, so every replica must have lost those
+// A context supersedes an actor's versions only while it has that entry, so every replica must lose those versions
 // first. A dot says when a version was written, but not when it was superseded. The writers of a long context therefore
 // record the oldest version that they find alive, for the current period and the one before it. The minimum is the
 // horizon: all older versions have been gone for a whole period.

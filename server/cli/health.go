@@ -18,7 +18,7 @@ type HealthCommand struct {
 	URL    string `env:"KINDRED_HEALTH_URL" placeholder:"URL" help:"The node's /readyz or /healthz. Default: the local node's."`
 	Server string `short:"s" placeholder:"HOST:PORT" help:"Check this node over its client port instead, with details. Without a URL, defaults to KINDRED_SERVER."`
 	Watch  bool   `short:"w" help:"Wait until it is healthy."`
-	All    bool   `help:"Healthy only when all members are up and have their data, so that any one may stop. Needs -p or -s."`
+	All    bool   `help:"Healthy only when all members are up with their data, so that any may stop. Needs -p or -s."`
 	ClientFlags
 }
 

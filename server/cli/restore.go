@@ -114,7 +114,7 @@ func (a *restoreResult) write(out io.Writer) error {
 		_, err = fmt.Fprintln(out, "An interrupted restore was resumed. Its keys are not counted.")
 	}
 	if err == nil && a.Incomplete {
-		_, err = fmt.Fprintln(out, "The backup is incomplete: it lacks writes that only nodes had which were down.")
+		_, err = fmt.Fprintln(out, "The backup is incomplete: too many nodes were down, so writes may be missing.")
 	}
 	if err == nil && a.Continuous {
 		_, err = fmt.Fprintf(out, "The keys are as of %s.\n", timeText(time.UnixMilli(a.Time)))
