@@ -82,7 +82,13 @@ func (s *Stream) Key(label string) ([]byte, error) {
 func (s *Stream) Use(t Transport) { s.wire.transport = t }
 
 // Read returns decrypted data. If none is available, it returns ErrAgain or the transport's own temporary error.
-func (s *Stream) Read(b []byte) (int, error) { return s.tls.Read(b) }
+func (s *Stream) Read(b []byte) (int, error) {
+	n, err := s.tls.Read(b)
+	if n > 0 {
+		return n, nil // with TLS 1.2, the last data may come with the end of the stream, which the next Read repeats
+	}
+	return 0, err
+}
 
 // Write encrypts and sends a prefix of b, and returns its length. If the socket is full, it returns the transport's
 // temporary error, and the next Write must start with the same unwritten bytes.

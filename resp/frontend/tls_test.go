@@ -60,6 +60,27 @@ func TestTLS(t *testing.T) {
 	})
 }
 
+func TestCommandsBeforeTheEndOfTLS(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		for name, loops := range drivers {
+			t.Run(name+" with "+tls.VersionName(version), func(t *testing.T) {
+				tlsListener, trust := tlsListener(t, true)
+				trust.MaxVersion = version
+				h, addr := start(t, loops, tlsListener, nil)
+				c := connectTLS(t, addr, trust)
+				c.send("HOLD a\r\n")
+				await(t, h.held)
+				c.send("PING\r\n") // the server reads this and the close_notify at once
+				if err := c.Conn.(*tls.Conn).CloseWrite(); err != nil {
+					t.Fatal(err)
+				}
+				h.release <- struct{}{}
+				c.expectEnd("$1\r\na\r\n+PONG\r\n")
+			})
+		}
+	}
+}
+
 // TestSlowReadersWithTLS has replies wait in many pieces, while others are served.
 func TestSlowReadersWithTLS(t *testing.T) {
 	overTLS(t, nil, func(t *testing.T, _ *tester, dial func() *client) {
