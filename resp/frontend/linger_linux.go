@@ -53,7 +53,7 @@ func (l *loop) checkLinger(s *loopConn) {
 func (l *loop) discard(s *loopConn) {
 	for i := 0; s.readable && !s.closed && !s.closePending; i++ {
 		if i == maxReadsPerRound {
-			l.again = append(l.again, s)
+			l.readLater(s)
 			return
 		}
 		n, err := readNow(s.fd, l.memory.chunk().space())

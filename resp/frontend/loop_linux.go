@@ -314,6 +314,7 @@ func (l *loop) readAgain() {
 	ready := l.again
 	l.again = nil
 	for _, s := range ready {
+		s.again = false
 		l.read(s)
 	}
 }

@@ -22,6 +22,7 @@ type loopConn struct {
 	reply        []byte              // sent at the end of the round, before conn.out; or nil
 	readable     bool                // the socket may have data
 	ended        bool                // the client has closed its side; EOF is still to be read
+	again        bool                // listed in loop.again
 	unsent       bool                // listed in loop.unsent
 	broken       bool                // a write failed
 	closed       bool                // the descriptor is closed
@@ -59,7 +60,7 @@ func (l *loop) adopt(s *loopConn) {
 	}
 	if s.stream != nil { // data read along with the handshake raises no epoll event
 		s.readable = true
-		l.again = append(l.again, s)
+		l.readLater(s)
 	}
 }
 
@@ -82,7 +83,7 @@ func (l *loop) read(s *loopConn) {
 	}
 	for i := 0; s.readable && !s.suspended.Load() && !s.closing && !s.closed && !s.killed.Load(); i++ {
 		if i == maxReadsPerRound {
-			l.again = append(l.again, s)
+			l.readLater(s)
 			return
 		}
 		if len(s.in.data) >= backgroundReadMin && s.stream == nil {
@@ -94,6 +95,14 @@ func (l *loop) read(s *loopConn) {
 		}
 		s.sendPushes(false) // they were queued before this batch
 		l.afterAdvance(s, s.advance())
+	}
+}
+
+// readLater schedules more reads. The socket is not empty, so epoll may raise no event.
+func (l *loop) readLater(s *loopConn) {
+	if !s.again {
+		s.again = true
+		l.again = append(l.again, s)
 	}
 }
 
@@ -160,7 +169,7 @@ func (l *loop) checkRead(s *loopConn, n int, err unix.Errno) bool {
 func (l *loop) readAhead(s *loopConn) {
 	for i := 0; s.readable && s.stalled(); i++ {
 		if i == maxReadsPerRound {
-			l.again = append(l.again, s)
+			l.readLater(s)
 			return
 		}
 		space := l.memory.chunk().space()
@@ -246,6 +255,7 @@ func (l *loop) releaseInput(s *loopConn) {
 	s.conn.releaseInput()
 	l.memory.release(s.chunk)
 	s.chunk = nil
+	l.push(s) // what was queued before the batch blocked
 }
 
 // close closes the socket. The connection is unregistered now or, if a batch is suspended, when that finishes.

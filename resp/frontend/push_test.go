@@ -59,6 +59,16 @@ func TestPushKeepsRepliesWhole(t *testing.T) {
 		h.release <- struct{}{}
 		c.expect("$1\r\nb\r\n")
 
+		c.send("HOLD a\r\nWAIT b\r\n")
+		await(t, h.held)
+		s.Push([]byte("+before it blocks\r\n"))
+		time.Sleep(10 * time.Millisecond) // let the driver find the batch running
+		h.release <- struct{}{}
+		await(t, h.held)
+		c.expect("$1\r\na\r\n+before it blocks\r\n")
+		h.release <- struct{}{}
+		c.expect("$1\r\nb\r\n")
+
 		c.send("PAGES\r\n")
 		c.expect("+BEGIN\r\n")
 		s.Push([]byte("+pushed\r\n"))
