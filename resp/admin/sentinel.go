@@ -83,6 +83,7 @@ func sentinelMasterAddress(r *command.Request) {
 		r.Reply.NullArray()
 		return
 	}
+	noteSentinelClient(r.Handler)
 	host, port := sentinelAddress(master, r.Session)
 	command.WriteStrings(r, []string{host, port})
 }
@@ -103,6 +104,7 @@ func sentinelMasters(r *command.Request) {
 }
 
 func describeMaster(r *command.Request, s *cluster.Status, name string) {
+	noteSentinelClient(r.Handler)
 	master, up := sentinelMaster(r.Handler, s)
 	writePairs(r.Reply, append(instanceFields(r, master, name, "master", up),
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0", "config-epoch", "0",

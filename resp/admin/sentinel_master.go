@@ -2,15 +2,12 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
-	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -28,23 +25,27 @@ func instanceOf(h *command.Handler, n *cluster.NodeStatus) *instance {
 	return &instance{n, h.Cluster.Presence(n.ID)}
 }
 
+// candidates returns the nodes that could be the master, in the order of preference.
+func candidates(h *command.Handler, s *cluster.Status) (nodes []*instance) {
+	for i := range s.Nodes {
+		if n := instanceOf(h, &s.Nodes[i]); n.Alive && n.State == "member" && n.Port != 0 {
+			nodes = append(nodes, n)
+		}
+	}
+	started := func(n *instance) int64 { return cmp.Or(n.Started, math.MaxInt64) }
+	slices.SortStableFunc(nodes, func(a, b *instance) int {
+		return cmp.Or(flag(a.Slow)-flag(b.Slow), cmp.Compare(started(a), started(b)))
+	})
+	return nodes
+}
+
 // sentinelMaster is the node that Sentinel clients are to use. up is false when this node is cut off from the quorum.
 // Clients then have to ask another.
 func sentinelMaster(h *command.Handler, s *cluster.Status) (master *instance, up bool) {
-	started := func(n *instance) int64 { return cmp.Or(n.Started, math.MaxInt64) }
-	precedes := func(a, b *instance) bool {
-		return cmp.Or(flag(a.Slow)-flag(b.Slow), cmp.Compare(started(a), started(b))) < 0
+	if nodes := candidates(h, s); len(nodes) > 0 {
+		return nodes[0], s.Serves
 	}
-	for i := range s.Nodes {
-		n := instanceOf(h, &s.Nodes[i])
-		if n.Alive && n.State == "member" && n.Port != 0 && (master == nil || precedes(n, master)) {
-			master = n
-		}
-	}
-	if master == nil {
-		return instanceOf(h, &s.Nodes[s.Self]), false
-	}
-	return master, s.Serves
+	return instanceOf(h, &s.Nodes[s.Self]), false
 }
 
 // sentinelAddress returns the address of a node that is announced to a Sentinel client.
@@ -54,46 +55,4 @@ func sentinelAddress(n *instance, client *frontend.Session) (host, port string) 
 		number = n.Announced.TLSPort
 	}
 	return cmp.Or(n.Announced.Host, n.Host), strconv.Itoa(cmp.Or(int(number), n.Port))
-}
-
-// PublishSwitches sends +switch-master to this node's subscribers whenever it names another master, until ctx ends.
-// updates returns a channel that is closed when the cluster changes.
-func PublishSwitches(ctx context.Context, h *command.Handler, updates func() <-chan struct{}) {
-	var last *instance
-	for {
-		changed := updates()
-		status := h.Cluster.Status()
-		if master, up := sentinelMaster(h, &status); up {
-			if last != nil {
-				publishSwitch(h, last, master)
-			}
-			last = master
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-func publishSwitch(h *command.Handler, from, to *instance) {
-	for _, name := range h.Settings().MasterNames {
-		// An application's PSUBSCRIBE * does not expect such messages unless the node is used as a Sentinel.
-		connection.Of(h).PushHere("+switch-master", usedAsSentinel(h), func(client *frontend.Session) string {
-			oldHost, oldPort := sentinelAddress(from, client)
-			host, port := sentinelAddress(to, client)
-			if host == oldHost && port == oldPort {
-				return ""
-			}
-			return strings.Join([]string{name, oldHost, oldPort, host, port}, " ")
-		})
-	}
-}
-
-func usedAsSentinel(h *command.Handler) bool {
-	container, _ := h.Table().Lookup("sentinel")
-	return slices.ContainsFunc(container.Subcommands, func(s command.Spec) bool {
-		return h.Stats.Commands[s.ID].Calls.Load() > 0
-	})
 }

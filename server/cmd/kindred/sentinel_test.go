@@ -67,6 +67,35 @@ func TestSentinelClients(t *testing.T) {
 	wantText(t, third.client().do("SENTINEL", "CKQUORUM", "shop"), "-NOQUORUM 1 usable")
 }
 
+// Lettuce asks only its first Sentinel for the master, but subscribes to a pattern at all of them.
+func TestPatternsGetSwitchesOnceAnyNodeIsUsedAsASentinel(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t, "sentinel-master-name shop\n")
+	subscriber := nodes[2].client()
+	subscriber.do("PSUBSCRIBE", "*")
+	awaitMaster(t, masterAt(nodes[0]), nodes[0])
+	nodes[0].kill()
+	wantText(t, subscriber.next(), switchText(nodes[0], nodes[1]))
+}
+
+func switchText(from, to *node) string {
+	return fmt.Sprintf("+switch-master shop 127.0.0.1 %d 127.0.0.1 %d", from.port, to.port)
+}
+
+func TestAMasterThatIsCutOffSendsItsClientsAway(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t, "sentinel-master-name shop\n")
+	awaitMaster(t, masterAt(nodes[0]), nodes...)
+	application, subscriber := nodes[0].client(), nodes[0].client()
+	application.want("OK", "SET", "k", "v")
+	subscriber.do("SUBSCRIBE", "+switch-master")
+	nodes[1].kill()
+	nodes[2].kill()
+	wantText(t, subscriber.next(), switchText(nodes[0], nodes[1]))
+	application.wantClosed()
+	subscriber.want("[pong ]", "PING")
+}
+
 // A stopping node has closed its ports, so clients are sent elsewhere while it waits for one that does not read.
 func TestAStoppingNodeIsNoLongerTheMaster(t *testing.T) {
 	t.Parallel()
