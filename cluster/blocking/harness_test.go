@@ -30,7 +30,11 @@ type harness struct {
 	lossy   bool
 	ordered bool // nobody takes from a key while a key that it named first has something
 	clients []*testClient
+	// refusing means that clients with the quorum strict can read, but not take.
+	refusing bool
 }
+
+var strict = ring.Quorum{W: 3}
 
 type testNode struct {
 	*Service
@@ -131,6 +135,10 @@ func (c *testClient) take(a *Attempt) {
 	if a.Check || len(list) == 0 {
 		return
 	}
+	if w.refusing && c.Quorum == strict {
+		a.Outcome = Unavailable
+		return
+	}
 	if w.ordered {
 		for _, k := range c.Keys[:a.Key] {
 			if len(w.lists[k.Name]) > 0 {
@@ -142,7 +150,8 @@ func (c *testClient) take(a *Attempt) {
 		if other == c {
 			break
 		}
-		if other.node == c.node && !other.ended && len(other.got) == 0 && slices.Contains(other.Keys, key) {
+		waits := other.Quorum != strict && !other.ended && len(other.got) == 0
+		if other.node == c.node && waits && slices.Contains(other.Keys, key) {
 			w.tb.Fatalf("%s takes from %s ahead of %s", c.name, key.Name, other.name)
 		}
 	}
@@ -189,8 +198,12 @@ func (w *harness) push(name string, elements int) {
 }
 
 func (w *harness) come(n *testNode, wants int, names ...string) *testClient {
+	return w.comeWith(n, ring.Quorum{}, wants, names...)
+}
+
+func (w *harness) comeWith(n *testNode, quorum ring.Quorum, wants int, names ...string) *testClient {
 	c := &testClient{node: n, name: fmt.Sprintf("client %d of %s", len(w.clients), n.id)}
-	c.Wants = wants
+	c.Quorum, c.Wants = quorum, wants
 	c.Client = c
 	for _, name := range names {
 		c.Keys = append(c.Keys, Key{object.Key{Name: name}, object.List})
@@ -212,7 +225,10 @@ func (w *harness) step() {
 	if len(w.open) == 0 {
 		return
 	}
-	i := rapid.IntRange(0, len(w.open)-1).Draw(w.t, "next")
+	w.run(rapid.IntRange(0, len(w.open)-1).Draw(w.t, "next"))
+}
+
+func (w *harness) run(i int) {
 	f := w.open[i]
 	w.open = slices.Delete(w.open, i, i+1)
 	f()
@@ -224,9 +240,7 @@ func (w *harness) settle() {
 		if steps > 10_000 {
 			w.tb.Fatal("messages without end")
 		}
-		f := w.open[0]
-		w.open = w.open[1:]
-		f()
+		w.run(0)
 	}
 }
 
@@ -254,15 +268,17 @@ func TestRandomSchedules(t *testing.T) {
 				w.push(rapid.SampledFrom(worldKeys).Draw(t, "key"), rapid.IntRange(1, 3).Draw(t, "elements"))
 			},
 			"come": func(t *rapid.T) {
-				w.come(rapid.SampledFrom(w.nodes).Draw(t, "node"), rapid.IntRange(0, 3).Draw(t, "wants"),
+				quorum := rapid.SampledFrom([]ring.Quorum{{}, {}, strict}).Draw(t, "quorum")
+				w.comeWith(rapid.SampledFrom(w.nodes).Draw(t, "node"), quorum, rapid.IntRange(0, 3).Draw(t, "wants"),
 					rapid.SliceOfN(rapid.SampledFrom(worldKeys), 1, 3).Draw(t, "keys")...)
 			},
-			"leave": func(*rapid.T) { w.leave() },
-			"step":  func(*rapid.T) { w.step() }, "step again": func(*rapid.T) { w.step() },
+			"refuse": func(*rapid.T) { w.refusing = !w.refusing },
+			"leave":  func(*rapid.T) { w.leave() },
+			"step":   func(*rapid.T) { w.step() }, "step again": func(*rapid.T) { w.step() },
 			"step once more": func(*rapid.T) { w.step() },
 			"pass":           func(*rapid.T) { w.pass() }, "doubt": func(*rapid.T) { w.doubt() },
 		})
-		w.lossy = false
+		w.lossy, w.refusing = false, false
 		for range 6 {
 			w.settle()
 			w.now = w.now.Add(renewal)

@@ -61,3 +61,42 @@ func TestEarlierKeyGoesToOlderClient(t *testing.T) {
 		t.Errorf("the older client got %v, the other %v", older.got, both.got)
 	}
 }
+
+// Workers that drain a backlog keep one round going for as long as it lasts.
+func TestAnEndlessRoundForgetsItsClientsAndRefusals(t *testing.T) {
+	w := newHarness(t, 1)
+	n := w.nodes[0]
+	w.refusing = true
+	picky := w.comeWith(n, strict, 1, "a")
+	w.settle()
+	w.push("a", 10_000)
+	workers := make([]*testClient, 8)
+	for step := 0; len(w.taken) < 1000; step++ {
+		if i := step % len(workers); workers[i] == nil || workers[i].ended {
+			workers[i] = w.come(n, 1, "a")
+		}
+		w.run(0)
+		w.refusing = len(w.taken) < 100
+		if q := n.queues[picky.Keys[0]]; q != nil && len(q.arrivals) > q.waiters.Len() {
+			t.Fatalf("the queue refers to %d new clients, but has %d", len(q.arrivals), q.waiters.Len())
+		}
+	}
+	if !picky.ended {
+		t.Error("a client that was refused once is still being passed")
+	}
+}
+
+func TestQueuesDoNotWaitForEachOtherAfterARefusal(t *testing.T) {
+	w := newHarness(t, 1)
+	n := w.nodes[0]
+	w.comeWith(n, strict, 1, "a")
+	w.settle()
+	w.refusing = true
+	w.push("a", 5)
+	w.push("b", 5)
+	w.comeWith(n, strict, 1, "a", "b")
+	last := w.come(n, 1, "b", "a")
+	if w.settle(); !last.ended {
+		t.Error("a client with a quorum that can be met was not served")
+	}
+}

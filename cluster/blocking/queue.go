@@ -35,7 +35,7 @@ type queue struct {
 	skipped  map[*Waiter]bool    // waiters whose other keys may be unavailable now
 	took     int                 // how many clients were served in this round
 	offers   []func(offerResult) // callbacks of the offers that this round responds to
-	arrivals []*Waiter           // new clients that wait, or waited, for a batch to include them
+	arrivals []*Waiter           // new clients that wait for a batch to include them
 	// watched means that the key's coordinator has been notified of the queue.
 	watched bool
 }
@@ -66,14 +66,14 @@ func (q *queue) choose() (chosen []*Attempt) {
 		arriving := w.arrivingAt == q
 		switch {
 		case arriving:
-		case slices.Contains(q.refused, w.Quorum), q.skipped[w]:
-			continue
-		case w.busy && len(chosen) == 0:
+		case w.busy && len(chosen) == 0: // queues pause only for their oldest busy waiter, and so never for each other
 			w.parked = append(w.parked, q)
 			q.running = true
 			return nil
 		case w.busy:
 			return chosen
+		case slices.Contains(q.refused, w.Quorum), q.skipped[w]:
+			continue
 		}
 		limit := min(credit, w.wants())
 		chosen = append(chosen, &Attempt{Waiter: w, Key: w.keyOf(q), First: arriving, Max: limit})

@@ -3,6 +3,7 @@ package blocking
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -171,7 +172,9 @@ func (s *Service) batchDone(t *attemptBatch) {
 		}
 		switch a.Outcome {
 		case Completed:
-			q.took++
+			if q.took++; q.took%maxBatch == 0 { // a backlog can keep a round going for hours
+				q.refused, q.skipped = nil, nil
+			}
 			q.credit -= a.Max
 			s.end(a.Waiter, false)
 			continue
@@ -188,6 +191,7 @@ func (s *Service) batchDone(t *attemptBatch) {
 		s.free(a.Waiter)
 	}
 	paused := s.putBack(t)
+	q.arrivals = slices.DeleteFunc(q.arrivals, func(w *Waiter) bool { return w.arrivingAt != q })
 	switch {
 	case paused:
 	case empty && !q.key.shared():
