@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/peers"
 )
 
 // Aliases, so that the protocol layer need not import package coordinator, where they are documented.
@@ -37,6 +38,7 @@ const PageBytes = coordinator.PageBytes
 // The errors of commands.
 var (
 	ErrClusterDown   = coordinator.ErrClusterDown
+	ErrRemoved       = peers.ErrRemoved
 	ErrNoQuorum      = coordinator.ErrNoQuorum
 	ErrLate          = coordinator.ErrLate
 	ErrIndeterminate = coordinator.ErrIndeterminate

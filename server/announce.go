@@ -21,7 +21,7 @@ func announced(c *config.Config) cluster.Announced {
 	}
 }
 
-// keepAnnouncing gossips addresses and patterns changed by CONFIG SET, and notifies Sentinel clients of a new master.
+// keepAnnouncing gossips addresses and patterns changed by CONFIG SET, and tells clients which nodes to use.
 func (n *Node) keepAnnouncing() {
 	n.live.Subscribe(func(change config.Change) {
 		if err := n.cluster.Announce(announced(change.Config)); err != nil {
@@ -31,5 +31,5 @@ func (n *Node) keepAnnouncing() {
 			n.log.Error("serial-keys could not be changed", "error", err)
 		}
 	})
-	n.running.Go(func() { admin.PublishSwitches(n.life, n.handler.Handler, n.cluster.Updates) })
+	n.running.Go(func() { admin.GuideClients(n.life, n.handler.Handler, n.cluster.Updates) })
 }

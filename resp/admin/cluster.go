@@ -17,8 +17,8 @@ import (
 // On cluster-port, Kindred looks like a Redis Cluster in which every node is a master without replicas. A slot is
 // listed under its current coordinator: the first node of its preference list that this node can reach. The map is
 // therefore the same on all nodes that see the same peers, and a client that refreshes it after an error avoids a dead
-// node. Clients are never redirected: any node accepts any key, and a stale map only costs a hop. Nodes that are down
-// stay listed as failed masters without slots, and nodes that have no data yet are listed without slots.
+// node. Any node that serves accepts any key, so a stale map only costs a hop. Nodes that are down stay listed as
+// failed masters, and nodes that have no data yet are listed without slots.
 
 const ErrNoCluster = "ERR This instance has cluster support disabled"
 
@@ -140,48 +140,6 @@ func onCluster(run func(*command.Request)) func(*command.Request) {
 	}
 }
 
-// rangeOf is a range of slots with the node it is listed under.
-type rangeOf struct {
-	cluster.SlotRange
-	node *cluster.NodeStatus
-}
-
-// slotMap returns the status that a client is to route by. A node that is cut off from the quorum coordinates all slots
-// in its own view, and would draw all traffic. So it lists them under the members that it cannot reach, unless the
-// client's R or W needs no other node.
-func slotMap(r *command.Request) cluster.Status {
-	s := r.Handler.Cluster.Status()
-	var others []*cluster.NodeStatus
-	for i := range s.Nodes {
-		if n := &s.Nodes[i]; !n.Alive && n.State == "member" {
-			others = append(others, n)
-		}
-	}
-	if q := r.Quorum.Or(r.Settings().Quorum()); s.Serves || len(others) == 0 || min(q.R, q.W) == 1 {
-		return s
-	}
-	for i := range s.Nodes {
-		s.Nodes[i].Slots = nil
-	}
-	for i, n := range others {
-		first, end := i*object.Slots/len(others), (i+1)*object.Slots/len(others)
-		n.Slots = []cluster.SlotRange{{First: object.Slot(first), Last: object.Slot(end - 1)}}
-	}
-	return s
-}
-
-// slotRanges returns the ranges of all nodes, sorted by slot.
-func slotRanges(s *cluster.Status) []rangeOf {
-	var out []rangeOf
-	for i := range s.Nodes {
-		for _, slots := range s.Nodes[i].Slots {
-			out = append(out, rangeOf{slots, &s.Nodes[i]})
-		}
-	}
-	slices.SortFunc(out, func(a, b rangeOf) int { return int(a.First) - int(b.First) })
-	return out
-}
-
 // CLUSTER SLOTS → [[first, last, [host, port, id, {}]] ...]
 func clusterSlots(r *command.Request) {
 	s := slotMap(r)
@@ -191,7 +149,7 @@ func clusterSlots(r *command.Request) {
 		r.Reply.Array(3)
 		r.Reply.Int(int64(slots.First))
 		r.Reply.Int(int64(slots.Last))
-		endpointOf(slots.node, r).writeNode(r.Reply, slots.node.ID, r.Settings().EndpointType)
+		endpointOf(r.Handler, slots.node, r.Session).writeNode(r.Reply, slots.node.ID, r.Settings().EndpointType)
 	}
 }
 
@@ -211,7 +169,7 @@ func clusterShards(r *command.Request) {
 		}
 		w.BulkString("nodes")
 		w.Array(1)
-		e := endpointOf(n, r)
+		e := endpointOf(r.Handler, n, r.Session)
 		w.Map(7 + flag(e.hostname != ""))
 		w.BulkString("id")
 		w.BulkString(n.ID)
@@ -258,7 +216,7 @@ func clusterNodes(r *command.Request) {
 		if !n.Alive {
 			flags, link = flags+",fail", "disconnected"
 		}
-		e := endpointOf(n, r)
+		e := endpointOf(r.Handler, n, r.Session)
 		address := fmt.Sprintf("%s:%d@%d", e.ip, e.port, n.GossipPort)
 		if e.hostname != "" {
 			address += "," + e.hostname

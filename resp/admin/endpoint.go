@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // endpoint is the address of a node that is announced to a cluster client.
@@ -16,8 +17,8 @@ type endpoint struct {
 }
 
 // endpointOf returns a node's endpoint for the client's IP version and use of TLS.
-func endpointOf(n *cluster.NodeStatus, r *command.Request) endpoint {
-	a, client := r.Handler.Cluster.Presence(n.ID).Announced, r.Session
+func endpointOf(h *command.Handler, n *cluster.NodeStatus, client *frontend.Session) endpoint {
+	a := h.Cluster.Presence(n.ID).Announced
 	ip, port := a.IPv4, a.ClusterPort
 	if strings.HasPrefix(client.RemoteAddr, "[") {
 		ip = a.IPv6

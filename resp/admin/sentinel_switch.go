@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"context"
 	"strings"
-	"time"
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/connection"
@@ -28,36 +26,7 @@ func noteSentinelClient(h *command.Handler) {
 	}
 }
 
-// PublishSwitches sends +switch-master to this node's subscribers whenever it names another master, until ctx ends.
-// updates returns a channel that is closed when the cluster changes.
-func PublishSwitches(ctx context.Context, h *command.Handler, updates func() <-chan struct{}) {
-	var a announcer
-	for {
-		changed := updates()
-		status, settings := h.Cluster.Status(), h.Settings()
-		step := a.observe(sighting{
-			at: time.Now(), self: status.Nodes[status.Self].ID, serves: status.Serves, nodes: candidates(h, &status),
-			quorum: min(max(settings.ReadQuorum, settings.WriteQuorum), len(status.Nodes)),
-		})
-		if step.from != nil {
-			if told := publishSwitch(h, step.from, step.to); step.resigns && usedAsSentinel(h) {
-				closeClients(h, told)
-			}
-		}
-		var due <-chan time.Time
-		if step.wait > 0 {
-			due = time.After(step.wait)
-		}
-		select {
-		case <-changed:
-		case <-due:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// publishSwitch returns the clients that it has told.
+// publishSwitch sends +switch-master to this node's subscribers, and returns their ids.
 func publishSwitch(h *command.Handler, from, to *instance) (told map[uint64]bool) {
 	told = map[uint64]bool{}
 	for _, name := range h.Settings().MasterNames {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
@@ -11,7 +12,7 @@ import (
 )
 
 // Refusal returns the error reply for a command that must be rejected before it runs, or "" if it may run.
-func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string {
+func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte, choice ring.Quorum) string {
 	switch {
 	case spec == nil:
 		return h.public.Unknown(args)
@@ -38,6 +39,9 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 		}
 		if h.LacksReplicas(s) && h.TableFor(s).Writes(args) {
 			return ErrNoReplicas
+		}
+		if d := h.diversion.Load(); d != nil && d.Refusal != nil {
+			return d.Refusal(s, spec, args, choice)
 		}
 		return ""
 	}

@@ -38,6 +38,7 @@ type Handler struct {
 	wrote    atomic.Bool                      // see Wrote
 
 	tooFewReplicas atomic.Bool // see ReplicaGuard
+	diversion      atomic.Pointer[Diversion]
 
 	calls sync.Pool // of *Call
 	dry   *Handler  // see DryRun

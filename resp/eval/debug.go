@@ -71,7 +71,7 @@ func ForDebugger(
 	switch {
 	case s.Debugger.(*debugSession).run != nil:
 		return h.Table().ByName["eval"], ""
-	case spec == nil || !spec.IsScript || spec.Name[0] != 'e' || h.Refusal(s, spec, args) != "":
+	case spec == nil || !spec.IsScript || spec.Name[0] != 'e' || h.Refusal(s, spec, args, s.Quorum) != "":
 		return nil, ""
 	case s.Multi:
 		return spec, errDebugInMulti

@@ -36,7 +36,7 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 			return
 		}
 	}
-	if refusal := p.h.Refusal(p.s, spec, args); refusal != "" {
+	if refusal := p.h.Refusal(p.s, spec, args, choice); refusal != "" {
 		p.reject(spec, refusal)
 		return
 	}
@@ -179,7 +179,7 @@ func (p *pipeline) accepts(commands [][][]byte) bool {
 	for i, args := range commands {
 		spec := p.h.Table().Find(args)
 		if spec != p.h.TableFor(p.s).Find(args) || !spec.ArityOK(len(args)) || !p.h.AllowsAll(p.s, commands[i:i+1]) ||
-			p.h.Refusal(p.s, spec, args) != "" {
+			p.h.Refusal(p.s, spec, args, p.s.Quorum) != "" {
 			return false
 		}
 	}

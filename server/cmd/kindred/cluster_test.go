@@ -76,7 +76,7 @@ func TestThreeNodes(t *testing.T) {
 	await(t, "cluster_state:fail", func() bool {
 		return strings.Contains(last.do("CLUSTER", "INFO"), "cluster_state:fail")
 	})
-	if reply := last.do("SET", "k1", "x"); !strings.HasPrefix(reply, "-CLUSTERDOWN ") {
+	if reply := c.client().do("SET", "k1", "x"); !strings.HasPrefix(reply, "-CLUSTERDOWN ") {
 		t.Errorf("without a quorum SET answers %q", reply)
 	}
 	last.want("w", "QUORUM", "R", "1", "--", "GET", "k1")

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -18,6 +20,7 @@ func TestReadyWhileDegraded(t *testing.T) {
 	n := nodes[0]
 	c, cluster := n.client(), dial(t, n.address(clusterPort))
 	await(t, "the ring is settled", func() bool { return strings.Contains(c.do("INFO", "kindred"), "ring_changing:0") })
+	slotRange := regexp.MustCompile(`\[(\d+) (\d+) `)
 	for _, test := range []struct {
 		kill         *node
 		alive, ready int
@@ -25,7 +28,7 @@ func TestReadyWhileDegraded(t *testing.T) {
 	}{
 		{nodes[4], 4, 200, "ok"},
 		{nodes[3], 3, 200, "ok"},
-		{nodes[2], 2, 200, "fail"}, // some slots have no primary left, and CLUSTER SLOTS omits them
+		{nodes[2], 2, 200, "fail"}, // some slots have no primary left
 		{nodes[1], 1, 503, "fail"},
 	} {
 		test.kill.kill()
@@ -39,6 +42,16 @@ func TestReadyWhileDegraded(t *testing.T) {
 			t.Errorf("with %d nodes /readyz is %d, strictly %d, or the metrics are wrong", test.alive, ready, strict)
 		}
 		wantText(t, cluster.do("CLUSTER", "INFO"), "cluster_state:"+test.state)
+		next := 0
+		for _, r := range slotRange.FindAllStringSubmatch(cluster.do("CLUSTER", "SLOTS"), -1) {
+			if r[1] == strconv.Itoa(next) {
+				next, _ = strconv.Atoi(r[2])
+				next++
+			}
+		}
+		if next != 16384 {
+			t.Errorf("with %d nodes CLUSTER SLOTS omits slot %d", test.alive, next)
+		}
 		for i := range 20 {
 			key := fmt.Sprint("k", test.alive, i)
 			await(t, "SET agrees", func() bool { return (c.do("SET", key, "v") == "OK") == (ready == 200) })

@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// briefOutage is for how long a node keeps its clients without serving them. Reset connections return sooner.
+	briefOutage = time.Second
+	// cutSpread is how long a node may take to notice that all its links are down, since each times out by itself.
+	cutSpread = 3 * time.Second
+)
+
+// sighting is the cluster as a node sees it at one time.
+type sighting struct {
+	at     time.Time
+	self   string
+	serves bool
+	nodes  []*instance // see candidates
+	quorum int         // how many nodes it takes to serve
+}
+
+// others returns the nodes besides this one, or nil if they are too few to serve.
+func (s *sighting) others() []*instance {
+	others := slices.DeleteFunc(slices.Clone(s.nodes), func(n *instance) bool { return n.ID == s.self })
+	if len(others) < max(s.quorum, 1) {
+		return nil
+	}
+	return others
+}
+
+// outageDetector decides where a node sends its clients.
+//
+// A node that is being cut off loses its peers one by one. What it saw before the first loss tells which nodes still
+// serve, and which master they choose.
+type outageDetector struct {
+	master *instance
+	recent []sighting // in which it served; only the first is older than cutSpread
+	since  time.Time  // of the outage; zero while it serves
+}
+
+// verdict is what to do after a sighting.
+type verdict struct {
+	// others can probably serve while this node cannot. Clients are to be sent there once wait has passed.
+	others []*instance
+	wait   time.Duration
+	// from and to are a switch of the master, or nil. They may be the same node, at the same or another address.
+	from, to *instance
+}
+
+func (d *outageDetector) observe(s sighting) (v verdict) {
+	if s.serves && len(s.nodes) > 0 {
+		d.since, d.recent = time.Time{}, append(d.recent, s)
+		d.forgetBefore(s.at.Add(-cutSpread))
+		v.from, v.to, d.master = d.master, s.nodes[0], s.nodes[0]
+		return v
+	}
+	if d.since.IsZero() {
+		d.since = s.at
+		d.forgetBefore(s.at.Add(-cutSpread))
+	}
+	v.others, v.wait = s.others(), max(0, d.since.Add(briefOutage).Sub(s.at))
+	for i := 0; v.others == nil && i < len(d.recent); i++ {
+		v.others = d.recent[i].others()
+	}
+	// Another master that it has named is still right, or the nodes that serve say so.
+	if v.others != nil && v.wait == 0 && d.master != nil && d.master.ID == s.self {
+		v.from, v.to, d.master = d.master, v.others[0], v.others[0]
+	}
+	return v
+}
+
+// forgetBefore drops the sightings that had been superseded by a time.
+func (d *outageDetector) forgetBefore(t time.Time) {
+	for len(d.recent) > 1 && !d.recent[1].at.After(t) {
+		d.recent = d.recent[1:]
+	}
+}
