@@ -36,14 +36,9 @@ func (s *Service) CloseSlots(slots []object.Slot) error {
 	}
 	s.Logger.Error("a majority of the stores was lost: serial keys are refused until RING ACCEPT-LOSS",
 		"slots", len(slots))
-	return s.advanceEpoch(false, func() []*row { return s.registers.isolate(slices.Collect(setOf(slots).All())) })
-}
-
-// advanceEpoch durably moves rows to their next epoch, if they are closed or open as given.
-func (s *Service) advanceEpoch(closed bool, rows func() []*row) error {
 	err := s.registers.update(func() {
-		for _, r := range rows() {
-			if r.promised.closed() == closed {
+		for _, r := range s.registers.isolate(slices.Collect(setOf(slots).All())) {
+			if !r.promised.closed() {
 				s.registers.set(r, register{r.promised.nextEpoch(), r.accepted})
 			}
 		}
@@ -66,6 +61,17 @@ func (s *Service) AcceptLoss() error {
 	return err
 }
 
+// reopen durably raises the closed rows past every promise that this node may have reported, because leaders remember
+// those. A row's own next epoch is not enough: in a group with rows of a later epoch, promiseOf is higher than any.
 func (s *Service) reopen() error {
-	return s.advanceEpoch(true, func() []*row { return slices.Collect(s.registers.all) })
+	err := s.registers.update(func() {
+		rows := slices.Collect(s.registers.all)
+		open := promiseOf(rows).reopened()
+		for _, r := range rows {
+			if r.promised.closed() {
+				s.registers.set(r, register{open, r.accepted})
+			}
+		}
+	})
+	return cmp.Or(err, s.Store.Sync())
 }

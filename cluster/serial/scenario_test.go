@@ -43,6 +43,7 @@ func TestScenarios(t *testing.T) {
 		"a clock far ahead does not block a slot":          clockFarAhead,
 		"a leader keeps no entry from the future":          clockJumps,
 		"a closed slot waits for the operator":             closedSlot,
+		"slots of different epochs reopen together":        closedBesideReopened,
 		"a tombstone stays while an entry names it":        entryHoldsTombstone,
 		"a minority acknowledges nothing":                  minorityRefuses,
 	} {
@@ -298,6 +299,34 @@ func closedSlot(s script) {
 		s.isolate()
 		s.try(2, s.command(2, getA))
 		s.wantReply(2, getA, "x")
+	}
+}
+
+// closedBesideReopened has a group in which one slot is closed, and another has reached a later epoch in an earlier
+// loss. Its acceptors then report a promise that none of their rows has.
+func closedBesideReopened(s script) {
+	lose := func(key object.Key) {
+		for node := range 3 {
+			if err := s.service(node).CloseSlots([]object.Slot{key.Slot()}); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+	}
+	accept := func() {
+		if err := s.service(3).AcceptLoss(); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	lose(keyA)
+	accept()
+	lose(neighbour)
+	for node := range 3 {
+		s.want(node, s.command(node, setA), statusClosed)
+	}
+	s.restart(s.nodes[1], func() {})
+	accept()
+	for node := range 3 {
+		s.wantReply(node, step{get, neighbour, ""}, "")
 	}
 }
 
