@@ -46,6 +46,7 @@ func (c *Consensus) Update(table *ring.Table, records []membership.Record) {
 	if v := newView(table, records); !v.equal(c.Serial.view.Load()) {
 		c.install(v)
 	}
+	c.Serial.reopenIfStandalone()
 }
 
 // Run makes the registers of unused groups idle, until ctx is canceled.

@@ -61,6 +61,20 @@ func (s *Service) AcceptLoss() error {
 	return err
 }
 
+// reopenIfStandalone accepts the loss on the last node of a cluster, which serves its keys without asking any register.
+// Nodes that join would otherwise copy the closed rows. It looks at the rows once in each view.
+func (s *Service) reopenIfStandalone() {
+	v := s.view.Load()
+	if !s.Store.Standalone() || s.reopenedIn.Load() == v {
+		return
+	}
+	if slices.ContainsFunc(s.registers.rows(), func(r row) bool { return r.promised.closed() }) {
+		s.Logger.Warn("this node is the last of its cluster: closed serial keys continue with what its store holds")
+		_ = s.reopen() // an error stops the node
+	}
+	s.reopenedIn.Store(v)
+}
+
 // reopen durably raises the closed rows past every promise that this node may have reported, because leaders remember
 // those. A row's own next epoch is not enough: in a group with rows of a later epoch, promiseOf is higher than any.
 func (s *Service) reopen() error {

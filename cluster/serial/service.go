@@ -27,6 +27,8 @@ type Service struct {
 	running   sync.Map     // the requestIDs of this node's transactions
 	writing   atomic.Int64 // see Quiet
 	counters  counters
+
+	reopenedIn atomic.Pointer[view] // see reopenIfStandalone
 }
 
 func (c *Consensus) newService(ordinary bool) *Service {

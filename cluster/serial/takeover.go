@@ -111,9 +111,6 @@ func (t *term) prepare() status {
 	s := t.s
 	for try := 0; try == 0 || (try < 3 && t.outbid()); try++ { // this node may have missed some ballots
 		above := ballot{counter: max(t.ballot.counter, t.rival.Load(), s.registers.promised(t.Slots[0]).counter)}
-		if s.Store.Standalone() {
-			above = above.reopened()
-		}
 		if t.rival.Load() > 0 && t.outbid() {
 			above.counter += rivalMargin
 		}
