@@ -55,7 +55,7 @@ func (m *Membership) load() error {
 	if before, ok := k.records[self.ID]; ok {
 		configured := self
 		self.adopt(&before)
-		if before.State == ring.Joining && before.Replaces == "" { // otherwise only a ring change alters these
+		if k.records.mayChooseShare(&before) {
 			self.Weight, self.Zone = configured.Weight, configured.Zone
 		}
 		if before.State == ring.Removed {
@@ -71,6 +71,17 @@ func (m *Membership) load() error {
 	}
 	k.hello = encodeHello(&k.own, k.cluster)
 	return m.save(&k)
+}
+
+// mayChooseShare reports whether a node takes its weight and zone from its configuration. Once it serves reads, or if
+// it replaces another node, only a ring change alters them. Any record of its change may show the phase first.
+func (s Records) mayChooseShare(r *Record) bool {
+	for _, o := range s {
+		if r.Change != 0 && (o.Follows == r.Change || (o.Change == r.Change && o.Phase != ring.Filling)) {
+			return false
+		}
+	}
+	return r.State == ring.Joining && r.Replaces == ""
 }
 
 // save persists k and then publishes it, even if persisting fails. Callers other than Start hold m.changes.

@@ -371,3 +371,37 @@ func TestARestartKeepsAReplacedPlace(t *testing.T) {
 		})
 	}
 }
+
+// Once a join is settling, the node serves reads, and other values would give it slots that it has not bootstrapped.
+func TestARestartKeepsASettlingPlace(t *testing.T) {
+	for name, test := range map[string]struct {
+		phase ring.Phase
+		other func(*Record)
+		keeps bool
+	}{
+		"filling":                 {ring.Filling, func(*Record) {}, false},
+		"behind a settling join":  {ring.Filling, func(r *Record) { r.Change, r.Phase = 6, ring.Settling }, false},
+		"settling":                {ring.Settling, func(*Record) {}, true},
+		"settling, as another is": {ring.Filling, func(r *Record) { r.Change, r.Phase = 7, ring.Settling }, true},
+		"done, as another shows":  {ring.Filling, func(r *Record) { r.Change, r.Follows = 8, 7 }, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			before, other := record(1), record(2)
+			before.State, before.Change, before.Phase, before.Weight, before.Zone = ring.Joining, 7, test.phase, 4, "old"
+			other.State = ring.Joining
+			test.other(&other)
+			n := start(t, newWires(), 1, func(o *Options) {
+				o.Self.State, o.Self.Weight, o.Self.Zone = ring.Joining, 2, "new"
+				o.Storage = &disk{kept: Encode([]Record{before, other})}
+			})
+			defer stop(n)
+			weight, zone := uint16(2), "new"
+			if test.keeps {
+				weight, zone = before.Weight, before.Zone
+			}
+			if got := n.record(1); got.Weight != weight || got.Zone != zone {
+				t.Errorf("%s: it has weight %d and zone %q, want %d and %q", name, got.Weight, got.Zone, weight, zone)
+			}
+		})
+	}
+}
