@@ -263,9 +263,10 @@ func (c *composer) remove(r *membership.Record, force bool) error {
 
 func (c *composer) replace(old *membership.Record, change *Change) error {
 	by, err := c.find(change.By)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	switch earlier := c.replacementWith(old.ID, by.ID); {
 	case by.ID == old.ID:
 		return impossible("a node cannot take its own place")
 	case c.changed[by.ID]:
@@ -277,8 +278,8 @@ func (c *composer) replace(old *membership.Record, change *Change) error {
 	case old.State == ring.Joining && old.Change == 0,
 		(old.State == ring.Leaving || old.State == ring.Removing) && old.Phase == ring.Settling:
 		return impossible("node %.8s has no place to be taken over: it is %s", old.ID, old.State)
-	case old.Gone() && by.Replaces == old.ID: // a repeated request would restart the change and starve it
-		return impossible("node %.8s is taking the place of node %.8s", by.ID, old.ID)
+	case earlier != nil:
+		return impossible("node %.8s is taking the place of node %.8s", earlier.ID, earlier.Replaces)
 	case c.alive(old.ID) && !change.Force:
 		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE replaces it nevertheless",
 			old.ID)
@@ -299,6 +300,28 @@ func (c *composer) replace(old *membership.Record, change *Change) error {
 	}
 	c.put(by)
 	return nil
+}
+
+// replacementWith returns a node that has been given the place of old, or by if it has been given any; or nil. A place
+// has one successor, or two nodes would have the same tokens, and a node takes one place.
+func (c *composer) replacementWith(old, by ring.NodeID) *membership.Record {
+	for _, r := range c.records.List() {
+		if r.State != ring.Removed && r.Replaces != "" && (r.ID == by || c.succeeds(r.ID, old)) {
+			return &r
+		}
+	}
+	return nil
+}
+
+// succeeds reports whether a node replaces old, directly or through replacements that were lost in turn.
+func (c *composer) succeeds(id, old ring.NodeID) bool {
+	for range len(c.records) { // bounded, in case the records form a cycle
+		id = c.records[id].Replaces
+		if id == old || id == "" {
+			break
+		}
+	}
+	return id == old
 }
 
 // inherit gives a replacement the weight and zone of the old node, because different values would move slots of all
