@@ -1,6 +1,7 @@
 package rebalance
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -43,6 +44,9 @@ type Change struct {
 	Force bool
 
 	automatic bool // see AutoRemoval
+	// nodeID and byID are whom Node and By named when the change was staged, or empty. They take precedence, because an
+	// address may pass to another node.
+	nodeID, byID ring.NodeID
 }
 
 // maxWeight is the greatest weight of a node.
@@ -77,7 +81,7 @@ type composer struct {
 }
 
 // compose applies changes to records under one change number and returns the modified records. It fails as a whole if
-// one of the changes is not possible or no member would remain.
+// one of the changes is not possible or no member would remain. It notes in each change which nodes it has found.
 func compose(records membership.Records, changes []Change, stamp uint64, live liveness) ([]membership.Record, error) {
 	c := composer{membership.Records{}, map[ring.NodeID]bool{}, stamp, live}
 	for id, r := range records {
@@ -147,7 +151,7 @@ func (c *composer) mayBeCutOff() bool {
 }
 
 func (c *composer) apply(change *Change) error {
-	r, err := c.find(change.Node)
+	r, err := c.find(change.Node, &change.nodeID)
 	if err != nil {
 		return err
 	}
@@ -173,8 +177,25 @@ func (c *composer) apply(change *Change) error {
 	return err
 }
 
-func (c *composer) find(prefix string) (membership.Record, error) {
-	return findRecord(c.records, prefix)
+// find returns the record of the node with an id. If that is empty, it sets it to that of the named node.
+func (c *composer) find(name string, id *ring.NodeID) (membership.Record, error) {
+	r, err := findRecord(c.records, cmp.Or(string(*id), name))
+	if err == nil {
+		*id = r.ID
+	}
+	return r, err
+}
+
+// shown returns a staged change with the id in place of a name that stands for another node, or for none.
+func (change Change) shown(records membership.Records) Change {
+	show := func(name string, id ring.NodeID) string {
+		if r, err := findRecord(records, name); err == nil && r.ID == id {
+			return name
+		}
+		return string(id)
+	}
+	change.Node, change.By = show(change.Node, change.nodeID), show(change.By, change.byID)
+	return change
 }
 
 // findRecord returns the record of a node: see Change.Node.
@@ -262,7 +283,7 @@ func (c *composer) remove(r *membership.Record, force bool) error {
 }
 
 func (c *composer) replace(old *membership.Record, change *Change) error {
-	by, err := c.find(change.By)
+	by, err := c.find(change.By, &change.byID)
 	if err != nil {
 		return err
 	}

@@ -323,3 +323,29 @@ func TestNodesAreFoundByAddress(t *testing.T) {
 		}
 	}
 }
+
+// A staged change follows its node to another address, and the plan then shows its id.
+func TestAChangeStaysWithItsNode(t *testing.T) {
+	records := recordsOf(ring.Member, ring.Member, ring.Member)
+	setHosts := func(hosts ...string) {
+		for i, host := range hosts {
+			r := records[idOf(i)]
+			r.Host, r.Port = host, 6379
+			records[r.ID] = r
+		}
+	}
+	changes := []Change{{Kind: Leave, Node: "b:6379"}}
+	for _, step := range []struct {
+		hosts []string
+		shown string
+	}{{[]string{"a", "b", "c"}, "b:6379"}, {[]string{"a", "c", "b"}, string(idOf(1))}} {
+		setHosts(step.hosts...)
+		changed, err := compose(records, changes, 1, up(0, 1, 2))
+		if err != nil || len(changed) != 1 || changed[0].ID != idOf(1) {
+			t.Errorf("with the hosts %v: %+v, %v", step.hosts, changed, err)
+		}
+		if got := changes[0].shown(records); got.Node != step.shown || got.By != "" {
+			t.Errorf("with the hosts %v it is shown as %+v", step.hosts, got)
+		}
+	}
+}

@@ -27,7 +27,8 @@ func NewPlanner(p *peers.Peers, store *engine.Store, logger *slog.Logger) *Plann
 	return planner
 }
 
-// Stage adds a change to those that Commit begins together. Staged changes are held only in this node's memory.
+// Stage adds a change to those that Commit begins together, and binds it to the nodes that it names at this moment.
+// Staged changes are held only in this node's memory.
 func (p *Planner) Stage(change Change) error {
 	staged := <-p.staged
 	defer func() { p.staged <- staged }()
@@ -49,13 +50,17 @@ func (p *Planner) Clear() {
 func (p *Planner) Plan() (Plan, error) {
 	staged := <-p.staged
 	p.staged <- staged
+	staged = slices.Clone(staged)
 	records, err := p.planned(staged)
 	if err != nil {
 		return Plan{}, err
 	}
 	own, _ := p.peers.Record(p.peers.Self)
 	plan := planOf(p.peers.Ring(), records, int(own.Vnodes), int(own.Replicas))
-	plan.Staged = staged
+	current := p.records()
+	for _, change := range staged {
+		plan.Staged = append(plan.Staged, change.shown(current))
+	}
 	plan.Bytes = int64(float64(plan.Moves) * p.bytesPerSlot())
 	return plan, nil
 }
@@ -91,7 +96,7 @@ func (p *Planner) Commit(changes ...Change) error {
 	case len(changes) == 0:
 		changes = staged
 	}
-	err := p.begin(changes)
+	err := p.begin(slices.Clone(changes))
 	if err == nil {
 		staged = nil
 	}
