@@ -52,7 +52,8 @@ func (m *Membership) load() error {
 	}
 	restarted := k.encoded != nil
 	self := m.options.Self
-	if before, ok := k.records[self.ID]; ok {
+	before, ok := k.records[self.ID]
+	if ok {
 		configured := self
 		self.adopt(&before)
 		if k.records.mayChooseShare(&before) {
@@ -63,6 +64,7 @@ func (m *Membership) load() error {
 		}
 	}
 	self.Version++
+	self.notePatterns(&before)
 	k.own = self
 	k.records[self.ID] = self
 	// Initial members that have each other as seeds get no id until they connect.

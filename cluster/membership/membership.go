@@ -241,6 +241,7 @@ func (m *Membership) Change(compose func(Records) ([]Record, error)) error {
 				return nil, err
 			}
 			if r.ID == own.ID {
+				r.notePatterns(own)
 				*own = *r
 			}
 		}

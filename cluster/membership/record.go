@@ -72,6 +72,8 @@ type Flags struct {
 	AutoRemoved bool `json:"autoRemoved,omitempty"`
 	// ReadyStamp is the ring.Table.ChangeStamp of the change that Ready refers to, or 0 if that is unknown.
 	ReadyStamp uint64 `json:"readyStamp,omitempty"`
+	// PatternsVersion is the Version at which SerialKeys last changed, or 0 if that is unknown.
+	PatternsVersion uint64 `json:"patternsVersion,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -135,6 +137,14 @@ func (r *Record) versionAfter(previous *Record) uint64 {
 		return previous.Version + ringStep
 	}
 	return previous.Version + 1
+}
+
+// notePatterns sets PatternsVersion in a node's own record, which has its new Version.
+func (r *Record) notePatterns(previous *Record) {
+	r.PatternsVersion = previous.PatternsVersion
+	if r.SerialKeys != previous.SerialKeys || r.PatternsVersion == 0 {
+		r.PatternsVersion = r.Version
+	}
 }
 
 // Left reports whether the node left gracefully, having handed off all its data.

@@ -21,7 +21,7 @@ import (
 // view is what a leader and its acceptors must agree on: the ring, each node's store, and the patterns of serial keys.
 // It is immutable.
 type view struct {
-	id       uint64 // a hash of the rest
+	id       uint64 // a hash of the rest, and of patternsVersions
 	table    *ring.Table
 	nodes    map[causal.Node]ring.NodeID // by their stores
 	patterns []string                    // of all nodes, sorted
@@ -44,8 +44,27 @@ func newView(table *ring.Table, records []membership.Record) *view {
 	slices.Sort(v.patterns)
 	v.patterns = slices.Compact(v.patterns)
 	fmt.Fprintf(hash, "%d %q", table.Version(), v.patterns)
+	for _, version := range patternsVersions(records) {
+		fmt.Fprintln(hash, version)
+	}
 	v.id = hash.Sum64()
 	return v
+}
+
+// patternsVersions returns when each node's patterns last changed. They keep a view from recurring when a pattern is
+// removed and added again: a leader that has missed both would keep its term, and miss the leaderless writes between.
+// It returns nil while any record lacks its version, because earlier programs must compute the same id.
+func patternsVersions(records []membership.Record) (versions []uint64) {
+	for i := range records {
+		switch r := &records[i]; {
+		case r.State == ring.Removed:
+		case r.PatternsVersion == 0:
+			return nil
+		default:
+			versions = append(versions, r.PatternsVersion)
+		}
+	}
+	return versions
 }
 
 // install gives each Service a copy of a view. Their groups are made together, when one is first needed.

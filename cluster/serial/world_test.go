@@ -178,8 +178,14 @@ func (w *world) processOf(index int) (p *process) {
 // addView adds a view with the current stores, which no node knows yet. mu must be held, if there are goroutines.
 func (w *world) addView(table *ring.Table) {
 	v, patterns := viewOf{table: table}, membership.PatternsOf(w.patterns)
+	version := uint64(len(w.views) + 1)
+	if n := len(w.views); n > 0 && w.views[n-1].records[0].SerialKeys == patterns {
+		version = w.views[n-1].records[0].PatternsVersion
+	}
 	for _, n := range w.nodes {
-		v.records = append(v.records, membership.Record{ID: idOf(n.index), Store: n.storeID, SerialKeys: patterns})
+		r := membership.Record{ID: idOf(n.index), Store: n.storeID, SerialKeys: patterns}
+		r.PatternsVersion = version
+		v.records = append(v.records, r)
 	}
 	w.views = append(w.views, v)
 }
