@@ -15,8 +15,8 @@ import (
 // closed before the DB is.
 //
 // Commits give it the old value of whatever they change first, and it reads everything else from the live data. So that
-// the old values do not accumulate, the next checkpoint seals it: all that was unchanged until then is on disk, and is
-// read from a snapshot of Pebble from then on.
+// the old values do not accumulate, they count as unsaved data, and the next checkpoint seals it: all that was
+// unchanged until then is on disk, and is read from a snapshot of Pebble from then on.
 type Snapshot struct {
 	data      *dataset
 	used      [2]object.SlotSet // the slots that had a group, by space
@@ -99,6 +99,7 @@ func (s *Snapshot) keepRecord(p *partition, key *Key) {
 		value, _ = s.data.readRecord(key) // an error fails the store
 	}
 	s.records.Set(name, value)
+	s.data.pool.Dirtied.Leaves.Add(int64(len(name) + len(value))) // the log has only the new value
 }
 
 // keepTree is called under the latch before a tree changes.
