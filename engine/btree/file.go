@@ -178,15 +178,19 @@ func (f *File) commitTails(c *nodeChanges) {
 	}
 }
 
-// retire leaves a node that was copied to older versions, with its page or a placeholder that reads it.
+// retire leaves a node that was copied to older versions. It keeps its page, unless the copy has a tail: only that
+// counts as unsaved, so a placeholder reads the leaf from its row.
 func (f *File) retire(o original) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	kept, checkpointed := o.page, o.node.owner <= f.taken
-	if len(f.old) > 0 && kept.leaf() && (checkpointed || kept.mini()) {
+	if len(f.old) > 0 && kept.leaf() && (checkpointed || o.tailed != nil) {
 		f.retired = append(f.retired, o.node)
-		if kept.mini() {
+		if o.tailed != nil {
 			kept = &page{archive: f.pool.Read, tail: kept.tail}
+		}
+		if !checkpointed { // countDirtied counts only the first change
+			f.pool.Dirtied.Leaves.Add(kept.size())
 		}
 	}
 	if counted := o.node.page.Swap(kept); counted != nil {

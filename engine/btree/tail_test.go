@@ -149,3 +149,55 @@ func TestPrefetchReadsEvictedLeaves(t *testing.T) {
 		t.Errorf("%d pages were not read ahead", reads)
 	}
 }
+
+// A change of a cold leaf counts only as its tail, so a reader must not keep the whole leaf.
+func TestSlowReaderKeepsNoColdLeaves(t *testing.T) {
+	const writes = 1000
+	for _, unsaved := range []int{0, writes} {
+		f, want := newColdFile(t, coldEntries), map[string]string{}
+		for i := range coldEntries {
+			want[coldKey(i)] = string(make([]byte, coldValue))
+		}
+		for i := writes; i < writes+unsaved; i++ {
+			f.set(i, 1)
+			want[coldKey(i)] = strings.Repeat("\x01", coldValue)
+		}
+		reader, rng := version{f.Pin(), want}, rand.New(rand.NewPCG(1, 2))
+		for i := range writes {
+			f.set(i, 2)
+		}
+		if _, held := measure(reader.tree.root); held > writes*maxBytes/10 {
+			t.Errorf("after %d unsaved writes: the reader holds %d bytes for each write", unsaved, held/writes)
+		}
+		reader.check(t, rng)
+
+		c := f.Checkpoint()
+		c.Archive(source(maps.Clone(f.rows)))
+		c.Write(func(id PageID, page []byte) { f.rows[id] = bytes.Clone(page) },
+			func(id PageID, tail []byte) { f.rows[id] = slices.Concat(f.rows[id], tail) })
+		f.EndCheckpoint(c, true)
+		reader.check(t, rng)
+	}
+}
+
+// Each write leaves a placeholder for a short reader, and a long reader keeps them all until the next checkpoint.
+func TestPlaceholdersCountAsUnsaved(t *testing.T) {
+	f := newColdFile(t, 1000)
+	f.admits = true
+	f.Current().Get(coldKey(0))
+	f.set(0, 1)
+	f.Pin()
+	before := f.pool.Dirtied.Leaves.Load()
+	for range 1000 {
+		short := f.Pin()
+		f.set(0, 1)
+		short.Unpin()
+	}
+	var held int64
+	for _, n := range f.retired {
+		held += n.page.Load().size()
+	}
+	if counted := f.pool.Dirtied.Leaves.Load() - before; counted < held {
+		t.Errorf("%d of %d bytes are counted", counted, held)
+	}
+}
