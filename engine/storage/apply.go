@@ -77,6 +77,7 @@ func (db *DB) Clear() error {
 		return err
 	}
 	signal(db.checkpoints.due)
+	signal(db.maintain)
 	return db.Sync()
 }
 
@@ -230,9 +231,10 @@ func (d *dataset) applyLifecycle(op byte, t *tree) {
 		orphans[t.id] = t.slot()
 		t.stored = d.db.log == nil // during recovery, an unfinished checkpoint may have written it
 	case opDrop:
-		t.Drop()
 		t.dropped, t.redo = true, nil
-		d.closeTree(t)
+		if d.db.disk == nil || !t.Pinned() {
+			d.freeTree(t)
+		}
 		d.pool.Dirtied.Leaves.Add(treeBytes) // it stays in dirtyTrees
 	}
 }

@@ -37,13 +37,15 @@ func (c *checkpoint) writeTree(t *tree) {
 	p := c.lockTree(t)
 	t.dirty = false
 	var version *btree.Checkpoint
-	deletes := t.dropped && t.stored
+	deletes := false
 	switch {
-	case deletes && t.Pinned():
-		deletes = false
+	case t.dropped && t.Pinned():
 		c.touchTree(t)
 		c.manifest.dropped = append(c.manifest.dropped, treeRef{t.slot(), t.id})
-	case !t.dropped && t.Dirty():
+	case t.dropped:
+		deletes = t.stored
+		c.freeTree(t)
+	case t.Dirty():
 		version, t.stored = t.Checkpoint(), true
 		version.Stamp = c.db.stampFor(t)
 	}

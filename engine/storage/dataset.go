@@ -21,7 +21,7 @@ type dataset struct {
 	generation
 	partitions []*partition
 	blocks     [Groups / blockGroups]*groupBlock // each guarded by its partition's latch; nil until first written
-	pool       btree.Pool                        // its Resident includes the tables and filters
+	pool       *btree.Pool                       // its Resident includes the tables and filters
 	tombstones atomic.Int64                      // their bytes, in a store without a disk
 	openTrees  atomic.Int64
 
@@ -59,11 +59,11 @@ type partition struct {
 type tree struct {
 	btree.File
 	id       TreeID
-	position *list.Element // in partition.clock
+	position *list.Element // in partition.clock; nil without a disk, where it would only keep other trees alive
 	home     atomic.Uint32 // its slot; changes under the latches of both
 	dirty    bool          // it is in dirtyTrees
 	stored   bool          // it may have rows
-	dropped  bool
+	dropped  bool          // on disk it stays open while it is pinned, so that its pages are counted and evicted
 
 	redo        redo // nil if it has all its changes
 	redoChanges entryCount
@@ -77,16 +77,23 @@ func (t *tree) slot() object.Slot { return object.Slot(t.home.Load()) }
 const treeBytes = 400
 
 func (db *DB) newDataset(g generation) *dataset {
-	d := &dataset{db: db, generation: g}
+	pool := &btree.Pool{} // without a disk it does not refer to d, so a pinned tree keeps nothing else alive
+	d := &dataset{db: db, generation: g, pool: pool}
 	d.index.merging = make(chan struct{}, 1)
 	for range db.partitionOf(indexSlot) + 1 {
 		d.partitions = append(d.partitions,
 			&partition{table: newTable(), trees: map[TreeID]*tree{}, orphans: map[TreeID]object.Slot{}})
 	}
-	d.pool.Admit = func() bool { return db.data.Load() == d && db.admit() } // nobody evicts from a cleared one
+	pool.Admit = func() bool {
+		if db.data.Load().pool != pool {
+			signal(db.maintain) // a reader of a cleared dataset also opens trees and loads inner pages
+			return false
+		}
+		return db.admit()
+	}
 	if db.disk != nil {
-		d.readPagesFrom(&d.pool, db.disk)
-		d.pool.Short = d.shortOfMemory
+		d.readPagesFrom(pool, db.disk)
+		pool.Short = d.shortOfMemory
 	}
 	return d
 }
@@ -170,7 +177,7 @@ func (d *dataset) openTree(slot object.Slot, id TreeID) *tree {
 	t := d.partition(slot).trees[id]
 	if t == nil {
 		t = &tree{id: id, stored: true}
-		t.Init(&d.pool, uint64(id))
+		t.Init(d.pool, uint64(id))
 		d.addTree(slot, t)
 	}
 	return t
@@ -179,7 +186,10 @@ func (d *dataset) openTree(slot object.Slot, id TreeID) *tree {
 func (d *dataset) addTree(slot object.Slot, t *tree) {
 	p := d.partition(slot)
 	t.home.Store(uint32(slot))
-	p.trees[t.id], t.position = t, p.clock.PushBack(t)
+	p.trees[t.id] = t
+	if d.db.disk != nil {
+		t.position = p.clock.PushBack(t)
+	}
 	d.openTrees.Add(1)
 	d.pool.Resident.Add(treeBytes)
 }
@@ -195,9 +205,19 @@ func (d *dataset) touchTree(t *tree) {
 func (d *dataset) closeTree(t *tree) {
 	p := d.partition(t.slot())
 	delete(p.trees, t.id)
-	p.clock.Remove(t.position)
+	if t.position != nil {
+		p.clock.Remove(t.position)
+	}
 	d.openTrees.Add(-1)
 	d.pool.Resident.Add(-treeBytes)
+}
+
+// freeTree closes a dropped tree, if it is still open.
+func (d *dataset) freeTree(t *tree) {
+	if d.partition(t.slot()).trees[t.id] == t {
+		t.Drop()
+		d.closeTree(t)
+	}
 }
 
 // accountTable counts the growth of a table that had before bytes.

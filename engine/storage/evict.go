@@ -14,6 +14,7 @@ type cacheState struct {
 	unfiltered  []Group      // a group of each block that has no filter for lack of memory
 	warming     *warming     // nil unless a block is being scanned
 	chunk       chunk        // of warming
+	unevictable int64        // the bytes that the last sweep has left of a cleared dataset
 
 	// The hand of the CLOCK sweep. It passes all groups, and then the trees of each partition.
 	group     Group
@@ -41,6 +42,14 @@ func (db *DB) admit() bool {
 	return excess < limit/32
 }
 
+// cacheLimit returns how many bytes the dataset may keep in memory: none once it is cleared.
+func (d *dataset) cacheLimit() int64 {
+	if d.db.data.Load() != d {
+		return 0
+	}
+	return d.db.cacheBytes.Load()
+}
+
 // shortOfMemory reports whether little of the cache is free.
 func (d *dataset) shortOfMemory() bool { return d.pool.Resident.Load() >= d.db.cacheBytes.Load()/8*7 }
 
@@ -50,6 +59,7 @@ const evictPause = 20 * time.Millisecond
 func (db *DB) maintainLoop() {
 	for await(db, db.maintain) {
 		for more := true; more && !db.stopping(); runtime.Gosched() {
+			db.evictCleared()
 			d := db.data.Load()
 			if enough := d.evict(); !enough {
 				await(db, time.After(evictPause))
@@ -59,9 +69,19 @@ func (db *DB) maintainLoop() {
 	}
 }
 
+// evictCleared evicts what is saved of the cleared datasets that readers keep alive, and again when these have grown.
+func (db *DB) evictCleared() {
+	for _, d := range db.checkpoints.retiredDatasets() {
+		if d.pool.Resident.Load()-d.cache.unevictable > min(db.cacheBytes.Load()/32, 1<<20) && d.hasReaders() {
+			d.evict()
+			d.cache.unevictable = d.pool.Resident.Load()
+		}
+	}
+}
+
 // evict frees memory if the cache is full, and reports whether it fits afterwards.
 func (d *dataset) evict() bool {
-	limit := d.db.cacheBytes.Load()
+	limit := d.cacheLimit()
 	if d.pool.Resident.Load() <= limit {
 		return true
 	}
@@ -89,7 +109,7 @@ const tombstoneShare = 8
 // keepsTombstones reports whether tombstones stay in memory. They are about to be reaped, and finding one on disk takes
 // a scan of its slot.
 func (d *dataset) keepsTombstones(p *partition) bool {
-	return p.table.tombstoneBytes*int64(d.db.options.Partitions) < d.db.cacheBytes.Load()/tombstoneShare
+	return p.table.tombstoneBytes*int64(d.db.options.Partitions) < d.cacheLimit()/tombstoneShare
 }
 
 // evictRecords moves the hand over one segment.

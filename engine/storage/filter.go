@@ -42,7 +42,7 @@ func (f *filter) add(hash uint64) (filled bool) {
 }
 
 func (d *dataset) newFilter(id Group) *filter {
-	if d.cache.filterBytes > d.db.cacheBytes.Load()/filterShare {
+	if d.cache.filterBytes >= d.cacheLimit()/filterShare {
 		d.cache.unfiltered = append(d.cache.unfiltered, id)
 		return &filter{}
 	}

@@ -59,12 +59,15 @@ func (c *checkpointer) retire(d *dataset) {
 	}
 }
 
+func (c *checkpointer) retiredDatasets() []*dataset {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.retired)
+}
+
 // oldestInUse forgets the retired datasets that nobody reads, and returns the oldest generation that is needed.
 func (c *checkpointer) oldestInUse(current generation) generation {
-	c.mu.Lock()
-	retired := slices.Clone(c.retired)
-	c.mu.Unlock()
-	for _, d := range retired {
+	for _, d := range c.retiredDatasets() {
 		if d.generation >= current || d.hasReaders() {
 			current = min(current, d.generation)
 			continue
@@ -85,9 +88,6 @@ func (d *dataset) hasReaders() bool {
 			if t.Pinned() {
 				return true
 			}
-		}
-		if slices.ContainsFunc(p.dirtyTrees, (*tree).Pinned) { // these include the dropped ones
-			return true
 		}
 	}
 	return len(d.snapshots)+d.sealed > 0
