@@ -83,6 +83,7 @@ func (db *DB) Checkpoint() error {
 	all.dirtied.Set(&c.dirtied)
 	all.garbage.Store(len(c.manifest.dropped)+len(all.archives) > 0 || all.oldest < c.generation)
 	c.sealSnapshots()
+	db.reviewFilters()
 	db.log.Truncate(c.manifest.position)
 	if !all.background.Load() { // the store is being opened
 		c.evict()

@@ -99,7 +99,7 @@ func Open(o Options, load func(*DB) error) (*DB, error) {
 	db.running.Go(db.compactLoop)
 	db.running.Go(db.tickLoop)
 	db.running.Go(db.mergeLoop)
-	signal(db.maintain)
+	db.reviewFilters()
 	if db.log.End() > db.checkpoints.position()+idleBytes {
 		signal(db.written)
 	}

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// cacheState is the state of eviction and warming. Except for coldBlocks it belongs to maintainLoop.
+// cacheState is the state of eviction and warming. Except for its atomic fields it belongs to maintainLoop.
 type cacheState struct {
 	coldBlocks  atomic.Int32 // those with a filter
 	filterBytes int64        // of all filters
-	stale       []Group      // a group of each block whose filter is missing or full
-	unfiltered  []Group      // a group of each block that has no filter for lack of memory
+	review      atomic.Bool  // some block may need warming
+	unreviewed  int          // how many blocks warming has yet to look at
+	block       Group        // the first group of the next of those
 	warming     *warming     // nil unless a block is being scanned
 	chunk       chunk        // of warming
 	unevictable int64        // the bytes that the last sweep has left of a cleared dataset
@@ -26,7 +27,7 @@ type cacheState struct {
 // SetCacheBytes changes the limit on the records and pages that a store on disk keeps in memory.
 func (db *DB) SetCacheBytes(n int64) {
 	if before := db.cacheBytes.Swap(n); n > before && db.disk != nil {
-		signal(db.maintain) // there may be room for filters now
+		db.reviewFilters()
 	}
 	db.admit()
 }
@@ -85,6 +86,7 @@ func (d *dataset) evict() bool {
 	if d.pool.Resident.Load() <= limit {
 		return true
 	}
+	d.dropFilters()
 	worker := d.db.paceLatch()
 	// The rest of this sweep, one that clears the used flags, one that evicts, and one for the mini-pages it leaves.
 	for ends, c := 0, &d.cache; ends < 4; worker.Yield(d.db.stop) {

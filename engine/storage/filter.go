@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"math/bits"
 
 	"github.com/dgraph-io/ristretto/v2/z"
 )
@@ -11,13 +12,15 @@ import (
 type filter struct {
 	bits  z.Bloom
 	built bool  // otherwise any key may be on disk
-	room  int64 // how many more records it takes before it is rebuilt
+	added int64 // records, including those that were deleted since
 }
 
 const (
 	// A filter starts with at least filterBits for each key of its block, and is rebuilt at fullBits for each record in
 	// it, where about 6 % of absent keys pass.
 	filterBits, fullBits, filterHashes = 8, 6, 4
+	// minFilterBytes is the least that z.Bloom allocates.
+	minFilterBytes = 64
 	// filterShare limits all filters to a share of the cache.
 	filterShare = 3
 )
@@ -31,24 +34,28 @@ func (f *filter) size() int64 {
 	return int64(f.bits.TotalSize())
 }
 
+func (f *filter) capacity() int64 { return f.size() * 8 / fullBits }
+
 // add adds a record, and reports whether that has filled the filter.
 func (f *filter) add(hash uint64) (filled bool) {
-	if !f.built || f.bits.Has(hash) {
+	if !f.built || !f.bits.AddIfNotHas(hash) {
 		return false
 	}
-	f.bits.Add(hash)
-	f.room--
-	return f.room == 0
+	f.added++
+	return f.added == f.capacity()
 }
 
-func (d *dataset) newFilter(id Group) *filter {
-	if d.cache.filterBytes >= d.cacheLimit()/filterShare {
-		d.cache.unfiltered = append(d.cache.unfiltered, id)
+// filterSize returns the size of a new filter of a block, and whether it fits in place of the current one.
+func (d *dataset) filterSize(b *groupBlock) (size int64, fits bool) {
+	size = 1<<bits.Len64(uint64(max(b.keys()*filterBits/8, minFilterBytes)-1)) + int64(new(z.Bloom).TotalSize())
+	return size, d.cache.filterBytes-b.cold.size()+size <= d.cacheLimit()/filterShare
+}
+
+func (d *dataset) newFilter(b *groupBlock) *filter {
+	if _, fits := d.filterSize(b); !fits {
 		return &filter{}
 	}
-	f := &filter{built: true, bits: *z.NewBloomFilter(float64(max(d.block(id).keys(), 1)*filterBits), filterHashes)}
-	f.room = f.size() * 8 / fullBits
-	return f
+	return &filter{built: true, bits: *z.NewBloomFilter(float64(max(b.keys(), 1)*filterBits), filterHashes)}
 }
 
 func (d *dataset) setFilter(b *groupBlock, f *filter) {
@@ -67,14 +74,49 @@ func (d *dataset) setFilter(b *groupBlock, f *filter) {
 func (d *dataset) addCold(id Group, hash uint64) {
 	b := d.block(id)
 	if b.cold == nil {
-		d.setFilter(b, d.newFilter(id))
+		d.setFilter(b, d.newFilter(b))
 	}
 	if filled := b.cold.add(hash); filled {
-		d.cache.stale = append(d.cache.stale, id)
+		d.cache.review.Store(true)
 	}
 	if w := d.cache.warming; w != nil && w.next.Group/blockGroups == id/blockGroups {
 		w.addCold(d, hash)
 	}
+}
+
+// dropFilters drops filters while they exceed their share, as they do after the cache has shrunk.
+func (d *dataset) dropFilters() {
+	for id := Group(0); id < Groups && d.cache.filterBytes > d.cacheLimit()/filterShare; id += blockGroups {
+		p := d.partition(SlotOf(id))
+		p.Lock()
+		if b := d.block(id); b != nil && b.cold != nil {
+			d.setFilter(b, &filter{})
+		}
+		p.handOver()
+	}
+}
+
+// reviewFilters has warming look at all blocks, because keys may have been deleted, or the cache has grown.
+func (db *DB) reviewFilters() {
+	db.data.Load().cache.review.Store(true)
+	signal(db.maintain)
+}
+
+// needsWarming reports whether a block's filter is missing although there is room for it or for records, or is full,
+// mostly of deleted keys, or far too large.
+func (d *dataset) needsWarming(id Group) bool {
+	p := d.partition(SlotOf(id))
+	p.Lock()
+	defer p.handOver()
+	b := d.block(id)
+	if b == nil || b.cold == nil {
+		return false
+	}
+	size, fits := d.filterSize(b)
+	if !b.cold.built {
+		return fits || !d.shortOfMemory()
+	}
+	return b.cold.added >= b.cold.capacity() || b.cold.added > 2*b.keys() || b.cold.size() > 2*size
 }
 
 // warming is a scan of a block's rows. It loads them while the cache has room, and builds a new filter of the others.
@@ -86,26 +128,25 @@ type warming struct {
 
 func (w *warming) addCold(d *dataset, hash uint64) {
 	if w.cold == nil {
-		w.cold = d.newFilter(w.next.Group)
+		w.cold = d.newFilter(d.block(w.next.Group))
 	}
-	if filled := w.cold.add(hash); filled {
-		d.cache.stale = append(d.cache.stale, w.next.Group)
-	}
+	w.cold.add(hash) // only new keys can fill it, and a review follows their checkpoint
 }
 
-// warm scans one chunk of a stale block, and reports whether there may be more.
+// warm scans one chunk of a block that needs it, and reports whether there may be more.
 func (d *dataset) warm() bool {
 	state := &d.cache
-	if state.warming == nil {
-		// The margin keeps a block from being scanned for a filter that it is refused again.
-		if n := len(state.unfiltered); n > 0 && len(state.stale) == 0 &&
-			state.filterBytes < d.db.cacheBytes.Load()/filterShare*3/4 {
-			state.stale, state.unfiltered = append(state.stale, state.unfiltered[n-1]), state.unfiltered[:n-1]
-		}
-		if len(state.stale) == 0 {
+	if state.review.Swap(false) {
+		state.unreviewed = 2 * len(d.blocks) // the second round uses the room that the first has freed
+	}
+	for ; state.warming == nil; state.block = (state.block + blockGroups) % Groups {
+		if state.unreviewed == 0 || state.coldBlocks.Load() == 0 {
 			return false
 		}
-		state.warming, state.stale = &warming{next: Key{Group: state.stale[0] &^ (blockGroups - 1)}}, state.stale[1:]
+		state.unreviewed--
+		if d.needsWarming(state.block) {
+			state.warming = &warming{next: Key{Group: state.block}}
+		}
 	}
 	w, c, saves := state.warming, &state.chunk, d.saves.Load()
 	defer c.reset()

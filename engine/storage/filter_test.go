@@ -41,3 +41,56 @@ func TestFiltersAreBuiltOnceThereIsRoom(t *testing.T) {
 		}
 	})
 }
+
+// needDisk returns how many of some numbered keys are neither in memory nor ruled out by a filter.
+func needDisk(db *DB, from, to int) (n int) {
+	for i := from; i < to; i++ {
+		if db.AnyCold([]Key{*numberedKey(i)}) {
+			n++
+		}
+	}
+	return n
+}
+
+func TestFiltersShrinkWithTheCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys, large, small = 5000, 512 << 10, 32 << 10
+		db := open(t, disktest.New(), 1, withCache(large))
+		defer func() { must(t, db.Close()) }()
+		putNumbered(t, db, 0, keys, 400)
+		time.Sleep(time.Minute) // fake time, for a checkpoint and eviction
+		db.SetCacheBytes(small)
+		time.Sleep(time.Minute) // fake time, for eviction
+		if got := db.Resident(); got > small {
+			t.Errorf("%d bytes are in a cache of %d", got, small)
+		}
+		if c, _ := read(t, db); len(c) != keys {
+			t.Errorf("%d of %d keys are left", len(c), keys)
+		}
+		db.SetCacheBytes(large)
+		time.Sleep(time.Minute) // fake time, for warming
+		if n := needDisk(db, keys, 2*keys); n > keys/10 {
+			t.Errorf("%d of %d absent keys need the disk after the cache has grown again", n, keys)
+		}
+	})
+}
+
+func TestFiltersForgetDeletedKeys(t *testing.T) {
+	for _, cache := range []int64{512 << 10, 64 << 10} { // the second has no room for all filters
+		synctest.Test(t, func(t *testing.T) {
+			const keys, left = 5000, 50
+			db := open(t, disktest.New(), 1, withCache(cache))
+			defer func() { must(t, db.Close()) }()
+			putNumbered(t, db, 0, keys, 400)
+			time.Sleep(time.Minute) // fake time, for a checkpoint and eviction
+			putNumbered(t, db, left, keys, 0)
+			time.Sleep(time.Minute) // fake time, for a checkpoint and warming
+			if n, bytes := needDisk(db, left, keys), db.Resident(); n > keys/10 || bytes > left*1000 {
+				t.Errorf("cache %d: %d deleted keys need the disk, and %d keys take %d bytes", cache, n, left, bytes)
+			}
+			if c, _ := read(t, db); len(c) != left {
+				t.Errorf("cache %d: %d of %d keys are left", cache, len(c), left)
+			}
+		})
+	}
+}

@@ -140,7 +140,6 @@ func (d *dataset) loadSummaries() error {
 		d.partition(SlotOf(id)).totals[id/object.Slots].addCounts(s, 1)
 		if b := d.block(id); b.cold == nil {
 			d.setFilter(b, &filter{})
-			d.cache.stale = append(d.cache.stale, id)
 		}
 		return true
 	})
