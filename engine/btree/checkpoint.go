@@ -3,13 +3,12 @@ package btree
 import (
 	"cmp"
 	"slices"
+	"sort"
 )
 
 // Checkpoint is the difference between one version of a file and what is on disk. It must be written atomically. A file
 // has one at a time.
 type Checkpoint struct {
-	// Readers are the pinned versions that have pages which the checkpoint overwrites.
-	Readers []*Tree
 	// Stamp is saved with the version, and means nothing to this package.
 	Stamp uint64
 
@@ -23,16 +22,13 @@ type Checkpoint struct {
 // Dirty reports whether the file has unsaved changes.
 func (f *File) Dirty() bool { return !f.current.root.saved.Load() }
 
-// Checkpoint takes the current version in constant time. It must be followed by Archive, if it has Readers, and by
-// EndCheckpoint.
+// Checkpoint takes the current version in constant time. It must be followed by Archive and EndCheckpoint.
 func (f *File) Checkpoint() *Checkpoint {
 	f.taken = f.current.version
 	f.forgetUnpinned()
 	f.lastStored.Store(f.lastID.Load())
 	c := &Checkpoint{tree: f.Pin(), freed: f.freed, old: slices.Clone(f.old), retired: f.retired}
-	if len(f.retired) > 0 {
-		c.Readers, f.retired = c.old, nil
-	}
+	f.retired = nil
 	return c
 }
 
@@ -42,21 +38,25 @@ type Time uint64
 // Now returns a later Time than any before.
 func Now() Time { return Time(versions.Add(1)) }
 
-// CanUse reports whether the rows of an earlier time will do for Archive. They do if a checkpoint had by then saved the
-// pages that Readers still share with the current version.
-func (c *Checkpoint) CanUse(rows Time) bool {
-	return !slices.ContainsFunc(c.Readers, func(t *Tree) bool { return t.savedAt == 0 || t.savedAt > rows })
-}
-
-// Archive frees the pages that only Readers need, so that a slow reader costs disk space instead of memory. from must
-// keep the rows as they were before the checkpoint, or at a time that it CanUse, while any of Readers is pinned.
-func (c *Checkpoint) Archive(from Source) {
-	placeholder := &page{archive: from}
+// Archive frees the pages that only older versions need, so that a slow reader costs disk space instead of memory.
+//
+// It calls open for the oldest reader of each page, with that and all later readers. The result must keep the rows
+// while any of these is pinned: as they are before the checkpoint, or as they were at any time after since, unless that
+// is 0. A slow reader thus goes on using the same rows, whatever later ones need.
+func (c *Checkpoint) Archive(open func(since Time, readers []*Tree) Source) {
+	placeholders := make([]*page, len(c.old))
 	for _, n := range c.retired {
+		i := sort.Search(len(c.old), func(i int) bool { return c.old[i].version >= n.owner })
+		if i == len(c.old) { // its readers have ended
+			continue
+		}
+		if placeholders[i] == nil {
+			placeholders[i] = &page{archive: open(c.old[i].savedAt, c.old[i:])}
+		}
 		if n.saved.Load() {
-			n.page.Store(placeholder)
+			n.page.Store(placeholders[i])
 		} else if p := n.page.Load(); p.archive != nil {
-			n.page.Store(&page{archive: from, tail: p.tail})
+			n.page.Store(&page{archive: placeholders[i].archive, tail: p.tail})
 		}
 	}
 	c.retired = nil

@@ -68,7 +68,7 @@ type File struct {
 	rootRead           atomic.Bool
 
 	taken   uint64   // the version of the latest checkpoint
-	old     []*Tree  // earlier versions that may be pinned
+	old     []*Tree  // earlier versions that may be pinned, oldest first
 	retired []*node  // their leaves whose rows the next checkpoint overwrites
 	freed   []PageID // pages that the next checkpoint deletes
 	hand    int64    // the rank at which eviction continues

@@ -3,7 +3,6 @@ package btree
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -165,7 +164,7 @@ func TestAReadThatACheckpointOvertakesIsRepeated(t *testing.T) {
 	f.pool.Read = func(buf []byte, file uint64, id PageID) ([]byte, error) {
 		once.Do(func() {
 			c := f.Checkpoint()
-			c.Archive(source(maps.Clone(f.rows)))
+			c.Archive(archiveOf(f.rows))
 			c.Write(func(PageID, []byte) {}, func(id PageID, b []byte) { f.rows[id] = slices.Concat(f.rows[id], b) })
 			f.EndCheckpoint(c, true)
 		})

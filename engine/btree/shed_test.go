@@ -1,7 +1,6 @@
 package btree
 
 import (
-	"maps"
 	"testing"
 )
 
@@ -42,7 +41,7 @@ func TestAForkOutlivesTheRowsOfItsShedLeaves(t *testing.T) {
 	}
 	f.Commit(w)
 	c := f.Checkpoint()
-	c.Archive(source(maps.Clone(f.rows)))
+	c.Archive(archiveOf(f.rows))
 	clear(f.rows)
 	f.EndCheckpoint(c, true)
 

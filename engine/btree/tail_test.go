@@ -172,7 +172,7 @@ func TestSlowReaderKeepsNoColdLeaves(t *testing.T) {
 		reader.check(t, rng)
 
 		c := f.Checkpoint()
-		c.Archive(source(maps.Clone(f.rows)))
+		c.Archive(archiveOf(f.rows))
 		c.Write(func(id PageID, page []byte) { f.rows[id] = bytes.Clone(page) },
 			func(id PageID, tail []byte) { f.rows[id] = slices.Concat(f.rows[id], tail) })
 		f.EndCheckpoint(c, true)

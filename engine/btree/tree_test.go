@@ -2,6 +2,7 @@ package btree
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -81,6 +82,27 @@ func source(rows map[PageID][]byte) Source {
 	}
 }
 
+// archiveOf returns an argument of Checkpoint.Archive that copies the rows as they are.
+func archiveOf(rows map[PageID][]byte) func(Time, []*Tree) Source {
+	return func(Time, []*Tree) Source { return source(maps.Clone(rows)) }
+}
+
+// archive is a copy of the rows that may be read only while one of its readers is pinned.
+type archive struct {
+	rows    map[PageID][]byte
+	taken   Time
+	readers []*Tree
+}
+
+func (a *archive) closed() bool { return !slices.ContainsFunc(a.readers, (*Tree).Pinned) }
+
+func (a *archive) read(buf []byte, file uint64, id PageID) ([]byte, error) {
+	if a.closed() {
+		return nil, errors.New("the archive is closed")
+	}
+	return source(a.rows)(buf, file, id)
+}
+
 // measure returns the number and the size of a subtree's resident pages.
 func measure(n *node) (pages int, size int64) {
 	p := n.page.Load()
@@ -106,7 +128,16 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 		}
 		pool := newPool(func() bool { return rng.IntN(3) > 0 })
 		f, want := pool.Open(1), map[string]string{}
-		archived, archivedAt := map[PageID][]byte(nil), Time(0)
+		var archives []*archive
+		openOldest := func(since Time, readers []*Tree) Source {
+			archives = slices.DeleteFunc(archives, (*archive).closed)
+			i := slices.IndexFunc(archives, func(a *archive) bool { return since != 0 && a.taken > since })
+			if i < 0 {
+				i, archives = len(archives), append(archives, &archive{rows: maps.Clone(rows), taken: Now()})
+			}
+			archives[i].readers = append(archives[i].readers, readers...)
+			return archives[i].read
+		}
 		changeAndShed := func(v version) {
 			for change(v, rng); rng.IntN(4) == 0; change(v, rng) {
 				v.tree.shed()
@@ -123,11 +154,15 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 			case 0:
 				pinned = append(pinned, version{f.Pin(), maps.Clone(want)})
 			case 1:
-				for _, v := range pinned {
+				all := rng.IntN(2) == 0
+				pinned = slices.DeleteFunc(pinned, func(v version) bool {
 					v.check(t, rng)
-					v.tree.Unpin()
-				}
-				pinned = nil
+					ends := all || rng.IntN(2) == 0
+					if ends {
+						v.tree.Unpin()
+					}
+					return ends
+				})
 			case 2:
 				for range 5 {
 					f.Evict(1 + rng.IntN(300))
@@ -145,10 +180,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 				if rng.IntN(2) == 0 {
 					write()
 				}
-				if archived == nil || !c.CanUse(archivedAt) {
-					archived, archivedAt = maps.Clone(rows), Now()
-				}
-				c.Archive(source(archived))
+				c.Archive(openOldest)
 				if saved {
 					c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) },
 						func(id PageID, tail []byte) { rows[id] = slices.Concat(rows[id], tail) })
@@ -182,7 +214,7 @@ func TestSlowReaderKeepsNoSavedPages(t *testing.T) {
 		}
 		f.Commit(w)
 		c := f.Checkpoint()
-		c.Archive(source(maps.Clone(rows)))
+		c.Archive(archiveOf(rows))
 		c.Write(func(id PageID, page []byte) { rows[id] = bytes.Clone(page) }, nil)
 		f.EndCheckpoint(c, true)
 	}

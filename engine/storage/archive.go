@@ -16,24 +16,21 @@ type archive struct {
 	readers map[*btree.Tree]struct{}
 }
 
-// archivePages is called before a tree is written.
-func (c *checkpoint) archivePages(version *btree.Checkpoint) {
-	if len(version.Readers) == 0 {
-		return
-	}
+// openArchive is the argument of btree.Checkpoint.Archive, which is called before a tree is written.
+func (c *checkpoint) openArchive(since btree.Time, readers []*btree.Tree) btree.Source {
 	all := &c.db.checkpoints.archives
 	a := c.archive
-	if i := slices.IndexFunc(*all, func(a *archive) bool { return version.CanUse(a.taken) }); i >= 0 {
+	if i := slices.IndexFunc(*all, func(a *archive) bool { return since != 0 && a.taken > since }); i >= 0 {
 		a = (*all)[i]
 	} else if a == nil {
 		a = &archive{taken: btree.Now(), readers: map[*btree.Tree]struct{}{}}
 		a.Snapshot = c.db.disk.Snapshot()
 		c.archive, *all = a, append(*all, a)
 	}
-	for _, t := range version.Readers {
+	for _, t := range readers {
 		a.readers[t] = struct{}{}
 	}
-	version.Archive(c.pagesIn(a.Snapshot))
+	return c.pagesIn(a.Snapshot)
 }
 
 // closeArchives closes the archives without readers, or all.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"maps"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -9,11 +10,28 @@ import (
 
 // Each snapshot of Pebble keeps a version of every row that changes. A backup must not gain one for each checkpoint.
 func TestSlowReaderKeepsFewArchives(t *testing.T) {
+	t.Run("alone", func(t *testing.T) { checkArchives(t, false) })
+	t.Run("with short readers", func(t *testing.T) { checkArchives(t, true) })
+}
+
+func checkArchives(t *testing.T, shortReaders bool) {
 	l := newLargeTree(t)
 	defer func() { must(t, l.db.Close()) }()
 	snapshot, want := l.db.Snapshot(nil), l.sum
 	for range 12 {
+		if !shortReaders {
+			must(t, errors.Join(l.prepared(50).Commit(), l.db.Checkpoint()))
+			continue
+		}
+		short, entries := l.db.Tree(l.key.Slot(), largeID), maps.Clone(l.want[l.key.Name])
 		must(t, errors.Join(l.prepared(50).Commit(), l.db.Checkpoint()))
+		if !hasEntries(short, entries) {
+			t.Error("a short reader's tree has changed")
+		}
+		short.Unpin()
+	}
+	if shortReaders {
+		must(t, l.db.Checkpoint()) // closes the archive of the last one
 	}
 	if n := len(l.db.checkpoints.archives); n > 2 {
 		t.Errorf("%d archives are open", n)

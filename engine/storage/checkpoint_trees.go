@@ -56,7 +56,7 @@ func (c *checkpoint) writeTree(t *tree) {
 	}
 	if version != nil {
 		c.takenTrees = append(c.takenTrees, takenTree{t, version})
-		c.archivePages(version)
+		version.Archive(c.openArchive)
 		version.Write(
 			func(id btree.PageID, page []byte) { c.put(c.pageRow(c.row[:0], t.id, id), page) },
 			func(id btree.PageID, tail []byte) { c.ingest.Extend(c.pageRow(c.row[:0], t.id, id), tail) })
