@@ -34,7 +34,9 @@ func (f *filter) size() int64 {
 	return int64(f.bits.TotalSize())
 }
 
-func (f *filter) capacity() int64 { return f.size() * 8 / fullBits }
+var filterHeader = int64(new(z.Bloom).TotalSize())
+
+func (f *filter) capacity() int64 { return (f.size() - filterHeader) * 8 / fullBits }
 
 // add adds a record, and reports whether that has filled the filter.
 func (f *filter) add(hash uint64) (filled bool) {
@@ -47,7 +49,7 @@ func (f *filter) add(hash uint64) (filled bool) {
 
 // filterSize returns the size of a new filter of a block, and whether it fits in place of the current one.
 func (d *dataset) filterSize(b *groupBlock) (size int64, fits bool) {
-	size = 1<<bits.Len64(uint64(max(b.keys()*filterBits/8, minFilterBytes)-1)) + int64(new(z.Bloom).TotalSize())
+	size = 1<<bits.Len64(uint64(max(b.keys()*filterBits/8, minFilterBytes)-1)) + filterHeader
 	return size, d.cache.filterBytes-b.cold.size()+size <= d.cacheLimit()/filterShare
 }
 
@@ -84,8 +86,12 @@ func (d *dataset) addCold(id Group, hash uint64) {
 	}
 }
 
-// dropFilters drops filters while they exceed their share, as they do after the cache has shrunk.
+// dropFilters drops filters down to their share, once they have twice that. The cache of a busy node keeps shrinking by
+// up to half, and growing again.
 func (d *dataset) dropFilters() {
+	if d.cache.filterBytes <= 2*d.cacheLimit()/filterShare {
+		return
+	}
 	for id := Group(0); id < Groups && d.cache.filterBytes > d.cacheLimit()/filterShare; id += blockGroups {
 		p := d.partition(SlotOf(id))
 		p.Lock()
