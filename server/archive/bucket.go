@@ -32,7 +32,7 @@ var errNoCredentials = errors.New(
 	"no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or have them in ~/.aws/credentials")
 
 // openBucket opens s3://BUCKET/PREFIX, configured by the standard AWS environment variables.
-func openBucket(address string) (Storage, error) {
+func openBucket(address string, dial dialFunc) (Storage, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(address, "s3://"), "/")
 	if name == "" || strings.ContainsAny(name, "@:?#") {
 		return nil, fmt.Errorf("%q is not a bucket: use s3://BUCKET/PREFIX", name)
@@ -47,7 +47,7 @@ func openBucket(address string) (Storage, error) {
 	if found, err := keys.GetWithContext(nil); err != nil || found.AccessKeyID == "" {
 		return nil, errNoCredentials
 	}
-	options, err := clientOptions(endpoint, keys)
+	options, err := clientOptions(endpoint, keys, dial)
 	if err != nil {
 		return nil, err
 	}
@@ -59,22 +59,25 @@ func openBucket(address string) (Storage, error) {
 	if prefix != "" {
 		prefix += "/"
 	}
-	return &bucket{client, name, prefix, options.Transport != nil}, nil
+	_, hasBasePath := options.Transport.(basePath)
+	return &bucket{client, name, prefix, hasBasePath}, nil
 }
 
 // clientOptions configures the S3 client for an endpoint, which may have a path.
-func clientOptions(endpoint *url.URL, keys *credentials.Credentials) (*minio.Options, error) {
+func clientOptions(endpoint *url.URL, keys *credentials.Credentials, dial dialFunc) (*minio.Options, error) {
+	secure := endpoint.Scheme == "https"
+	next, err := minio.DefaultTransport(secure)
+	if err != nil {
+		return nil, err
+	}
+	next.DialContext = withStallTimeout(dial)
 	o := &minio.Options{
-		Creds: keys, Secure: endpoint.Scheme == "https",
+		Creds: keys, Secure: secure, Transport: next,
 		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 	}
 	path := strings.TrimRight(endpoint.Path, "/")
 	if path == "" {
 		return o, nil
-	}
-	next, err := minio.DefaultTransport(o.Secure)
-	if err != nil {
-		return nil, err
 	}
 	o.Region, o.BucketLookup = cmp.Or(o.Region, "us-east-1"), minio.BucketLookupPath
 	o.Transport = basePath{path, o.Region, keys, next}
@@ -87,17 +90,13 @@ const (
 	// downloadAttempts is how often a download is started, and firstBackoff the first pause between two; it doubles.
 	downloadAttempts = 6
 	firstBackoff     = 50 * time.Millisecond
-	// downloadTimeout ends an attempt that has stalled.
-	downloadTimeout = 10 * time.Minute
 )
 
 // download runs attempt until a response arrives whole. The S3 client retries requests that get no response or an
 // error response, so those errors are final here. It does not retry a response whose body is cut.
-func download(ctx context.Context, attempt func(context.Context) error) error {
+func download(ctx context.Context, attempt func() error) error {
 	for n := 1; ; n++ {
-		limited, cancel := context.WithTimeout(ctx, downloadTimeout)
-		err := attempt(limited)
-		cancel()
+		err := attempt()
 		final := errors.As(err, new(minio.ErrorResponse)) || errors.As(err, new(*url.Error))
 		if err == nil || final || n == downloadAttempts {
 			return err
@@ -112,7 +111,7 @@ func download(ctx context.Context, attempt func(context.Context) error) error {
 
 // Get implements Storage.
 func (b *bucket) Get(ctx context.Context, name string) (data []byte, err error) {
-	err = download(ctx, func(ctx context.Context) error {
+	err = download(ctx, func() error {
 		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 		if err != nil {
 			return err
@@ -136,7 +135,7 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 
 // List implements Storage.
 func (b *bucket) List(ctx context.Context, prefix string) (out []File, err error) {
-	err = download(ctx, func(ctx context.Context) error {
+	err = download(ctx, func() error {
 		out = nil
 		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
 			if o.Err != nil {

@@ -2,13 +2,14 @@ package archive
 
 import (
 	"errors"
+	"net"
 	"strings"
 )
 
 // Open returns the Storage for s3://BUCKET/PREFIX or a directory.
 func Open(name string) (Storage, error) {
 	if strings.HasPrefix(name, "s3://") {
-		return openBucket(name)
+		return openBucket(name, (&net.Dialer{Timeout: dialTimeout}).DialContext)
 	}
 	if name == "" {
 		return nil, errors.New("no folder is given")
