@@ -26,7 +26,7 @@ type RestoreCommand struct {
 	Server
 	From     string   `arg:"" name:"from" help:"The folder or s3://BUCKET/PREFIX that kindred backup wrote to."`
 	At       string   `placeholder:"TIME" help:"Restore the latest state up to a UTC time such as 2026-03-01T18:00:05, or a backup named by kindred backup --list."`
-	Match    []string `placeholder:"PATTERN" help:"Only keys that match a pattern of KEYS; may be given several times."`
+	Match    []string `sep:"none" placeholder:"PATTERN" help:"Only keys that match a KEYS pattern; may be repeated."`
 	DB       []int    `short:"n" placeholder:"DB" help:"Only this database; may be given several times."`
 	Keep     bool     `help:"Keys that exist stay as they are."`
 	Replace  bool     `help:"Replace existing keys that are in the backup. Other keys stay."`
