@@ -2,6 +2,8 @@ package disk
 
 import (
 	"fmt"
+	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -14,13 +16,24 @@ import (
 // Write errors are hidden from Pebble, which would panic on some and retry others forever. Fatal normally ends the
 // process. If it returns, as in tests, the write appears to have succeeded, so callers must check Disk.outcome.
 type guardedFS struct {
-	vfs.FS        // uses the reserve
-	plain  vfs.FS // does not
-	disk   *Disk
+	vfs.FS
+	disk *Disk
 }
 
-func (d *Disk) guard(f vfs.FS) guardedFS {
-	return guardedFS{FS: vfs.OnDiskFull(f, func() { d.space.release(0) }), plain: f, disk: d}
+func (d *Disk) guard(f vfs.FS) guardedFS { return guardedFS{FS: f, disk: d} }
+
+// withReserve runs an operation that may use the whole reserve.
+func (g guardedFS) withReserve(operation func() error) error {
+	return g.disk.space.withReserve(0, operation)
+}
+
+// open is withReserve for an operation that returns a file.
+func (g guardedFS) open(operation func() (vfs.File, error)) (f vfs.File, err error) {
+	err = g.withReserve(func() error {
+		f, err = operation()
+		return err
+	})
+	return g.file(f, err)
 }
 
 func (g guardedFS) file(f vfs.File, err error) (vfs.File, error) {
@@ -43,7 +56,7 @@ func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 			g.disk.sleep(compactionPause)
 			g.disk.space.starved.Store(false)
 		}
-		f, err := g.plain.Create(name, category)
+		f, err := g.FS.Create(name, category)
 		if isFull(err) {
 			g.disk.space.starved.Store(true)
 			return nil, ErrNoSpace
@@ -52,11 +65,11 @@ func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 			return guardedFile{File: f, disk: g.disk, compaction: true}, nil
 		}
 	}
-	f, err := g.FS.Create(name, category)
+	f, err := g.open(func() (vfs.File, error) { return g.FS.Create(name, category) })
 	if err != nil && g.disk.opened.Load() {
 		g.disk.Fail(fmt.Errorf("disk: %w", err))
 	}
-	return g.file(f, err)
+	return f, err
 }
 
 // Remove accounts for the space that a table frees.
@@ -67,7 +80,7 @@ func (g guardedFS) Remove(name string) error {
 			size = info.Size()
 		}
 	}
-	err := g.FS.Remove(name)
+	err := g.withReserve(func() error { return g.FS.Remove(name) })
 	if err == nil {
 		g.disk.space.compacted(-size)
 	}
@@ -77,11 +90,31 @@ func (g guardedFS) Remove(name string) error {
 func (g guardedFS) OpenDir(name string) (vfs.File, error) { return g.file(g.FS.OpenDir(name)) }
 
 func (g guardedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
-	return g.file(g.FS.OpenReadWrite(name, category, o...))
+	return g.open(func() (vfs.File, error) { return g.FS.OpenReadWrite(name, category, o...) })
 }
 
 func (g guardedFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return g.file(g.FS.ReuseForWrite(from, to, category))
+	return g.open(func() (vfs.File, error) { return g.FS.ReuseForWrite(from, to, category) })
+}
+
+func (g guardedFS) Rename(from, to string) error {
+	return g.withReserve(func() error { return g.FS.Rename(from, to) })
+}
+
+func (g guardedFS) Link(from, to string) error {
+	return g.withReserve(func() error { return g.FS.Link(from, to) })
+}
+
+func (g guardedFS) MkdirAll(dir string, perm os.FileMode) error {
+	return g.withReserve(func() error { return g.FS.MkdirAll(dir, perm) })
+}
+
+func (g guardedFS) Lock(name string) (lock io.Closer, err error) {
+	err = g.withReserve(func() error {
+		lock, err = g.FS.Lock(name)
+		return err
+	})
+	return lock, err
 }
 
 func (g guardedFS) Unwrap() vfs.FS { return g.FS }
@@ -97,18 +130,25 @@ func (f guardedFile) Write(b []byte) (int, error) {
 		f.disk.space.starved.Store(true)
 		return 0, ErrNoSpace
 	}
-	n, err := f.File.Write(b)
-	return f.wrote(n, len(b), err)
+	return f.write(len(b), func(done int) (int, error) { return f.File.Write(b[done:]) })
 }
 
 func (f guardedFile) WriteAt(b []byte, at int64) (int, error) {
-	n, err := f.File.WriteAt(b, at)
-	return f.wrote(n, len(b), err)
+	return f.write(len(b), func(done int) (int, error) { return f.File.WriteAt(b[done:], at+int64(done)) })
 }
 
-func (f guardedFile) wrote(n, all int, err error) (int, error) {
+// write writes all bytes by calling rest with the number that are written already.
+func (f guardedFile) write(all int, rest func(done int) (int, error)) (n int, err error) {
+	attempt := func() error {
+		more, err := rest(n)
+		n += more
+		return err
+	}
 	if f.compaction {
+		err = attempt()
 		f.disk.space.compacted(int64(n))
+	} else {
+		err = f.disk.space.withReserve(0, attempt)
 	}
 	f.disk.space.wrote(n)
 	if err = f.handle(err); err == nil {
@@ -117,12 +157,20 @@ func (f guardedFile) wrote(n, all int, err error) (int, error) {
 	return n, err
 }
 
-func (f guardedFile) Sync() error     { return f.handle(f.File.Sync()) }
-func (f guardedFile) SyncData() error { return f.handle(f.File.SyncData()) }
+func (f guardedFile) Sync() error     { return f.synced(f.File.Sync()) }
+func (f guardedFile) SyncData() error { return f.synced(f.File.SyncData()) }
 
 func (f guardedFile) SyncTo(length int64) (bool, error) {
 	full, err := f.File.SyncTo(length)
-	return full, f.handle(err)
+	return full, f.synced(err)
+}
+
+// synced handles the result of a sync. A failed sync cannot be retried, but releasing space lets the store start again.
+func (f guardedFile) synced(err error) error {
+	if err != nil && !f.compaction {
+		_ = f.disk.space.withReserve(0, func() error { return err }) // returns err
+	}
+	return f.handle(err)
 }
 
 // handle fails the store on a write error, and hides the error. During Open it returns the error instead.

@@ -39,15 +39,13 @@ func (f *ingestFile) Write(p []byte) (n int, err error) {
 // withSpace runs an operation that takes disk space, under the rules above.
 func (f *ingestFile) withSpace(operation func() error) error {
 	small := f.written <= f.space.reserveFileBytes()
-	if !small && f.space.exhausted() {
+	switch {
+	case small:
+		return f.space.withReserve(reserveFiles/2, operation)
+	case f.space.exhausted():
 		return ErrNoSpace
 	}
-	err := operation()
-	if small && isFull(err) {
-		f.space.release(reserveFiles / 2)
-		err = operation()
-	}
-	return err
+	return operation()
 }
 
 // tableWritable adapts a File to Pebble's table writer.

@@ -7,7 +7,10 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // space tracks the free space of the store's disk, and sets two parts of it aside:
@@ -16,6 +19,9 @@ import (
 //     reaches it the disk is nearly full, and the store refuses writes that add data.
 //   - The reserve consists of placeholder files. One is deleted when the disk refuses a write that cannot wait, of the
 //     log or the manifest. This lets a store run, and open, on a disk that other programs have filled.
+//
+// The free space that the system reports may ignore a quota. Once a write has exceeded one, the disk counts as having
+// no free space until a trial allocation succeeds.
 type space struct {
 	fs     FS
 	dir    string
@@ -23,6 +29,7 @@ type space struct {
 
 	total, free atomic.Int64 // as of the last check; 0 if unknown
 	nearlyFull  atomic.Bool
+	overQuota   atomic.Bool   // the reserve was used for EDQUOT, and no trial allocation has succeeded since
 	untilCheck  atomic.Int64  // bytes that may be written before the next check
 	starved     atomic.Bool   // a compaction has just failed for lack of space
 	transient   atomic.Int64  // output of compactions whose inputs still exist
@@ -36,6 +43,8 @@ type space struct {
 const (
 	reserveFiles = 8
 	reserveName  = "reserve-%d"
+	// urgentFiles is the free space, in reserve files, that is left to writes that cannot wait.
+	urgentFiles = 2
 	// The headroom and the reserve are these fractions of the disk, up to their maximums.
 	headroomDivisor, reserveDivisor = 8, 16
 	maxHeadroom, maxReserve         = 512 << 20, 96 << 20
@@ -77,7 +86,10 @@ func (s *space) compacted(n int64) {
 func (s *space) check() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	usage, err := s.fs.GetDiskUsage(s.dir)
+	if s.overQuota.Load() && s.quotaHasRoom() {
+		s.overQuota.Store(false)
+	}
+	usage, err := s.usage()
 	if err != nil {
 		s.untilCheck.Store(math.MaxInt64)
 		return
@@ -94,11 +106,27 @@ func (s *space) check() {
 	s.untilCheck.Store(min(max(spare-headroom, headroom/4), headroom) / 2) // other programs write too
 	s.setNearlyFull(spare < needed)
 	for ; spare >= needed && s.reserved < reserveFiles; s.reserved++ {
-		if err := s.createReserve(s.reservePath(s.reserved)); err != nil {
+		if err := s.createReserve(s.reservePath(s.reserved), s.reserveFileBytes()); err != nil {
 			s.logger.Warn("disk space could not be reserved", "error", err)
 			return
 		}
 	}
+}
+
+// usage returns the size of the disk, and the space that is free for this store.
+func (s *space) usage() (vfs.DiskUsage, error) {
+	usage, err := s.fs.GetDiskUsage(s.dir)
+	if s.overQuota.Load() {
+		usage.AvailBytes = 0
+	}
+	return usage, err
+}
+
+// quotaHasRoom tries to allocate the missing reserve and the space that compactions leave free. The file has the name
+// of the next reserve file, so that it counts as one after a crash. The caller holds s.mu.
+func (s *space) quotaHasRoom() bool {
+	path, files := s.reservePath(s.reserved), int64(reserveFiles-s.reserved+urgentFiles)
+	return s.createReserve(path, files*s.reserveFileBytes()) == nil && s.fs.Remove(path) == nil
 }
 
 func (s *space) setNearlyFull(now bool) {
@@ -112,32 +140,47 @@ func (s *space) setNearlyFull(now bool) {
 	}
 }
 
-func (s *space) createReserve(path string) error {
+func (s *space) createReserve(path string, size int64) error {
 	f, err := Create(s.fs, path)
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(f.Preallocate(0, s.reserveFileBytes()), f.Close()); err != nil {
+	if err = errors.Join(f.Preallocate(0, size), f.Close()); err != nil {
 		return errors.Join(err, s.fs.Remove(path))
 	}
 	return nil
 }
 
-// release deletes one reserve file if there are more than keep.
-func (s *space) release(keep int) {
+// withReserve runs an operation that takes disk space. If there is none, it deletes one reserve file, provided that
+// there are more than keep, and runs the operation again.
+func (s *space) withReserve(keep int, operation func() error) error {
+	if err := operation(); !isFull(err) {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.reserved <= keep {
-		return
+	// Another write may have released a file meanwhile, or a trial allocation may have held the space.
+	err := operation()
+	if !isFull(err) || s.reserved <= keep {
+		return err
 	}
+	s.release(err)
+	return operation()
+}
+
+// release deletes the last reserve file because of an error. The caller holds s.mu.
+func (s *space) release(cause error) {
 	if err := s.fs.Remove(s.reservePath(s.reserved - 1)); err != nil {
 		s.logger.Error("reserved disk space could not be released", "error", err)
 		return
 	}
+	if errors.Is(cause, syscall.EDQUOT) {
+		s.overQuota.Store(true)
+	}
 	s.reserved--
 	s.setNearlyFull(true)
 	s.logger.Error("the disk is full: the store uses its reserve",
-		"dir", s.dir, "left", s.reserved, "of", reserveFiles)
+		"dir", s.dir, "left", s.reserved, "of", reserveFiles, "error", cause)
 }
 
 // exhausted reports whether the remaining space must be left to writes that cannot wait.
@@ -145,8 +188,8 @@ func (s *space) exhausted() bool {
 	if !s.nearlyFull.Load() {
 		return false
 	}
-	usage, err := s.fs.GetDiskUsage(s.dir)
-	return err == nil && int64(usage.AvailBytes) < 2*s.reserveFileBytes()
+	usage, err := s.usage()
+	return err == nil && int64(usage.AvailBytes) < urgentFiles*s.reserveFileBytes()
 }
 
 // NearlyFull reports whether writes that add data must be refused.

@@ -1,0 +1,100 @@
+package disk
+
+import (
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// quotaFS charges preallocations, and writes to /store/log, to a quota that GetDiskUsage does not show.
+type quotaFS struct {
+	FS
+	mu      sync.Mutex // guards left and charged
+	left    int64
+	charged map[string]int64
+}
+
+func (q *quotaFS) setLeft(n int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.left = n
+}
+
+func (q *quotaFS) charge(name string, n int64) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if n > q.left {
+		return syscall.EDQUOT
+	}
+	q.left -= n
+	q.charged[name] += n
+	return nil
+}
+
+func (q *quotaFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := q.FS.Create(name, category)
+	if name != "/store/log" && !strings.Contains(name, "reserve") {
+		return f, err
+	}
+	return quotaFile{f, q, name}, err
+}
+
+func (q *quotaFS) Remove(name string) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.left += q.charged[name]
+	delete(q.charged, name)
+	return q.FS.Remove(name)
+}
+
+type quotaFile struct {
+	vfs.File
+	fs   *quotaFS
+	name string
+}
+
+func (f quotaFile) Preallocate(_, length int64) error { return f.fs.charge(f.name, length) }
+
+func (f quotaFile) Write(b []byte) (int, error) {
+	if err := f.fs.charge(f.name, int64(len(b))); err != nil {
+		return 0, err
+	}
+	return f.File.Write(b)
+}
+
+// An exhausted quota releases the reserve, and the disk stays nearly full until the quota has room.
+func TestQuota(t *testing.T) {
+	disk := vfs.NewCrashableMem()
+	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 40, AvailBytes: 1 << 40})
+	quota := &quotaFS{FS: disk, left: 1 << 30, charged: map[string]int64{}}
+	s := open(t, testOptions(t, quota))
+	defer closeDisk(t, s)
+	want := func(when string, reserved int, full bool) {
+		t.Helper()
+		s.CheckSpace()
+		s.space.mu.Lock() // excludes the periodic check
+		names, err := disk.List("/store")
+		s.space.mu.Unlock()
+		got := strings.Count(strings.Join(names, " "), "reserve")
+		if err != nil || got != reserved || s.NearlyFull() != full || s.space.exhausted() != full || s.Failed() {
+			t.Fatalf("%s: %d files are reserved, nearly full %v, failed %v, %v",
+				when, got, s.NearlyFull(), s.Failed(), err)
+		}
+	}
+	quota.setLeft(0)
+	f, err := s.guarded.Create("/store/log", "pebble-wal")
+	if err == nil {
+		_, err = f.Write([]byte("x"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	want("at the quota", reserveFiles-1, true)
+	quota.setLeft(s.space.reserveFileBytes())
+	want("with room for the reserve alone", reserveFiles-1, true)
+	quota.setLeft(1 << 30)
+	want("with room", reserveFiles, false)
+}
