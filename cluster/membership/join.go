@@ -70,7 +70,22 @@ func (m *Membership) clientAddress(address string) string {
 }
 
 // join exchanges state with the node at address, which errors refer to as who. It returns nil on success.
+//
+// A node that is frozen or unreachable takes memberlist's TCPTimeout, and the exchange cannot be canceled. Close
+// therefore abandons it, as memberlist's Shutdown does with its own exchanges.
 func (m *Membership) join(address, who string) *joinError {
+	result := make(chan *joinError, 1)
+	go func() { result <- m.exchange(address, who) }()
+	select {
+	case failed := <-result:
+		return failed
+	case <-m.stopped:
+		return &joinError{who: who, reason: "this node is stopping"}
+	}
+}
+
+// exchange is the blocking part of join.
+func (m *Membership) exchange(address, who string) *joinError {
 	host, port, _ := net.SplitHostPort(address)
 	if m.options.exposed(host) {
 		return &joinError{who: who, reason: ErrNoSecret.Error()}

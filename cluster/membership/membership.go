@@ -37,6 +37,7 @@ type Membership struct {
 	idChanged chan struct{} // signals that the metadata must be advertised again
 	contact   chan struct{} // signals the first contact with another node to redial
 	stop      context.CancelFunc
+	stopped   <-chan struct{} // closed by stop
 	running   sync.WaitGroup
 
 	seedsDialed atomic.Bool // every seed has been dialed once
@@ -65,7 +66,7 @@ func Start(o Options) (*Membership, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	m.stop = cancel
+	m.stop, m.stopped = cancel, ctx.Done()
 	seeds, _ := m.missing()
 	hasOwn := len(seeds) > 0 && m.isStandalone()
 	err := m.create()

@@ -20,7 +20,9 @@ func (m *Membership) redial(ctx context.Context) {
 		seeds, members := m.missing()
 		if len(seeds)+len(members) == 0 {
 			pause = m.options.Redial
-		} else if responded, err := m.dial(ctx, seeds, members); responded {
+		} else if responded, err := m.dial(ctx, seeds, members); ctx.Err() != nil {
+			return
+		} else if responded {
 			m.setJoined()
 			pause = m.options.Redial
 		} else if errors.Is(err, ErrOtherCluster) && m.options.Events.OtherCluster != nil {
