@@ -1,10 +1,21 @@
 package server
 
 import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -35,5 +46,137 @@ func TestSeeds(t *testing.T) {
 		if others, _ := gossipOf(all); !slices.Equal(others, c.others) || founder != c.founder {
 			t.Errorf("%s: others %v, founder %v", c.join, others, founder)
 		}
+	}
+}
+
+// A name is a seed if it has an address at which another node may be.
+func TestSeedNameWithSeveralAddresses(t *testing.T) {
+	dns := mockDNS(t)
+	for addresses, want := range map[string]string{
+		"127.0.0.1":           "0 seeds, founder true",
+		"127.0.0.1 ::1":       "0 seeds, founder true",
+		"127.0.0.1 127.0.0.2": "1 seeds, founder true",
+		"127.0.0.2 127.0.0.3": "1 seeds, founder false",
+	} {
+		dns.set(addresses)
+		loaded, err := config.Load([]string{"--port", "7000", "--join", "service:7000"}, strings.NewReader(""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		others, founder := seeds(&loaded.Config, "127.0.0.1")
+		if got := fmt.Sprintf("%d seeds, founder %v", len(others), founder); got != want {
+			t.Errorf("%s: %s, want %s", addresses, got, want)
+		}
+	}
+}
+
+// Nodes that have the same name in join form one cluster, and a node that starts later with an empty directory joins.
+func TestNodesThatShareASeedName(t *testing.T) {
+	const three = "127.0.0.2 127.0.0.3 127.0.0.4"
+	for name, atStart := range map[string]string{"listed at the start": three} {
+		t.Run(name, func(t *testing.T) {
+			dns, port := mockDNS(t), sharedPort(t)
+			dns.set(atStart)
+			var nodes []*Node
+			for host := range strings.FieldsSeq(three) {
+				nodes = append(nodes, startInService(t, host, port))
+			}
+			dns.set(three)
+			awaitOneCluster(t, nodes)
+			dns.set("127.0.0.5 " + three)
+			awaitOneCluster(t, append(nodes, startInService(t, "127.0.0.5", port)))
+		})
+	}
+}
+
+// sharedPort returns a free port. It skips the test on a system with a single loopback address.
+func sharedPort(t *testing.T) string {
+	for port := 9000; port < 9100; port++ {
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.2:", port)); err == nil {
+			_ = l.Close()
+			return fmt.Sprint(port)
+		}
+	}
+	t.Skip("cannot listen at 127.0.0.2")
+	return ""
+}
+
+// startInService starts a node whose only seed is the name "service".
+func startInService(t *testing.T, host, port string) *Node {
+	loaded, err := config.Load([]string{
+		"--bind", host, "--port", port, "--dir", t.TempDir(), "--secret", "correct horse battery",
+		"--join", "service:" + port,
+	}, strings.NewReader(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := Start(t.Context(), loaded, SystemSeams(), slog.New(slog.DiscardHandler), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := n.Stop(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return n
+}
+
+func awaitOneCluster(t *testing.T, nodes []*Node) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for _, n := range nodes {
+		for len(n.cluster.Ring().Nodes()) != len(nodes) || n.cluster.Serving() != nil {
+			if time.Now().After(deadline) {
+				t.Fatalf("%s knows %d nodes: %v", n.host, len(n.cluster.Ring().Nodes()), n.cluster.Serving())
+			}
+			time.Sleep(20 * time.Millisecond) // polls nodes that run on real sockets
+		}
+	}
+}
+
+// nameServer gives every name the same addresses.
+type nameServer struct{ addresses atomic.Value }
+
+// mockDNS replaces the process's resolver, so the test must not be parallel.
+func mockDNS(t *testing.T) *nameServer {
+	s, system := &nameServer{}, net.DefaultResolver
+	t.Cleanup(func() { net.DefaultResolver = system })
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go s.answer(far)
+		return near, nil
+	}}
+	return s
+}
+
+// set takes addresses that are separated by blanks.
+func (s *nameServer) set(addresses string) { s.addresses.Store(addresses) }
+
+// answer answers one query, framed as over TCP.
+func (s *nameServer) answer(c net.Conn) {
+	defer c.Close()
+	var length uint16
+	if binary.Read(c, binary.BigEndian, &length) != nil {
+		return
+	}
+	var m dnsmessage.Message
+	if query, err := io.ReadAll(io.LimitReader(c, int64(length))); err != nil || m.Unpack(query) != nil {
+		return
+	}
+	m.Response, m.Authoritative = true, true
+	q := m.Questions[0]
+	header := dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}
+	for text := range strings.FieldsSeq(s.addresses.Load().(string)) {
+		switch a := netip.MustParseAddr(text); {
+		case a.Is4() && q.Type == dnsmessage.TypeA:
+			m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: a.As4()}})
+		case a.Is6() && q.Type == dnsmessage.TypeAAAA:
+			body := &dnsmessage.AAAAResource{AAAA: a.As16()}
+			m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: body})
+		}
+	}
+	if reply, err := m.Pack(); err == nil {
+		_, _ = c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(reply))), reply...))
 	}
 }

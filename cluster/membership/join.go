@@ -10,6 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/kindredkv/kindred/cluster/ring"
 )
 
 // JoinFailure explains to operators why this node has not reached another yet. It is empty if it has, or if the cause
@@ -90,14 +94,67 @@ func (m *Membership) exchange(address, who string) *joinError {
 	if m.options.exposed(host) {
 		return &joinError{who: who, reason: ErrNoSecret.Error()}
 	}
-	n, err := m.list.Join([]string{address})
-	if n > 0 {
-		return nil
+	ips, err := m.options.lookup(host)
+	if err != nil || len(ips) == 0 {
+		return &joinError{who: who, reason: lastClause(err)}
 	}
-	text := "it has no address"
-	if err != nil {
-		text = strings.TrimSpace(err.Error())
+	if err := m.joinAddresses(ips, port); err != nil {
+		return m.explain(err, who, port)
 	}
+	if !m.Joined() && !m.isMember() { // memberlist counts an exchange with itself as a success
+		return &joinError{who: who, reason: "it resolves only to this node"}
+	}
+	return nil
+}
+
+// joinAddresses joins the addresses of a name. If they include this node's, the name stands for a list of seeds, and
+// all others of that address family must respond, for the reason given at redial. Otherwise one is enough.
+func (m *Membership) joinAddresses(ips []net.IP, port string) (failed error) {
+	self, alive := m.aliveAddresses()
+	var all, others []string
+	for _, ip := range ips {
+		address := net.JoinHostPort(ip.String(), port)
+		all = append(all, address)
+		if address != self.Address() && (ip.To4() == nil) == (self.Addr.To4() == nil) {
+			others = append(others, address)
+		}
+	}
+	if !slices.Contains(all, self.Address()) || len(others) == 0 {
+		_, err := m.list.Join(all)
+		return err
+	}
+	responded := false
+	for _, address := range others {
+		if responded && alive[address] {
+			continue // keeps the retries for a dead address from exchanging state with every node
+		}
+		_, err := m.list.Join([]string{address})
+		responded, failed = responded || err == nil, errors.Join(failed, err)
+	}
+	return failed
+}
+
+// aliveAddresses returns this node as memberlist advertises it, and the gossip addresses of all live nodes.
+func (m *Membership) aliveAddresses() (self memberlist.Node, alive map[string]bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	alive = map[string]bool{}
+	for _, n := range m.alive {
+		alive[n.Address()] = true
+	}
+	return m.alive[m.options.Self.ID], alive
+}
+
+// isMember reports whether this node belongs to a cluster already, of which it may be the only member.
+func (m *Membership) isMember() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.known.own.State != ring.Joining
+}
+
+// explain translates an error of memberlist's Join for operators.
+func (m *Membership) explain(err error, who, port string) *joinError {
+	text := strings.TrimSpace(err.Error())
 	u := &joinError{who: who, reason: mismatch(text)}
 	u.other = u.reason == otherCluster
 	switch {
@@ -105,10 +162,7 @@ func (m *Membership) exchange(address, who string) *joinError {
 	case slices.ContainsFunc(hangUps, func(s string) bool { return strings.HasSuffix(text, s) }):
 		u.reason = fmt.Sprintf("%s; here that is %q", hangsUp, m.options.Cluster)
 	default:
-		u.reason = lastClause(errors.New(text))
-		if !strings.Contains(text, "failed to resolve") {
-			u.reason += ", at gossip port " + port
-		}
+		u.reason = lastClause(err) + ", at gossip port " + port
 	}
 	return u
 }
