@@ -73,7 +73,7 @@ func TestSeedNameWithSeveralAddresses(t *testing.T) {
 // Nodes that have the same name in join form one cluster, and a node that starts later with an empty directory joins.
 func TestNodesThatShareASeedName(t *testing.T) {
 	const three = "127.0.0.2 127.0.0.3 127.0.0.4"
-	for name, atStart := range map[string]string{"listed at the start": three} {
+	for name, atStart := range map[string]string{"listed at the start": three, "listed later": ""} {
 		t.Run(name, func(t *testing.T) {
 			dns, port := mockDNS(t), sharedPort(t)
 			dns.set(atStart)

@@ -98,7 +98,7 @@ func (m *Membership) exchange(address, who string) *joinError {
 	if err != nil || len(ips) == 0 {
 		return &joinError{who: who, reason: lastClause(err)}
 	}
-	if err := m.joinAddresses(ips, port); err != nil {
+	if err := m.joinAddresses(ips, port, slices.Contains(m.options.Join, address)); err != nil {
 		return m.explain(err, who, port)
 	}
 	if !m.Joined() && !m.isMember() { // memberlist counts an exchange with itself as a success
@@ -107,9 +107,9 @@ func (m *Membership) exchange(address, who string) *joinError {
 	return nil
 }
 
-// joinAddresses joins the addresses of a name. If they include this node's, the name stands for a list of seeds, and
+// joinAddresses joins the addresses of a name. If a seed's include this node's, it stands for a list of seeds, and
 // all others of that address family must respond, for the reason given at redial. Otherwise one is enough.
-func (m *Membership) joinAddresses(ips []net.IP, port string) (failed error) {
+func (m *Membership) joinAddresses(ips []net.IP, port string, seed bool) (failed error) {
 	self, alive := m.aliveAddresses()
 	var all, others []string
 	for _, ip := range ips {
@@ -119,7 +119,11 @@ func (m *Membership) joinAddresses(ips []net.IP, port string) (failed error) {
 			others = append(others, address)
 		}
 	}
-	if !slices.Contains(all, self.Address()) || len(others) == 0 {
+	listed := seed && slices.Contains(all, self.Address())
+	if listed {
+		m.listed.Store(true)
+	}
+	if !listed || len(others) == 0 {
 		_, err := m.list.Join(all)
 		return err
 	}

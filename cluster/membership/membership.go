@@ -41,6 +41,7 @@ type Membership struct {
 	running   sync.WaitGroup
 
 	seedsDialed atomic.Bool // every seed has been dialed once
+	listed      atomic.Bool // a seed has resolved to this node
 
 	joinFailure atomic.Pointer[string] // why no node has been reached yet; nil if unknown
 
@@ -213,6 +214,9 @@ func (m *Membership) SeedsReached() bool {
 
 // SeedsDialed reports whether every seed has been dialed, so that the cluster of any reachable seed is known.
 func (m *Membership) SeedsDialed() bool { return m.seedsDialed.Load() }
+
+// IsSeed reports whether a seed has resolved to this node. DNS may list a node only some time after its start.
+func (m *Membership) IsSeed() bool { return m.listed.Load() }
 
 // Set updates the record of a node and gossips it. change receives the newest record and returns its replacement. It
 // must not call the Membership.

@@ -33,11 +33,12 @@ func (b *Rebalancer) maybeFound() {
 	if rank == 0 && !b.gathered(table) {
 		pause = gatherDelay
 	}
+	founder := b.founder || b.peers.Members.IsSeed()
 	switch {
 	case rank < 0 || !b.peers.Members.Joined() || !b.peers.Members.SeedsDialed():
-	case b.founder && waited >= pause:
+	case founder && waited >= pause:
 		b.foundWith(table)
-	case !b.founder && waited >= foundWarnAfter && !b.warned:
+	case !founder && waited >= foundWarnAfter && !b.warned:
 		b.warned = true
 		b.logger.Warn(
 			"no known node is a member, and this node cannot found a cluster because join does not name it. " +
