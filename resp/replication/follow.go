@@ -141,11 +141,10 @@ func (s *Follower) targetID() string {
 
 func (s *Follower) target() *command.FollowTarget {
 	text, ok := s.o.Register.Get(targetName)
-	t := &command.FollowTarget{}
-	if !ok || json.Unmarshal(text, t) != nil {
+	if !ok {
 		return nil
 	}
-	return t
+	return decodeTarget(text)
 }
 
 const reconcileEvery = 200 * time.Millisecond

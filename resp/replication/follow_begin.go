@@ -48,13 +48,13 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 	t.Replica = !first.master
 	if resumes {
 		t.ID, t.Attempt, t.Replace = current.ID, current.Attempt+1, current.Replace
-		return s.o.Register.Set(targetName, encode(&t))
+		return s.o.Register.Set(targetName, encodeTarget(&t))
 	}
 	if err := s.o.Handler.ForgetRestore(); err != nil {
 		return err
 	}
 	t.ID = fmt.Sprint(time.Now().UnixNano())
-	changes := []metadata.Change{{Name: targetName, Value: encode(&t)}}
+	changes := []metadata.Change{{Name: targetName, Value: encodeTarget(&t)}}
 	for _, m := range masters {
 		p := Progress{Address: m.address, Slots: m.slots, Peers: m.peers, Phase: command.FollowConnecting}
 		changes = append(changes, metadata.Change{Name: progressName + m.slots.name(), Value: encode(&p)})

@@ -1,10 +1,12 @@
 package replication
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"unicode/utf8"
 
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -35,6 +37,31 @@ func (s *Follower) tlsConfig(t *Target) (*tls.Config, error) {
 		c.Certificates = []tls.Certificate{cert}
 	}
 	return c, nil
+}
+
+// storedTarget is the JSON form of a Target. The raw fields are set for credentials that are not valid UTF-8, which
+// JSON cannot hold.
+type storedTarget struct {
+	Target
+	RawUser, RawPassword []byte `json:",omitempty"`
+}
+
+func encodeTarget(t *Target) []byte {
+	stored := storedTarget{Target: *t}
+	if !utf8.ValidString(t.User) || !utf8.ValidString(t.Password) {
+		stored.RawUser, stored.RawPassword = []byte(t.User), []byte(t.Password)
+	}
+	return encode(&stored)
+}
+
+// decodeTarget returns nil if text is not a target.
+func decodeTarget(text []byte) *Target {
+	var s storedTarget
+	if json.Unmarshal(text, &s) != nil {
+		return nil
+	}
+	s.User, s.Password = cmp.Or(string(s.RawUser), s.User), cmp.Or(string(s.RawPassword), s.Password)
+	return &s.Target
 }
 
 func encode(v any) []byte {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Manifest describes one backup.
@@ -49,8 +50,32 @@ type Manifest struct {
 
 // Setting is a name and a value.
 type Setting struct {
-	Name  string `json:"name"`
-	Value []byte `json:"value"`
+	Name  string
+	Value []byte
+}
+
+// storedSetting is the JSON form of a Setting. RawName is set if the name is not valid UTF-8, which JSON cannot hold.
+type storedSetting struct {
+	Name    string `json:"name"`
+	RawName []byte `json:"raw_name,omitempty"`
+	Value   []byte `json:"value"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (s Setting) MarshalJSON() ([]byte, error) {
+	stored := storedSetting{Name: s.Name, Value: s.Value}
+	if !utf8.ValidString(s.Name) {
+		stored.RawName = []byte(s.Name)
+	}
+	return json.Marshal(stored)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *Setting) UnmarshalJSON(text []byte) error {
+	var stored storedSetting
+	err := json.Unmarshal(text, &stored)
+	s.Name, s.Value = cmp.Or(string(stored.RawName), stored.Name), stored.Value
+	return err
 }
 
 const (

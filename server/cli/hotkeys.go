@@ -23,12 +23,12 @@ type hotkeysResult struct {
 
 // hotkey is a key with its estimated command rates.
 type hotkey struct {
-	Key    string  `json:"key"`
-	DB     int64   `json:"db"`
-	Reads  float64 `json:"reads_per_second"`
-	Writes float64 `json:"writes_per_second"`
-	Share  float64 `json:"share"`
-	Node   string  `json:"node"`
+	Key    binaryText `json:"key"`
+	DB     int64      `json:"db"`
+	Reads  float64    `json:"reads_per_second"`
+	Writes float64    `json:"writes_per_second"`
+	Share  float64    `json:"share"`
+	Node   string     `json:"node"`
 }
 
 // unresponsiveNode is a node that did not respond, and why.
@@ -98,7 +98,7 @@ func (a *hotkeysResult) take(members []member, samples []hotSample) {
 		all += rate * float64(s.Uses)
 		for _, k := range s.Keys {
 			a.Keys = append(a.Keys, hotkey{
-				Key: k.name, DB: k.db, Reads: rate * float64(k.reads),
+				Key: binaryText(k.name), DB: k.db, Reads: rate * float64(k.reads),
 				Writes: rate * float64(k.writes), Node: members[i].ID,
 			})
 		}

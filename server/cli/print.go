@@ -71,6 +71,17 @@ func plain(s string) string {
 	}, s)
 }
 
+// binaryText is a key or a pattern. JSON cannot hold invalid UTF-8, so such a value is encoded as keyText quotes it.
+type binaryText string
+
+// MarshalText implements encoding.TextMarshaler.
+func (b binaryText) MarshalText() ([]byte, error) {
+	if utf8.ValidString(string(b)) {
+		return []byte(b), nil
+	}
+	return []byte(keyText(string(b))), nil
+}
+
 // short abbreviates a node id.
 func short(id string) string { return id[:min(8, len(id))] }
 

@@ -47,8 +47,8 @@ type regionLink struct {
 }
 
 type regionRule struct {
-	Pattern   string `redis:"pattern" json:"pattern"`
-	Placement string `redis:"placement" json:"placement"`
+	Pattern   binaryText `redis:"pattern" json:"pattern"`
+	Placement string     `redis:"placement" json:"placement"`
 }
 
 func (c *client) regions() (s regionStatus, err error) {

@@ -205,7 +205,11 @@ const resumeWithin = 24 * time.Hour
 
 // prepare checks that the cluster may be written to, and whether this run resumes an earlier one.
 func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
-	what, err := json.Marshal([]any{r.At, r.Match, r.DB, r.Keep, r.Replace, r.Settings})
+	var match []binaryText
+	for _, pattern := range r.Match {
+		match = append(match, binaryText(pattern))
+	}
+	what, err := json.Marshal([]any{r.At, match, r.DB, r.Keep, r.Replace, r.Settings})
 	if err != nil {
 		return err
 	}

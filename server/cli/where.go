@@ -20,7 +20,7 @@ type WhereCommand struct {
 
 // whereResult is the JSON output of kindred where.
 type whereResult struct {
-	Key      string             `redis:"key" json:"key"`
+	Key      binaryText         `redis:"key" json:"key"`
 	Slot     int                `redis:"slot" json:"slot"`
 	Equal    bool               `redis:"equal" json:"equal"`
 	Replicas list[whereReplica] `redis:"replicas" json:"replicas"`
@@ -97,7 +97,8 @@ func (a *whereResult) write(out io.Writer, stores map[string]string) error {
 	} else if a.Serial {
 		serial = " It is a serial key, led by " + short(a.Leader) + "."
 	}
-	_, err := fmt.Fprintf(out, "%s is in slot %d. The primaries are %s.%s\n\n", plain(a.Key), a.Slot, equal, serial)
+	key := plain(string(a.Key))
+	_, err := fmt.Fprintf(out, "%s is in slot %d. The primaries are %s.%s\n\n", key, a.Slot, equal, serial)
 	if err != nil {
 		return err
 	}

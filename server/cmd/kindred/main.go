@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 
 	"github.com/alecthomas/kong"
 
@@ -26,6 +27,7 @@ func main() {
 	options := []kong.Option{
 		kong.Name("kindred"), kong.UsageOnError(), kong.BindTo(os.Stdout, (*io.Writer)(nil)),
 		kong.Description("A Redis-protocol, leaderless, always-writable cache-store."),
+		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
 	}
 	if ctx := kong.Parse(&program, options...); ctx.Selected().Name != "serve" {
 		ctx.FatalIfErrorf(ctx.Run(cli.Replayer(server.Replay)))
@@ -35,6 +37,15 @@ func main() {
 	if err := program.Serve.Run(os.Stdout); err != nil {
 		kong.Must(&program, options...).FatalIfErrorf(err)
 	}
+}
+
+// decodeString takes an argument byte for byte. kong's own mapper goes through JSON, which replaces invalid UTF-8.
+func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
+	token, err := ctx.Scan.PopValue("string")
+	if err == nil {
+		target.SetString(fmt.Sprint(token.Value))
+	}
+	return err
 }
 
 type serveCommand struct {
