@@ -387,7 +387,8 @@ func TestARestartKeepsASettlingPlace(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			before, other := record(1), record(2)
-			before.State, before.Change, before.Phase, before.Weight, before.Zone = ring.Joining, 7, test.phase, 4, "old"
+			before.State, before.Change, before.Phase = ring.Joining, 7, test.phase
+			before.Weight, before.Zone = 4, "old"
 			other.State = ring.Joining
 			test.other(&other)
 			n := start(t, newWires(), 1, func(o *Options) {

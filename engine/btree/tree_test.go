@@ -128,16 +128,7 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 		}
 		pool := newPool(func() bool { return rng.IntN(3) > 0 })
 		f, want := pool.Open(1), map[string]string{}
-		var archives []*archive
-		openOldest := func(since Time, readers []*Tree) Source {
-			archives = slices.DeleteFunc(archives, (*archive).closed)
-			i := slices.IndexFunc(archives, func(a *archive) bool { return since != 0 && a.taken > since })
-			if i < 0 {
-				i, archives = len(archives), append(archives, &archive{rows: maps.Clone(rows), taken: Now()})
-			}
-			archives[i].readers = append(archives[i].readers, readers...)
-			return archives[i].read
-		}
+		openOldest := archiver(rows)
 		changeAndShed := func(v version) {
 			for change(v, rng); rng.IntN(4) == 0; change(v, rng) {
 				v.tree.shed()
@@ -201,6 +192,20 @@ func checkFile(t *testing.T, change func(version, *rand.Rand), steps int) {
 			}
 		}
 		version{f.Pin(), want}.check(t, rng)
+	}
+}
+
+// archiver returns an argument for Checkpoint.Archive that uses the oldest archive that will do.
+func archiver(rows map[PageID][]byte) func(Time, []*Tree) Source {
+	var archives []*archive
+	return func(since Time, readers []*Tree) Source {
+		archives = slices.DeleteFunc(archives, (*archive).closed)
+		i := slices.IndexFunc(archives, func(a *archive) bool { return since != 0 && a.taken > since })
+		if i < 0 {
+			i, archives = len(archives), append(archives, &archive{rows: maps.Clone(rows), taken: Now()})
+		}
+		archives[i].readers = append(archives[i].readers, readers...)
+		return archives[i].read
 	}
 }
 
