@@ -28,7 +28,7 @@ func followSpec() command.Spec {
 			sub(command.Spec{
 				Name: "start", Arity: -4, Complexity: "O(1)", WaitsLong: true, Secrets: command.SecretsFrom(4),
 				Usage: "<host> <port> [AUTH <password>|AUTH2 (<username> <password>)] [TLS] [INSECURE] " +
-					"[CACERT <pem>] [CERT (<pem> <key>)] [REPLACE] [FORCE]",
+					"[CACERT <pem>] [CERT (<pem> <key>)] [REPLACE] [FORCE] [ASMASTER]",
 				Summary: "Makes the cluster copy a running Redis and apply all its changes.", MayWait: followStart,
 			}),
 			sub(command.Spec{
@@ -80,6 +80,8 @@ func followStart(r *command.Request) {
 			t.Replace = true
 		case r.Is(i, "force"):
 			t.Force = true
+		case r.Is(i, "asmaster"):
+			t.AsMaster = true
 		default:
 			r.Fail(command.ErrSyntax)
 			return
@@ -226,12 +228,20 @@ func followed(h *command.Handler) (t *command.FollowTarget, p command.FollowProg
 	return t, p
 }
 
+// roleFor returns the role that a client sees while the cluster follows t. Clients may write meanwhile, and those that
+// CLUSTER or SENTINEL has sent to a master refuse a node that calls itself anything else.
+func roleFor(r *command.Request, t *command.FollowTarget) string {
+	if t == nil || t.AsMaster || r.OnClusterPort() || usedAsSentinel(r.Handler) {
+		return "master"
+	}
+	return "slave"
+}
+
 // writeMaster writes the INFO fields of a replica for the Redis that the cluster follows. Of several masters it shows
 // the one that lags most.
 func writeMaster(w *infoWriter) {
 	t, p := followed(w.h)
-	if t == nil {
-		w.field("role", "master")
+	if w.field("role", roleFor(w.r, t)); t == nil {
 		return
 	}
 	status, idle := "down", int64(-1)
@@ -241,7 +251,6 @@ func writeMaster(w *infoWriter) {
 	if p.LastIO > 0 {
 		idle = max(0, w.h.Now().UnixMilli()-p.LastIO) / 1000
 	}
-	w.field("role", "slave")
 	w.field("master_host", t.Host)
 	w.field("master_port", t.Port)
 	w.field("master_link_status", status)

@@ -145,7 +145,7 @@ func timeNow(r *command.Request) {
 }
 
 func role(r *command.Request) {
-	if t, p := followed(r.Handler); t != nil {
+	if t, p := followed(r.Handler); roleFor(r, t) == "slave" {
 		state := "sync"
 		switch p.Phase {
 		case command.FollowConnecting:

@@ -36,6 +36,8 @@ type FollowTarget struct {
 	NodeTLS bool `json:",omitempty"`
 	// Force starts even if the source has keys of unsupported types.
 	Force bool `json:",omitempty"`
+	// AsMaster makes INFO and ROLE call the nodes masters, for clients that write to nothing else.
+	AsMaster bool `json:",omitempty"`
 	// Replica is set if the address was a replica's. Otherwise the follower leaves a master that is demoted.
 	Replica bool `json:",omitempty"`
 }

@@ -23,6 +23,7 @@ type FollowCommand struct {
 	Watch        bool   `short:"w" help:"As --wait, and show the progress meanwhile."`
 	Stop         bool   `help:"Stop following once caught up. Move all clients to Kindred first."`
 	Now          bool   `help:"With --stop: do not wait for that."`
+	AsMaster     bool   `help:"Report role:master meanwhile, for clients that write only to a master."`
 	Force        bool   `help:"Start despite unsupported types, or stop despite skipped data."`
 }
 
@@ -116,6 +117,9 @@ func (c *FollowCommand) target() (args []any, err error) {
 	}
 	if c.Force {
 		args = append(args, "FORCE")
+	}
+	if c.AsMaster {
+		args = append(args, "ASMASTER")
 	}
 	return c.certificates(args)
 }
