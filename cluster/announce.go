@@ -22,14 +22,16 @@ func (n *Node) Announce(a Announced) error {
 // Presence is what cluster and Sentinel clients need to know about a node in addition to its NodeStatus.
 type Presence struct {
 	// Started is the start time of its process in Unix milliseconds, or 0 if unknown.
-	Started   int64
+	Started int64
+	// Restarted means that a later process has connected, whose record gossip has yet to bring.
+	Restarted bool
 	Announced Announced
 }
 
 // Presence returns the Presence of a node, which is zero if the node is unknown.
 func (n *Node) Presence(id string) Presence {
 	r, _ := n.peers.Record(ring.NodeID(id))
-	return Presence{r.Started, r.Announced}
+	return Presence{r.Started, r.Process != 0 && r.Process != n.peers.Process(id), r.Announced}
 }
 
 // IsGone reports whether a node has been removed, or is being removed as permanently lost.

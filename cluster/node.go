@@ -315,6 +315,7 @@ func (n *Node) connect(o *Options) (err error) {
 
 		OtherCluster: o.OtherCluster,
 	}
+	o.Membership.Self.Process = n.peers.Process(string(n.peers.Self))
 	members, err := membership.Start(o.Membership)
 	n.peers.Start(members)
 	greet()

@@ -74,6 +74,8 @@ type Flags struct {
 	ReadyStamp uint64 `json:"readyStamp,omitempty"`
 	// PatternsVersion is the Version at which SerialKeys last changed, or 0 if that is unknown.
 	PatternsVersion uint64 `json:"patternsVersion,omitempty"`
+	// Process is the transport.Transport.Process that goes with Started, or 0 if that is unknown.
+	Process uint64 `json:"process,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.

@@ -21,9 +21,11 @@ type sighting struct {
 	quorum int         // how many nodes it takes to serve
 }
 
-// others returns the nodes besides this one, or nil if they are too few to serve.
-func (s *sighting) others() []*instance {
-	others := slices.DeleteFunc(slices.Clone(s.nodes), func(n *instance) bool { return n.ID == s.self })
+// others returns some nodes without this one and the excluded ones, or nil if they are too few to serve.
+func (s *sighting) others(nodes, excluded []*instance) []*instance {
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n *instance) bool {
+		return n.ID == s.self || slices.ContainsFunc(excluded, func(o *instance) bool { return o.ID == n.ID })
+	})
 	if len(others) < max(s.quorum, 1) {
 		return nil
 	}
@@ -51,6 +53,9 @@ type verdict struct {
 
 func (d *outageDetector) observe(s sighting) (v verdict) {
 	if s.serves && len(s.nodes) > 0 {
+		if last := len(d.recent) - 1; last >= 0 && len(s.nodes) > len(d.recent[last].nodes) {
+			d.recent = nil // no cut has begun before a node appeared
+		}
 		d.since, d.recent = time.Time{}, append(d.recent, s)
 		d.forgetBefore(s.at.Add(-cutSpread))
 		v.from, v.to, d.master = d.master, s.nodes[0], s.nodes[0]
@@ -60,9 +65,9 @@ func (d *outageDetector) observe(s sighting) (v verdict) {
 		d.since = s.at
 		d.forgetBefore(s.at.Add(-cutSpread))
 	}
-	v.others, v.wait = s.others(), max(0, d.since.Add(briefOutage).Sub(s.at))
-	for i := 0; v.others == nil && i < len(d.recent); i++ {
-		v.others = d.recent[i].others()
+	v.others, v.wait = s.others(s.nodes, nil), max(0, d.since.Add(briefOutage).Sub(s.at))
+	if v.others == nil && len(d.recent) > 0 {
+		v.others = s.others(d.recent[0].nodes, s.nodes) // those that it still reaches are cut off with it
 	}
 	// Another master that it has named is still right, or the nodes that serve say so.
 	if v.others != nil && v.wait == 0 && d.master != nil && d.master.ID == s.self {

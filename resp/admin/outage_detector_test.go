@@ -10,7 +10,6 @@ import (
 )
 
 func TestWhereANodeSendsItsClients(t *testing.T) {
-	const quorum = 2
 	for _, c := range []struct {
 		name, self string
 		sightings  string // seconds, and the reachable nodes in the order of preference
@@ -25,10 +24,13 @@ func TestWhereANodeSendsItsClients(t *testing.T) {
 		{"the first choice is long dead", "b", "0:abcd 10:bcd 20:b 21:b", "10:a>b 21:b>c 21:cd"},
 		{"the others are too few to serve", "b", "0:abc 10:bc 20:b 21:b", "10:a>b"},
 		{"the third has just joined", "a", "0:ab 10:abc 11:a 12:a", "12:a>b 12:bc"},
+		{"a second node is cut off with it", "a", "0:abcde 10:ab 11:ab", "11:a>c 11:cde"},
+		{"the master has just restarted", "c", "0:abc 10:bc 10.5:bca 11:c 12:c", "10:a>b 12:ba"},
 		{"it has never served", "a", "0:a 10:a", ""},
 	} {
 		var d outageDetector
 		var got []string
+		quorum := 2 + strings.Count(c.sightings, "e") // of five nodes, three
 		for text := range strings.FieldsSeq(c.sightings) {
 			at, ids, _ := strings.Cut(text, ":")
 			since, err := time.ParseDuration(at + "s")

@@ -75,15 +75,15 @@ func knowsMaster(r *command.Request) bool {
 	return slices.Contains(r.Settings().MasterNames, string(r.Args[2]))
 }
 
-// SENTINEL GET-MASTER-ADDR-BY-NAME name → [host, port], or null, which makes clients try their next Sentinel
+// SENTINEL GET-MASTER-ADDR-BY-NAME name → [host, port], or null if no node is likely to serve
 func sentinelMasterAddress(r *command.Request) {
 	status := r.Handler.Cluster.Status()
 	master, up := sentinelMaster(r.Handler, &status)
-	if !up || !knowsMaster(r) {
+	if (!up && master.ID == status.Nodes[status.Self].ID) || !knowsMaster(r) {
 		r.Reply.NullArray()
 		return
 	}
-	noteSentinelClient(r.Handler)
+	noteSentinelClient(r)
 	host, port := sentinelAddress(master, r.Session)
 	command.WriteStrings(r, []string{host, port})
 }
@@ -104,7 +104,7 @@ func sentinelMasters(r *command.Request) {
 }
 
 func describeMaster(r *command.Request, s *cluster.Status, name string) {
-	noteSentinelClient(r.Handler)
+	noteSentinelClient(r)
 	master, up := sentinelMaster(r.Handler, s)
 	writePairs(r.Reply, append(instanceFields(r, master, name, "master", up),
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0", "config-epoch", "0",

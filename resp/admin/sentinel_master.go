@@ -34,16 +34,24 @@ func candidates(h *command.Handler, s *cluster.Status) (nodes []*instance) {
 	}
 	started := func(n *instance) int64 { return cmp.Or(n.Started, math.MaxInt64) }
 	slices.SortStableFunc(nodes, func(a, b *instance) int {
-		return cmp.Or(flag(a.Slow)-flag(b.Slow), cmp.Compare(started(a), started(b)))
+		return cmp.Or(flag(a.Slow)-flag(b.Slow), flag(a.Restarted)-flag(b.Restarted),
+			cmp.Compare(started(a), started(b)))
 	})
 	return nodes
 }
 
 // sentinelMaster is the node that Sentinel clients are to use. up is false when this node is cut off from the quorum.
-// Clients then have to ask another.
+// Like a Sentinel in a minority it then names the likely master, since some clients ask no other; or itself if none is.
 func sentinelMaster(h *command.Handler, s *cluster.Status) (master *instance, up bool) {
-	if nodes := candidates(h, s); len(nodes) > 0 {
-		return nodes[0], s.Serves
+	if d := h.Diversion(); d != nil && !s.Serves {
+		for i := range s.Nodes {
+			if len(d.Nodes) > 0 && s.Nodes[i].ID == d.Nodes[0] {
+				return instanceOf(h, &s.Nodes[i]), false
+			}
+		}
+	}
+	if nodes := candidates(h, s); len(nodes) > 0 && s.Serves {
+		return nodes[0], true
 	}
 	return instanceOf(h, &s.Nodes[s.Self]), false
 }

@@ -20,8 +20,8 @@ func usedAsSentinel(h *command.Handler) bool {
 	return used
 }
 
-func noteSentinelClient(h *command.Handler) {
-	if !usedAsSentinel(h) {
+func noteSentinelClient(r *command.Request) {
+	if h := r.Handler; !usedAsSentinel(h) && !r.OnClusterPort() {
 		_ = h.Accounts.Shared.SetPromptly(sentinelUsed, []byte("yes")) // the next client tries again
 	}
 }

@@ -55,16 +55,45 @@ func TestSentinelClients(t *testing.T) {
 	first.ready()
 	awaitMembers(t, first, second, third)
 	awaitMaster(t, masterAt(second), first, second, third)
+	subscriber.want("[pong ]", "PING")
 
 	second.client().want("OK", "CONFIG", "SET", "replica-announce-ip", "db.example", "replica-announce-port", "7")
 	awaitMaster(t, "[db.example 7]", first, second, third)
 
-	// A node that cannot serve sends its clients to the next Sentinel.
+	// A node that cannot serve names the likely master for clients that ask no other, and flags it for those that do.
 	first.kill()
 	second.kill()
-	awaitMaster(t, "(nil)", third)
-	wantText(t, third.client().do("SENTINEL", "MASTERS"), "s_down")
+	await(t, "it is down", func() bool { return strings.Contains(third.client().do("SENTINEL", "MASTERS"), "s_down") })
+	awaitMaster(t, "[db.example 7]", third)
 	wantText(t, third.client().do("SENTINEL", "CKQUORUM", "shop"), "-NOQUORUM 1 usable")
+}
+
+func TestASentinelNamesNoMasterIfNoneCanServe(t *testing.T) {
+	t.Parallel()
+	a := serveFile(t, "sentinel-master-name shop\n")
+	b := serveFile(t, "sentinel-master-name shop\n", joining(a)...)
+	awaitMembers(t, a, b)
+	awaitMaster(t, masterAt(a), b)
+	a.kill()
+	awaitMaster(t, "(nil)", b)
+}
+
+func TestAFollowingClusterIsAMasterToClientsThatNeedOne(t *testing.T) {
+	t.Parallel()
+	url := "redis://" + redisServer(t, t.TempDir(), "--repl-diskless-sync-delay", "0").address(0)
+	n := serve(t, t.TempDir())
+	wantRole := func(c *client, role string) {
+		t.Helper()
+		wantText(t, c.do("INFO", "replication"), "role:"+role, "master_link_status:")
+		wantText(t, c.do("ROLE"), "["+role)
+	}
+	n.cli(0, "follow", url, "--as-master")
+	wantRole(n.client(), "master")
+	n.cli(0, "follow", url)
+	wantRole(n.client(), "slave")
+	wantRole(dial(t, n.address(clusterPort)), "master")
+	n.client().do("SENTINEL", "MASTERS")
+	wantRole(n.client(), "master")
 }
 
 // Lettuce asks only its first Sentinel for the master, but subscribes to a pattern at all of them.
