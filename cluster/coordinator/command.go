@@ -102,6 +102,8 @@ type Command struct {
 	// tookEffect is set once a store was found to hold the effect of an earlier attempt. The command must then never
 	// run again, whatever stores respond later.
 	tookEffect bool
+	// epoch is that of the slot when the write was planned: see drains.
+	epoch uint32
 	// promised lists, for a retry, the replicas that have promised to reject earlier attempts.
 	promised []ring.NodeID
 

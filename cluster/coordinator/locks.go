@@ -3,8 +3,6 @@ package coordinator
 import (
 	"encoding/binary"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -18,78 +16,9 @@ import (
 // which delays their commands on those keys until it ends. Locks are advisory: they expire after the request timeout,
 // and writes that then overlap are concurrent like any others.
 
-// drains delays a lock grant until the writes that were planned before it have run.
-type drains struct {
-	waiting atomic.Int32
-	// planned counts, for each slot, the writes that have been planned and have not run yet.
-	planned [object.Slots]atomic.Int32
-
-	mu  sync.Mutex // guards all
-	all []*drain
-}
-
-type drain struct {
-	keys []object.Key
-	done func()
-}
-
-// await calls done when the keys' slots have no planned writes.
-func (d *drains) await(keys []object.Key, done func()) {
-	d.mu.Lock()
-	d.waiting.Add(1)
-	d.all = append(d.all, &drain{keys, done})
-	d.mu.Unlock()
-	d.check()
-}
-
-func (d *drains) check() {
-	var over []func()
-	d.mu.Lock()
-	rest := d.all[:0]
-	for _, w := range d.all {
-		idle := true
-		for _, key := range w.keys {
-			idle = idle && d.planned[key.Slot()].Load() == 0
-		}
-		if idle {
-			over = append(over, w.done)
-		} else {
-			rest = append(rest, w)
-		}
-	}
-	clear(d.all[len(rest):])
-	d.all = rest
-	d.waiting.Add(-int32(len(over)))
-	d.mu.Unlock()
-	for _, done := range over {
-		done()
-	}
-}
-
-// plan adjusts the count of planned writes: by 1 before a write runs, and by -1 when it has run or never will.
-func (d *drains) plan(c *Command, by int32) {
-	if c.Mode&Write != 0 {
-		d.planned[c.Slot].Add(by)
-	}
-}
-
-// notify wakes waiters after counts have dropped.
-func (d *drains) notify() {
-	if d.waiting.Load() > 0 {
-		d.check()
-	}
-}
-
 // waitForLocks queues commands after the transactions that hold or await their keys. If there are none, it returns
-// false and leaves the commands counted as planned. Commands are counted before they check the locks, and a transaction
-// is enqueued before it checks the counts, so at least one of the two sees the other.
+// false and leaves the commands counted as planned.
 func (c *Coordinator) waitForLocks(commands []*Command, done func()) bool {
-	for _, command := range commands {
-		c.drains.plan(command, 1)
-	}
-	if !c.locks.Busy() {
-		return false
-	}
 	keys := func(yield func(object.Key) bool) {
 		for _, command := range commands {
 			for key := range command.Keys {
@@ -99,19 +28,27 @@ func (c *Coordinator) waitForLocks(commands []*Command, done func()) bool {
 			}
 		}
 	}
-	waits := c.locks.Pass(keys, func() {
-		for _, command := range commands {
-			c.drains.plan(command, 1)
-		}
+	pass := func() {
+		c.drains.plan(commands...)
 		callIfFinished(c.begin(commands, nil, true, done), done)
-	})
-	if waits {
-		for _, command := range commands {
-			c.drains.plan(command, -1)
-		}
-		c.drains.notify()
 	}
-	return waits
+	for !c.tryPlan(commands) {
+		if waits := c.locks.Pass(keys, pass); waits {
+			return true
+		}
+	}
+	return false
+}
+
+// tryPlan counts commands as planned, unless one of their keys is locked. Commands are counted before they check the
+// locks, and a transaction is enqueued before it checks the counts, so at least one of the two sees the other.
+func (c *Coordinator) tryPlan(commands []*Command) bool {
+	c.drains.plan(commands...)
+	if c.locks.Busy() && slices.ContainsFunc(commands, func(o *Command) bool { return c.locks.Has(o.Keys) }) {
+		c.drains.unplan(commands...)
+		return false
+	}
+	return true
 }
 
 // maxMisdirectedTries is how often a transaction is refused when it locks keys that this node does not believe it

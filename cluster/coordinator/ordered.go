@@ -151,16 +151,9 @@ func (c *Coordinator) tryPass(commands []*Command) bool {
 			return false
 		}
 	}
-	for _, slot := range slots {
-		c.drains.planned[slot].Add(1)
-	}
-	if !c.locks.Busy() || !slices.ContainsFunc(commands, func(o *Command) bool { return c.locks.Has(o.Keys) }) {
+	if planned := c.tryPlan(commands); planned {
 		return true
 	}
-	for _, slot := range slots {
-		c.drains.planned[slot].Add(-1)
-	}
-	c.drains.notify()
 	c.gate.Leave(Leaderless, slots)
 	return false
 }
@@ -191,7 +184,7 @@ func (c *Coordinator) passGateLocked(id LockID, keys []object.Key, answer func(L
 			c.gate.Leave(Leaderless, slots)
 		})
 		if inTime {
-			c.drains.await(keys, func() { answer(LockGranted) })
+			c.drains.await(slots, func() { answer(LockGranted) })
 		} else {
 			answer(LockInOrder)
 		}

@@ -392,7 +392,6 @@ func (b *batch) unplan() {
 	}
 	b.planned = false
 	for i := range b.ops {
-		b.c.drains.plan(b.ops[i].command, -1)
+		b.c.drains.unplan(b.ops[i].command)
 	}
-	b.c.drains.notify()
 }

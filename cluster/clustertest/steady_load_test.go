@@ -1,0 +1,50 @@
+package clustertest
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// steadyLoad has clients of some nodes repeat a line, in which @ is the client's number, until stop is called. They are
+// staggered, so that some command is always in progress.
+func (c *clients) steadyLoad(t *testing.T, nodes []int, line string) (stop func()) {
+	const clients = 8
+	var over atomic.Bool
+	var running sync.WaitGroup
+	for i := range clients {
+		running.Go(func() {
+			for own := strings.ReplaceAll(line, "@", itoa(i)); !over.Load(); {
+				if got, _ := c.repeat(nodes[i%len(nodes)], 0, own); strings.Contains(got, "(error)") {
+					t.Errorf("%s: %s", own, got)
+				}
+			}
+		})
+		time.Sleep(roundTrip * 37 / 100) // fake time would otherwise keep the clients in lockstep
+	}
+	return func() {
+		over.Store(true)
+		running.Wait()
+	}
+}
+
+// wantPrompt runs a line several times at each node. It must succeed within a number of round trips.
+func (c *clients) wantPrompt(t *testing.T, line string, longest int) {
+	t.Helper()
+	for i := range 3 * len(c.Nodes) {
+		got, rounds := c.repeat(i%len(c.Nodes), 0, line)
+		if strings.Contains(got, "(error)") || rounds > longest {
+			t.Errorf("%s: %s after %d round trips", line, got, rounds)
+		}
+	}
+}
+
+// A strict SET reads first, so the slot always has a write that is planned and has not run.
+func TestLocksDoNotWaitForLaterWritesOfTheirSlot(t *testing.T) {
+	withDistantNodes(t, func(t *testing.T, c *clients) {
+		defer c.steadyLoad(t, c.preferred("q")[:1], "quorum strict -- set {q}@ v")()
+		c.wantPrompt(t, "mset {q}x 1 other 1", 10)
+	})
+}
