@@ -48,3 +48,26 @@ func TestLocksDoNotWaitForLaterWritesOfTheirSlot(t *testing.T) {
 		c.wantPrompt(t, "mset {q}x 1 other 1", 10)
 	})
 }
+
+// The MSETs share a slot but no key, so one of them always holds the gate.
+func TestTransactionsLetOrderedWritesTakeTheirTurn(t *testing.T) {
+	withDistantNodes(t, func(t *testing.T, c *clients) {
+		defer c.steadyLoad(t, c.preferred("q"), "mset {q}@ v other@ v")()
+		c.wantPrompt(t, "incr {q}n", 30)
+		c.wantPrompt(t, "multi;incr {q}n;incr n;exec", 30)
+	})
+}
+
+// The wide MSET finds a waiter at some gate on nearly every try, so it must queue instead of retrying.
+func TestWideTransactionsTakeTheirTurnOnBusySlots(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.slowLinks(2 * roundTrip)
+		const slots = 6
+		for i := range slots {
+			for _, line := range []string{"mset {#}@ v other#-@ v", "incr {#}n@", "set {#}@ v"} {
+				defer c.steadyLoad(t, []int{0, 1, 2}, strings.ReplaceAll(line, "#", itoa(i)))()
+			}
+		}
+		c.wantPrompt(t, repeatParts("mset< {#}wide v>", slots), 500)
+	})
+}

@@ -41,7 +41,13 @@ type gateWaiter struct {
 	overtakes bool
 	// missedTurn is set once one of its slots was free, but it could not enter. Later waiters stay behind it.
 	missedTurn bool
+	// overtaken is when MayOvertake first let a caller pass it.
+	overtaken time.Time
 }
+
+// maxOvertaking is for how long callers of MayOvertake may pass a waiter. A transaction that holds a slot can thus add
+// keys of it, although the waiter is waiting for that transaction.
+const maxOvertaking = 10 * time.Millisecond
 
 // TryEnter enters slots unless another side holds or awaits one of them. Slots may repeat.
 func (g *Gate) TryEnter(s Side, slots []object.Slot) bool {
@@ -72,6 +78,31 @@ func (g *Gate) Enter(s Side, slots []object.Slot, overtakes bool, patience time.
 		g.mu.Lock()
 		g.admitAndUnlock(false, func(o *gateWaiter) bool { return o == w })
 	})
+}
+
+// MayOvertake reports whether a caller may go on to Enter with overtakes. Overlapping callers would otherwise keep
+// their side's turn forever. One that may not must release what it holds before it waits.
+func (g *Gate) MayOvertake(s Side, slots []object.Slot) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.awaitedByOthers(s, slots) {
+		return true
+	}
+	var wanted object.SlotSet
+	for _, slot := range slots {
+		wanted.Add(slot)
+	}
+	now := time.Now()
+	for _, w := range g.waiters {
+		switch {
+		case w.side == s || !slices.ContainsFunc(w.slots, wanted.Has):
+		case w.overtaken.IsZero():
+			w.overtaken = now
+		case now.Sub(w.overtaken) > maxOvertaking:
+			return false
+		}
+	}
+	return true
 }
 
 // Leave undoes an entry, and admits the waiters that it has kept out.

@@ -46,6 +46,30 @@ func TestGateAlternatesItsSides(t *testing.T) {
 	})
 }
 
+func TestGateBoundsOvertaking(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, a, b := &Gate{}, []object.Slot{1}, []object.Slot{2}
+		want := func(when string, slots []object.Slot, want bool) {
+			t.Helper()
+			if got := g.MayOvertake(Leaderless, slots); got != want {
+				t.Errorf("%s: %v, want %v", when, got, want)
+			}
+		}
+		g.force(Leaderless, a)
+		g.Enter(Ordered, slices.Concat(a, b), false, time.Hour, func(bool) {})
+		time.Sleep(2 * maxOvertaking) // fake time, which does not count before the waiter is overtaken
+		want("the first caller", a, true)
+		time.Sleep(maxOvertaking) // fake time, up to the bound
+		want("at the bound", a, true)
+		time.Sleep(1) // fake time, past the bound
+		want("past the bound", a, false)
+		want("the waiter's free slot", b, false)
+		want("another slot", []object.Slot{3}, true)
+		g.Leave(Leaderless, a)
+		want("in the waiter's turn", a, true)
+	})
+}
+
 // Two busy slots that alternate out of step must not starve a waiter that needs both.
 func TestGateAdmitsWaiterForSeveralSlots(t *testing.T) {
 	g, a, b := &Gate{}, []object.Slot{1}, []object.Slot{2}

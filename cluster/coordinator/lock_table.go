@@ -35,9 +35,9 @@ func (id LockID) Before(other LockID) bool {
 type lockWaiter struct {
 	id      LockID // zero for commands
 	keys    []object.Key
-	grant   func() // called when the request is granted
-	ended   func() // see OnRelease; usually nil
-	blocked int    // number of queues in which it is not at the head
+	grant   func()   // called when the request is granted
+	ended   []func() // see OnRelease
+	blocked int      // number of queues in which it is not at the head
 	// age is what wait-die compares a later transaction with: this transaction's id or, for commands, the id of the
 	// oldest transaction they wait for. A batch of commands links the queues of all its keys.
 	age LockID
@@ -87,19 +87,16 @@ func (t *LockTable) AnyInOrder() bool {
 // enqueuing it, unless alwaysWait is set.
 func (t *LockTable) Acquire(id LockID, keys []object.Key, alwaysWait bool, granted func()) bool {
 	t.mu.Lock()
-	if !alwaysWait {
-		for _, key := range keys {
-			if slices.ContainsFunc(t.queues[key], func(other *lockWaiter) bool { return other.age.Before(id) }) {
-				t.mu.Unlock()
-				return false
-			}
-		}
+	if !alwaysWait && t.hasOlder(id, keys) {
+		t.mu.Unlock()
+		return false
 	}
 	req := &lockWaiter{id: id, age: id, keys: keys, grant: granted}
 	if t.txns == nil {
 		t.txns = map[LockID]*lockWaiter{}
 	}
 	t.txns[id] = req
+	t.active.Add(1)
 	if id.InOrder {
 		t.inOrder++
 	}
@@ -109,6 +106,30 @@ func (t *LockTable) Acquire(id LockID, keys []object.Key, alwaysWait bool, grant
 		granted()
 	}
 	return true
+}
+
+// AddKeys is Acquire for a transaction that has acquired no keys. It also returns false if that has been released.
+func (t *LockTable) AddKeys(id LockID, keys []object.Key, granted func()) bool {
+	t.mu.Lock()
+	req := t.txns[id]
+	if req == nil || t.hasOlder(id, keys) {
+		t.mu.Unlock()
+		return false
+	}
+	req.keys, req.grant = keys, granted
+	first := t.enqueue(req)
+	t.mu.Unlock()
+	if first {
+		granted()
+	}
+	return true
+}
+
+// hasOlder reports whether a transaction would wait for an older one. mu must be held.
+func (t *LockTable) hasOlder(id LockID, keys []object.Key) bool {
+	return slices.ContainsFunc(keys, func(key object.Key) bool {
+		return slices.ContainsFunc(t.queues[key], func(other *lockWaiter) bool { return other.age.Before(id) })
+	})
 }
 
 // Pass enqueues a batch of commands if any of its keys is locked, and returns false otherwise. pass is called when the
@@ -134,13 +155,13 @@ func (t *LockTable) Pass(keys iter.Seq[object.Key], pass func()) bool {
 			req.keys = append(req.keys, key)
 		}
 	}
+	t.active.Add(1)
 	t.enqueue(req)
 	return true
 }
 
 // enqueue appends a request to its queues and reports whether it is at the head of all. mu must be held.
 func (t *LockTable) enqueue(req *lockWaiter) bool {
-	t.active.Add(1)
 	if t.queues == nil {
 		t.queues = map[object.Key][]*lockWaiter{}
 	}
@@ -166,8 +187,8 @@ func (t *LockTable) Release(id LockID) {
 	if req == nil {
 		return
 	}
-	if req.ended != nil {
-		req.ended()
+	for _, f := range req.ended {
+		f()
 	}
 	t.release(req)
 }
@@ -177,7 +198,7 @@ func (t *LockTable) OnRelease(id LockID, f func()) {
 	t.mu.Lock()
 	req := t.txns[id]
 	if req != nil {
-		req.ended = f
+		req.ended = append(req.ended, f)
 	}
 	t.mu.Unlock()
 	if req == nil {

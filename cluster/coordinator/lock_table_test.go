@@ -148,3 +148,28 @@ func TestNoWaitForAnOlderTxnBehindCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestAddKeys(t *testing.T) {
+	var table LockTable
+	keys, events := []object.Key{{Name: "k"}}, ""
+	note := func(event string) func() { return func() { events += event } }
+	old, holder, young, gone := LockID{Began: 2}, LockID{Began: 3}, LockID{Began: 4}, LockID{Began: 1}
+	for _, id := range []LockID{old, holder, young, gone} {
+		table.Acquire(id, nil, true, func() {})
+	}
+	table.Release(gone)
+	if !table.AddKeys(holder, keys, note("holder ")) || !table.AddKeys(old, keys, note("old")) {
+		t.Error("a transaction was refused without an older one in its way")
+	}
+	if table.AddKeys(young, keys, note("young ")) || table.AddKeys(gone, keys, note("gone ")) {
+		t.Error("a younger or released transaction was enqueued")
+	}
+	table.OnRelease(holder, note("first "))
+	table.OnRelease(holder, note("second "))
+	for _, id := range []LockID{young, holder, old} {
+		table.Release(id)
+	}
+	if want := "holder first second old"; events != want || table.Busy() {
+		t.Errorf("%q, want %q; busy: %v", events, want, table.Busy())
+	}
+}

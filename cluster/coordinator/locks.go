@@ -83,9 +83,19 @@ func (c *Coordinator) LockKeys(id LockID, keys []object.Key, answer func(LockOut
 		answer(LockInOrder) // the holder may be waiting for an ordered transaction
 		return
 	}
-	if queued := c.locks.Acquire(id, keys, false, func() { c.passGateLocked(id, keys, answer) }); !queued {
-		answer(LockRetry)
+	slots := slotsOf(keys)
+	locked := func() { c.passGateLocked(id, slots, answer) }
+	switch {
+	case id.InOrder:
+		c.lockInTurn(id, keys, slots, locked, answer)
+	case !c.gate.MayOvertake(Leaderless, slots):
+		answer(LockInOrder)
 		return
+	default:
+		if queued := c.locks.Acquire(id, keys, false, locked); !queued {
+			answer(LockRetry)
+			return
+		}
 	}
 	c.expireLocks(id, c.Settings().Timeout)
 }

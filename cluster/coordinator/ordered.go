@@ -169,10 +169,27 @@ func (b *batch) leaveGate() {
 	b.c.gate.Leave(Leaderless, slots)
 }
 
+// lockInTurn waits at the gate without overtaking, and only then requests a transaction's key locks, as commands do. So
+// it holds nothing in this replica group for which the gate's holders could be waiting.
+func (c *Coordinator) lockInTurn(
+	id LockID, keys []object.Key, slots []object.Slot, locked func(), answer func(LockOutcome),
+) {
+	c.locks.Acquire(id, nil, true, func() {}) // so that it can be released while it waits
+	c.gate.Enter(Leaderless, slots, false, c.Settings().Timeout/2, func(inTime bool) {
+		c.locks.OnRelease(id, func() { c.gate.Leave(Leaderless, slots) })
+		if !inTime {
+			answer(LockInOrder)
+		} else if queued := c.locks.AddKeys(id, keys, locked); !queued {
+			answer(LockRetry)
+		}
+	})
+}
+
 // passGateLocked enters the slots of a transaction that holds its key locks, until they are released. An ordered
-// transaction that is in the way may be waiting for it elsewhere, unless both take the replica groups in order.
-func (c *Coordinator) passGateLocked(id LockID, keys []object.Key, answer func(LockOutcome)) {
-	slots, patience := slotsOf(keys), c.Settings().HedgeDelay/4
+// transaction that is in the way may be waiting for it elsewhere, unless both take the replica groups in order. It
+// overtakes, because the gate's waiters may be waiting for a command that waits for its key locks.
+func (c *Coordinator) passGateLocked(id LockID, slots []object.Slot, answer func(LockOutcome)) {
+	patience := c.Settings().HedgeDelay / 4
 	if id.InOrder {
 		patience = c.Settings().Timeout / 2
 	}
