@@ -32,8 +32,7 @@ func (n *Node) newRepairer(
 // hasUnapplied reports whether this node may have writes of a key outside its store: hints, batch log entries,
 // registers, and large objects and long messages, which may be in flight for longer than oldestMessage.
 func (n *Node) hasUnapplied(key object.Key) bool {
-	slot := key.Slot()
-	return n.store.HasHint(key) || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
+	return n.store.HasHint(key) || n.coordinator.HasBatchLog(key) || n.copies.Fetching(key.Slot()) ||
 		n.consensus.Holds(key) || n.peers.HasSlowTransfer(2*n.oldestMessage())
 }
 

@@ -21,7 +21,7 @@ import (
 // The first primary of a slot reaps its tombstones on behalf of all nodes, in four phases:
 //
 //  1. Poll every node of the cluster. All primaries must have the same tombstone on disk, and other nodes must
-//     have it or nothing. No node may hold a hint of the key, or a batch log entry for its slot.
+//     have it or nothing. No node may hold a hint of the key, or a batch log entry with it.
 //  2. Wait until no earlier message can still arrive. Nodes that have responded send no older data. Other
 //     regions are asked meanwhile.
 //  3. Poll again. Nothing may have changed.

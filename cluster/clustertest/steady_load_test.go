@@ -71,3 +71,14 @@ func TestWideTransactionsTakeTheirTurnOnBusySlots(t *testing.T) {
 		c.wantPrompt(t, repeatParts("mset< {#}wide v>", slots), 500)
 	})
 }
+
+// The batch log always has an entry with other keys of the slot.
+func TestBatchLogHoldsBackNoTombstonesOfOtherKeys(t *testing.T) {
+	withLayout(t, "five", tolerantLayouts["five"], func(c *comparison) {
+		nodes := c.preferred("q")
+		c.slowLinks(5 * roundTrip)
+		defer c.steadyLoad(c.t, nodes, "mset {q}beat@ 1 other@ 1")()
+		c.repeat(nodes[0], 10, "<set {q}# v;del {q}#;>")
+		c.Await("without tombstones", func() bool { return c.Nodes[nodes[0]].Store.Tombstones(nil) == 0 })
+	})
+}

@@ -42,8 +42,8 @@ type batchLog struct {
 type batchLogEntry struct {
 	id    uint64
 	at    time.Time
-	items []byte        // encoded as in KindReplicate
-	slots []object.Slot // the items' slots, decoded on demand by slotList
+	items []byte              // encoded as in KindReplicate
+	keys  map[object.Key]bool // the items' keys, decoded on demand by changes
 }
 
 // keep adds an entry, unless the log is full.
@@ -104,18 +104,18 @@ func (k *batchLog) replayed(b *batchLogEntry) {
 	delete(k.replaying, b)
 }
 
-// hasSlot reports whether an entry that may yet be replayed changes a slot.
-func (k *batchLog) hasSlot(slot object.Slot, now time.Time) bool {
+// hasKey reports whether an entry that may yet be replayed changes a key.
+func (k *batchLog) hasKey(key object.Key, now time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for b := range k.replaying {
-		if slices.Contains(b.slotList(), slot) {
+		if b.changes(key) {
 			return true
 		}
 	}
 	for _, kept := range k.of {
 		for _, b := range kept {
-			if now.Sub(b.at) <= batchLogTTL && slices.Contains(b.slotList(), slot) {
+			if now.Sub(b.at) <= batchLogTTL && b.changes(key) {
 				return true
 			}
 		}
@@ -123,16 +123,16 @@ func (k *batchLog) hasSlot(slot object.Slot, now time.Time) bool {
 	return false
 }
 
-// slotList returns the slots that an entry changes. batchLog.mu must be held.
-func (b *batchLogEntry) slotList() []object.Slot {
-	if b.slots == nil {
+// changes reports whether an entry changes a key. batchLog.mu must be held.
+func (b *batchLogEntry) changes(key object.Key) bool {
+	if b.keys == nil {
 		all, _ := decodeBatchLogEntry(b.items) // an undecodable entry is never replayed
-		b.slots = []object.Slot{}
+		b.keys = make(map[object.Key]bool, len(all))
 		for i := range all {
-			b.slots = append(b.slots, all[i].key.Slot())
+			b.keys[all[i].key] = true
 		}
 	}
-	return b.slots
+	return b.keys[key]
 }
 
 // serveBatchLog adds or releases a peer's batch log entry.
@@ -179,8 +179,8 @@ type replayItem struct {
 
 // replay sends each change to all its reachable replicas, retrying until at least one has it. Replay is idempotent.
 //
-// It goes on when the sender returns, which may have lost its store. No tombstone is reaped while a batch log has the
-// slot, so even an old change cannot resurrect a key.
+// It goes on when the sender returns, which may have lost its store. No tombstone is reaped while a batch log has its
+// key, so even an old change cannot resurrect a key.
 func (rep *replica) replay(from string, b *batchLogEntry) {
 	all, err := decodeBatchLogEntry(b.items)
 	if err != nil {

@@ -48,6 +48,23 @@ func TestBatchLog(t *testing.T) {
 	}
 }
 
+func TestBatchLogHasKeysUntilTheyAreReplayed(t *testing.T) {
+	var k batchLog
+	now := time.Now()
+	key, o, _ := sampleChange()
+	entry := &batchLogEntry{at: now, items: appendReplicateItem(nil, key, object.Append(nil, o), nil)}
+	k.keep("a", entry)
+	if !k.hasKey(key, now) || k.hasKey(object.Key{DB: key.DB + 1, Name: key.Name}, now) {
+		t.Error("an entry must have its own key, and no other of the slot")
+	}
+	if k.take("a", now); !k.hasKey(key, now) {
+		t.Error("the key is missing during the replay")
+	}
+	if k.replayed(entry); k.hasKey(key, now) {
+		t.Error("the key is left after the replay")
+	}
+}
+
 // FuzzBatchLogEntry decodes arbitrary bytes as a batch log entry. The decoded items must add up to the input.
 func FuzzBatchLogEntry(f *testing.F) {
 	key, o, delta := sampleChange()

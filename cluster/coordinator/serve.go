@@ -157,10 +157,10 @@ func (c *Coordinator) SendSuperseded(peer ring.NodeID) {
 // RollingBack reports whether this node is deciding about writes of its last run, which takes all their replicas.
 func (c *Coordinator) RollingBack() bool { return c.replica.orphans.deciding.Load() > 0 }
 
-// HasBatchLog reports whether this node may yet replay another node's changes of a slot. The slot's tombstones must not
-// be reaped meanwhile, or the replay could resurrect keys.
-func (c *Coordinator) HasBatchLog(slot object.Slot) bool {
-	return c.replica.batchLog.hasSlot(slot, time.Now())
+// HasBatchLog reports whether this node may yet replay another node's change of a key. Its tombstone must not be
+// reaped meanwhile, or the replay could resurrect it.
+func (c *Coordinator) HasBatchLog(key object.Key) bool {
+	return c.replica.batchLog.hasKey(key, time.Now())
 }
 
 // ServeBatchLog adds or releases a peer's batch log entry.
