@@ -24,6 +24,7 @@ func (n *Node) newRegions(o *Options) (*region.Service, error) {
 			return n.copies.Fetch(ctx, from, key, nil)
 		},
 		Channels: n.channels, Events: n.events, Coordinates: n.coordinates, Serving: n.Serving,
+		Hung:       func() bool { return n.outliers.Hung() },
 		SerialKeys: func() []string { return n.SerialStatus().Patterns },
 		Swapped:    func() bool { return n.Databases().Swapped() },
 	})

@@ -25,6 +25,8 @@ type DiskFault struct {
 	Err error
 	// After is how many writes still succeed.
 	After int
+	// Until, if not nil, blocks the later writes until it is closed. It needs real time: locks are held across them.
+	Until <-chan struct{}
 }
 
 func newDisk() *faultyDisk { return diskOn(disktest.NewCrashable()) }
@@ -45,6 +47,9 @@ func (d *faultyDisk) fail(op disktest.Op) error {
 		return nil
 	}
 	if disktest.Writes(op) && d.writes.Add(1) > int64(f.After) {
+		if f.Until != nil {
+			<-f.Until
+		}
 		return f.Err
 	}
 	return nil

@@ -18,6 +18,8 @@ import (
 // maxHandshakes bounds the connections that are not authenticated yet.
 const maxHandshakes = 256
 
+var errHung = errors.New("this node's disk hangs")
+
 // listener is the node's port for links.
 type listener struct {
 	mu      sync.Mutex
@@ -109,6 +111,9 @@ func (s *Service) serveRequest(c *conn[request], r *request) error {
 		select {
 		case m = <-responses:
 		case <-time.After(pause):
+			if s.o.Hung() { // a heartbeat would keep the other region waiting here
+				return errHung
+			}
 			m = &response{Heartbeat: true}
 		case <-c.ctx.Done():
 			return context.Cause(c.ctx)

@@ -61,6 +61,8 @@ type Options struct {
 	Events      *pubsub.Announcer
 	// Serving returns why this node should get no clients, or nil.
 	Serving func() error
+	// Hung reports whether this node has disconnected from its peers because its disk hangs. It must not block.
+	Hung func() bool
 	// Coordinates reports whether this node is the coordinator of a slot.
 	Coordinates func(object.Slot) bool
 	// Journal has the writes that this node coordinates, and ReplicaJournal those that it accepts from others.
