@@ -26,10 +26,11 @@ type mirror struct {
 	newest causal.Time // of all records so far
 	held   versions
 
-	// stale are the keys that have to be read. reading are those whose read is in the queue, each with the time of the
-	// newest change that was left out meanwhile.
-	stale      map[object.Key]struct{}
-	reading    map[object.Key]causal.Time
+	// stale are the keys that have to be read, each with the round since which the replica lacks a change of it. unread
+	// has them in the order in which they are read. reading are the keys whose read is in the queue.
+	stale      map[object.Key]uint64
+	unread     []object.Key
+	reading    map[object.Key]pendingRead
 	staleBytes int64
 
 	// flushes has the database of each flush in progress, by its ID. unscanned are the databases that the replica has
@@ -41,12 +42,20 @@ type mirror struct {
 	latest   map[ring.NodeID]uint64 // the latest barrier of each node
 }
 
-// barrier is the barrier of a node that waits for replicas; see package feed.
+// pendingRead is the read of a stale key, until it is sent.
+type pendingRead struct {
+	since, began uint64      // the rounds in which the key became stale, and in which the read began
+	missed       causal.Time // of the newest change that was left out meanwhile
+}
+
+// barrier is the barrier of a node that waits for replicas; see package feed. It is reached when each record before it
+// has been sent or has made its keys stale, and passed when the keys that were stale by then have been sent.
 type barrier struct {
 	node    ring.NodeID
 	number  uint64
 	readyAt uint64      // the round after which the mirror has all records before it
 	until   causal.Time // the newest record by then
+	reached uint64      // the round in which it was reached, or 0
 }
 
 // sink takes what a replica is to be sent.
@@ -61,7 +70,7 @@ type sink interface {
 
 func newMirror() *mirror {
 	return &mirror{
-		stale: map[object.Key]struct{}{}, reading: map[object.Key]causal.Time{}, latest: map[ring.NodeID]uint64{},
+		stale: map[object.Key]uint64{}, reading: map[object.Key]pendingRead{}, latest: map[ring.NodeID]uint64{},
 		flushes: map[uint64]int{}, unscanned: map[int]struct{}{},
 	}
 }
@@ -128,16 +137,17 @@ func (m *mirror) shed(limit int64) error {
 
 // invalidate notes that the replica is not sent a change of a key that was made at a time.
 func (m *mirror) invalidate(key object.Key, at causal.Time) {
-	if missed, ok := m.reading[key]; ok {
-		m.reading[key] = max(missed, at)
+	if read, ok := m.reading[key]; ok {
+		read.missed = max(read.missed, at)
+		m.reading[key] = read
 	} else {
-		m.markStale(key)
+		m.markStale(key, m.round)
 	}
 }
 
-func (m *mirror) markStale(key object.Key) {
+func (m *mirror) markStale(key object.Key, since uint64) {
 	if _, stale := m.stale[key]; !stale {
-		m.stale[key] = struct{}{}
+		m.stale[key], m.unread = since, append(m.unread, key)
 		m.staleBytes += staleSize(key)
 	}
 }
@@ -176,6 +186,20 @@ func (m *mirror) advance(to sink) {
 			}
 		}
 	}
+	m.reachBarriers()
+}
+
+// reachBarriers notes which barriers are reached. None is during a flush, whose survivors are not stale yet.
+func (m *mirror) reachBarriers() {
+	next := m.queue.first()
+	for i := range m.barriers {
+		switch b := &m.barriers[i]; {
+		case len(m.flushes)+len(m.unscanned) > 0:
+			b.reached = 0
+		case b.reached == 0 && b.readyAt <= m.round && (next == nil || next.Time > b.until):
+			b.reached = m.round
+		}
+	}
 }
 
 func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
@@ -187,8 +211,8 @@ func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
 	same := known && held.Digest == c.After.Digest
 	switch {
 	case r.read:
-		if m.reading[c.Key] > c.After.Time {
-			m.markStale(c.Key)
+		if read := m.reading[c.Key]; read.missed > c.After.Time {
+			m.markStale(c.Key, read.began)
 		}
 		delete(m.reading, c.Key)
 		if !same {
@@ -245,20 +269,19 @@ func (m *mirror) consumes(r *queued, source object.Key) bool {
 	})
 }
 
-// toRead returns up to limit stale keys. Each must be given to gotRead or to failedRead. It returns none before the
-// earlier ones have been sent: a read waits at the head of the queue, so new ones would hold up all others for good.
+// toRead returns up to limit stale keys, first in, first out. Each must be given to gotRead or to failedRead. It
+// returns none before the earlier ones have been sent: a read waits at the head of the queue, so new ones would hold up
+// all others for good.
 func (m *mirror) toRead(limit int) (keys []object.Key) {
 	if len(m.reading) > 0 {
 		return nil
 	}
-	for key := range m.stale {
-		if len(keys) == limit {
-			break
-		}
+	n := min(limit, len(m.unread))
+	keys, m.unread = m.unread[:n:n], m.unread[n:]
+	for _, key := range keys {
+		m.reading[key] = pendingRead{since: m.stale[key], began: m.round}
 		delete(m.stale, key)
 		m.staleBytes -= staleSize(key)
-		m.reading[key] = 0
-		keys = append(keys, key)
 	}
 	return keys
 }
@@ -269,19 +292,32 @@ func (m *mirror) gotRead(c changelog.Change) {
 }
 
 func (m *mirror) failedRead(key object.Key) {
+	m.markStale(key, m.reading[key].since)
 	delete(m.reading, key)
-	m.markStale(key)
 }
 
 // passed removes and returns the barriers whose earlier records have all reached the sink.
 func (m *mirror) passed() []barrier {
-	n, next := 0, m.queue.first()
-	for ; m.settled() && n < len(m.barriers); n++ {
-		if b := m.barriers[n]; b.readyAt > m.round || (next != nil && next.Time <= b.until) {
-			break
-		}
+	if len(m.barriers) == 0 {
+		return nil
+	}
+	n, oldest := 0, m.staleSince()
+	for n < len(m.barriers) && m.barriers[n].reached != 0 && m.barriers[n].reached < oldest {
+		n++
 	}
 	passed := m.barriers[:n:n]
 	m.barriers = m.barriers[n:]
 	return passed
+}
+
+// staleSince returns the earliest round since which a key is stale or being read, or math.MaxUint64.
+func (m *mirror) staleSince() uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, since := range m.stale {
+		oldest = min(oldest, since)
+	}
+	for _, read := range m.reading {
+		oldest = min(oldest, read.since)
+	}
+	return oldest
 }

@@ -157,15 +157,17 @@ func (s *stream) sendBatch() error {
 	s.out.setMapping(s.h.Cluster.Databases())
 	s.out.setLibraries(eval.Of(s.h).Libraries())
 	s.mirror.advance(&s.out)
-	settled, passed := s.mirror.settled(), s.mirror.passed()
+	hold := !s.mirror.settled() && !s.out.full() && now.Sub(s.heldSince) < maxHold
+	var passed []barrier
+	if !hold { // barriers follow the commands that are held back
+		passed = s.mirror.passed()
+	}
 	s.mirrorMu.Unlock()
-	if s.out.err != nil {
+	if s.out.err != nil || hold {
 		return s.out.err
 	}
 	if s.out.full() {
 		s.polled.raise() // more may be ready
-	} else if !settled && now.Sub(s.heldSince) < maxHold {
-		return nil
 	}
 	s.heldSince = now
 	b := s.out.take()
