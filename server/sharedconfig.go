@@ -1,11 +1,13 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/server/config"
 )
 
@@ -27,8 +29,14 @@ func (sharedConfig) IsPublic(name string) bool {
 	return known && !d.Secret
 }
 
-// Set implements CONFIG SET.
+// Set implements CONFIG SET. It changes nothing if this node could not share a cluster-wide directive.
 func (s sharedConfig) Set(pairs ...string) error {
+	for i := 0; i < len(pairs); i += 2 {
+		name, refusal := strings.ToLower(pairs[i]), s.node.cluster.Register().Refusal()
+		if refusal != nil && (name == "requirepass" || slices.Contains(sharedDirectives, name)) {
+			return errors.New(command.ErrorText(refusal))
+		}
+	}
 	if err := s.Live.Set(pairs...); err != nil {
 		return err
 	}

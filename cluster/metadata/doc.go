@@ -13,8 +13,8 @@
 //
 // A change is written to the local disk and then sent to all connected nodes. Set returns when they have it on disk
 // too, or have timed out. Two nodes compare their tables when they connect, and each node compares with a random peer
-// every few seconds (register_spread.go). That is also how a new or emptied node receives the settings. Any node
-// accepts changes, whichever peers are reachable.
+// every few seconds (register_spread.go). That is also how a new or emptied node receives the settings. Any member
+// accepts changes, whichever peers are reachable. A node that has left refuses them, since no member talks to it.
 //
 // Tombstones are reaped when all nodes of the cluster are connected and have the same table (register_reap.go).
 package metadata

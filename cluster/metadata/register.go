@@ -36,6 +36,8 @@ type Storage interface {
 type Options struct {
 	Storage Storage
 	Peers   Peers
+	// Refusal, if set, returns why changes made on this node can never reach the others, or nil.
+	Refusal func() error
 	// Stamp returns this node's time in milliseconds, followed by 16 random bits.
 	Stamp func() uint64
 	// Go starts a goroutine that the node waits for when it stops.
@@ -138,7 +140,18 @@ func (r *Register) Replace(prefix string, changes ...Change) error {
 	return r.apply(&prefix, changes, r.options.Peers.Ask)
 }
 
+// Refusal returns the error with which this node refuses all changes, or nil.
+func (r *Register) Refusal() error {
+	if r.options.Refusal == nil {
+		return nil
+	}
+	return r.options.Refusal()
+}
+
 func (r *Register) apply(clear *string, changes []Change, ask askFunc) error {
+	if err := r.Refusal(); err != nil {
+		return err
+	}
 	type wanted struct {
 		key string
 		Change

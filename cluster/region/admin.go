@@ -175,6 +175,9 @@ func (s *Service) join(r *request) error {
 // Remove makes a region refuse writes, and leave once the others have its earlier ones. With force it is removed at
 // once, and the writes that no other region has are lost.
 func (s *Service) Remove(name string, force bool) error {
+	if err := s.o.Register.Refusal(); err != nil {
+		return err
+	}
 	t := s.topology.Load()
 	m, ok := find(append(slices.Clone(t.others), t.self), name)
 	switch {
@@ -208,6 +211,9 @@ const maxRules, maxPattern = 64, 256
 
 // Place sets a rule for all regions. No data moves, so without force it is refused if keys would change their place.
 func (s *Service) Place(ctx context.Context, r Rule, force bool) error {
+	if err := s.o.Register.Refusal(); err != nil {
+		return err
+	}
 	t, home := s.topology.Load(), r.Placement.home()
 	_, known := t.other(home)
 	switch {

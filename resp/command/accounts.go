@@ -388,5 +388,5 @@ func UsersFailed(err error) string {
 	if errors.Is(err, metadata.ErrTooLarge) {
 		return "ERR the user has too long a name or too many rules"
 	}
-	return "ERR " + err.Error()
+	return ErrorText(err)
 }

@@ -1,6 +1,9 @@
 package command
 
 import (
+	"errors"
+
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/acl"
 )
@@ -52,7 +55,9 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 			}
 		}
 		if len(changes) > 0 {
-			if err := shared.Apply(changes...); err != nil {
+			if err := shared.Apply(changes...); errors.Is(err, cluster.ErrRemoved) {
+				return nil // the start must go on, since an in-memory node joins again
+			} else if err != nil {
 				return err
 			}
 		}

@@ -232,6 +232,9 @@ func (s *scripts) load(text string) (*script.Script, error) {
 	}
 	flushes := s.flushes.Load()
 	if _, ok := s.shared.Get(scriptPrefix + c.SHA); !ok {
+		if err := s.shared.Refusal(); err != nil {
+			return nil, errors.New(command.ErrorText(err))
+		}
 		if err := s.shared.SetPromptly(scriptPrefix+c.SHA, []byte(text)); err != nil {
 			s.logger.Error("failed to store a script", "error", err)
 			return nil, errNotShared

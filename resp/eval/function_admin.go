@@ -3,6 +3,7 @@ package eval
 import (
 	"errors"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
@@ -73,8 +74,9 @@ func functionSpec() command.Spec {
 
 // failShared replies with the error of a failed change to the shared libraries.
 func failShared(r *command.Request, err error) {
-	if errors.Is(err, metadata.ErrNotKept) || errors.Is(err, metadata.ErrTooLarge) {
-		r.Fail("ERR " + err.Error())
+	if errors.Is(err, metadata.ErrNotKept) || errors.Is(err, metadata.ErrTooLarge) ||
+		errors.Is(err, cluster.ErrRemoved) {
+		r.FailErr(err)
 		return
 	}
 	r.Fail(err.Error())

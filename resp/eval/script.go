@@ -182,7 +182,7 @@ func scriptFlush(r *command.Request) {
 		return
 	}
 	if err := Of(r.Handler).scripts.flush(); err != nil {
-		r.Fail("ERR " + err.Error())
+		r.FailErr(err)
 		return
 	}
 	r.OK()

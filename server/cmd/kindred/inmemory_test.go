@@ -115,9 +115,15 @@ func TestNodeOutsideTheClusterRefusesCommands(t *testing.T) {
 	a.cli(0, "leave", b.id(), "-w")
 	await(t, "it has left", func() bool { return b.logged("this node has left the cluster") })
 	c := b.client()
-	for _, command := range []string{"FLUSHALL", "FLUSHDB", "GET a", "MSET a 1 b 2", "QUORUM SERIAL -- INCR a"} {
+	for _, command := range []string{
+		"FLUSHALL", "FLUSHDB", "GET a", "MSET a 1 b 2", "QUORUM SERIAL -- INCR a",
+		"ACL SETUSER alice on", "FOLLOW STOP FORCE", "CONFIG SET requirepass secret",
+	} {
 		wantText(t, c.do(strings.Fields(command)...), "CLUSTERDOWN this node is no member any more")
 	}
+	const library = "#!lua name=l\nredis.register_function('f', function() end)"
+	wantText(t, c.do("FUNCTION", "LOAD", library), "-CLUSTERDOWN this node is no member any more")
+	b.client().want("PONG", "PING") // the refused password is not in effect
 
 	a.stop()
 	b.stop()
