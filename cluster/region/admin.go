@@ -186,6 +186,10 @@ func (s *Service) Remove(name string, force bool) error {
 	case force:
 		return s.markRemoved(m.id)
 	case m.id != t.self.id && s.progress.link(m.id).State == StateDown:
+		if s.inMinority() {
+			return fmt.Errorf("this node is cut off from most of its region, and cannot tell whether %s is down: "+
+				"ask another node", name)
+		}
 		return fmt.Errorf("region %s is down: FORCE removes it without its latest writes", name)
 	}
 	for _, r := range t.rules {

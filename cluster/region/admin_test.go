@@ -1,6 +1,9 @@
 package region_test
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestRegionThatWasLeftAloneStopsLeaving(t *testing.T) {
 	simulate(t, func(w *world) {
@@ -27,5 +30,19 @@ func TestRegionThatWasLeftAloneStopsLoading(t *testing.T) {
 		b.expect("REGION ADD "+c.address(), "c")
 		b.expect("GET k", "1")
 		c.await("GET k", "1")
+	})
+}
+
+func TestACutOffNodeDoesNotCallARegionDown(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.linked(3), w.linked(1)
+		a.isolate(0, b.hosts()...)
+		time.Sleep(15 * time.Second) // fake time, until its reports of the link are outdated
+		a.expect("REGION REMOVE b", "-ERR this node is cut off *: ask another node")
+		w.cut(a, b)
+		time.Sleep(15 * time.Second) // fake time, until the others report the cut
+		if got := a.at(1, "REGION REMOVE b"); !matches(got, "-ERR region b is down: FORCE *") {
+			t.Errorf("a node of the majority replies %s", got)
+		}
 	})
 }
