@@ -71,7 +71,8 @@ func (t *trackingTable) Begin(c *trackingClient, m trackingMode, more []string) 
 	}
 }
 
-// End disables tracking for a client. Its keys are removed lazily: when they change, or when the last client ends.
+// End disables tracking for a client. Its keys are removed lazily: when they change, when their lists of readers fill
+// up, or when the last client ends.
 func (t *trackingTable) End(c *trackingClient) {
 	for _, prefix := range c.Prefixes {
 		t.prefixes.remove(prefix, c)
@@ -106,9 +107,22 @@ func (t *trackingTable) Read(c *trackingClient, key []byte) {
 	if readers == nil {
 		t.readers[string(key)] = []uint64{c.ID}
 	} else {
-		t.readers[string(key)] = slices.Insert(readers, at, c.ID)
+		t.readers[string(key)] = t.prune(slices.Insert(readers, at, c.ID))
 	}
 	t.items++
+}
+
+// minPruned is the length from which a list of readers is pruned.
+const minPruned = 8
+
+// prune drops the clients that have ended from a full list. It leaves room for as many as remain, to amortize its cost.
+func (t *trackingTable) prune(readers []uint64) []uint64 {
+	if len(readers) < max(cap(readers), minPruned) {
+		return readers
+	}
+	kept := slices.DeleteFunc(readers, func(id uint64) bool { return t.clients[id] == nil })
+	t.items -= len(readers) - len(kept)
+	return slices.Grow(kept, len(kept))
 }
 
 // Tracks reports whether a client's read of key is recorded, so that it is notified of the next change.

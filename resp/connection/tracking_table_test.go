@@ -135,3 +135,24 @@ func TestTableIsAListOfReads(t *testing.T) {
 		})
 	})
 }
+
+func TestTableDropsEndedReadersOfAnUnchangedKey(t *testing.T) {
+	table, key := &trackingTable{}, []byte("k")
+	var lasting []*trackingClient
+	for id := range uint64(10_000) {
+		c := &trackingClient{ID: id + 1}
+		table.Begin(c, trackingMode{}, nil)
+		table.Read(c, key)
+		if id%1000 == 0 {
+			lasting = append(lasting, c)
+		} else {
+			table.End(c)
+		}
+	}
+	if items := table.Items(); items > 4*len(lasting) {
+		t.Errorf("%d ids are kept for %d clients", items, len(lasting))
+	}
+	if got := table.Changed("k", 0); !slices.Equal(got, lasting) || table.Items() != 0 {
+		t.Errorf("%d of %d clients are notified, and %d ids remain", len(got), len(lasting), table.Items())
+	}
+}
