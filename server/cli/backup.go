@@ -149,12 +149,13 @@ func (c *BackupCommand) write(
 	if err != nil {
 		return nil, 0, err
 	}
-	node, members, err := c.discover()
+	node, err := c.fittest(nil)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer node.close()
-	m, last, err := c.newManifest(before, originOf(node, members))
+	node.warnIfUnfit()
+	m, last, err := c.newManifest(before, originOf(node))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -167,14 +168,14 @@ func (c *BackupCommand) write(
 		return nil, 0, err
 	}
 	w := number(info, "write_quorum")
-	h, err := c.hold(dataMembers(members), c.Pause)
+	h, err := c.hold(dataMembers(node.members), w)
 	if unknown(err) {
 		m.Logical, m.Time = true, time.Now()
-		listNodes(m, dataMembers(members))
+		listNodes(m, dataMembers(node.members))
 		if err := c.checkComplete(m, m.Away, w); err != nil {
 			return nil, 0, err
 		}
-		return m, 0, copyLogical(ctx, to, node, m)
+		return m, 0, copyLogical(ctx, to, node.client, m)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -209,13 +210,15 @@ func baseIndex(ctx context.Context, to archive.Archive, last *archive.Manifest) 
 	return index, err
 }
 
-// dataMembers returns the members that may hold data.
+// dataMembers returns the members that may hold data: the contact node, then those that it reaches, then the others.
+// Cluster-wide state is taken from the first that can be read.
 func dataMembers(members []member) (out []member) {
 	for _, m := range members {
 		if m.State != "removed" && (m.Alive || m.Replicates > 0) {
 			out = append(out, m)
 		}
 	}
+	slices.SortStableFunc(out, func(a, b member) int { return a.distance() - b.distance() })
 	return out
 }
 

@@ -9,7 +9,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/engine/causal"
@@ -45,7 +44,8 @@ type archiver struct {
 	to      archive.Archive
 	given   Server // the flags, whose address may outlast those of the members
 	members []member
-	node    *client // nil without a connection
+	node    *candidate // nil without a connection
+	checked time.Time  // when node was last assessed
 
 	view, databases int64           // of the latest reply
 	replicated      causal.Time     // how far the replica journals have been read in this view
@@ -67,7 +67,7 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	if err = cmp.Or(err, a.reconnect()); err != nil {
 		return err
 	}
-	if _, _, err := c.newManifest(before, originOf(a.node, a.members)); err != nil {
+	if _, _, err := c.newManifest(before, originOf(a.node)); err != nil {
 		return errors.Join(err, a.stop())
 	}
 	for ctx.Err() == nil {
@@ -86,33 +86,41 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	return errors.Join(a.read(ctx), a.flush(ctx), a.stop())
 }
 
-// reconnect connects to any node, and turns the journal on.
+// reconnect connects to the fittest node, and turns the journal on.
 func (a *archiver) reconnect() error {
 	a.Server = a.given
-	node, members, err := a.discoverMember()
-	for i := 0; err != nil && i < len(a.members); i++ {
-		a.Server.Server, a.Host, a.Port = a.members[i].address(), "", 0
-		node, members, err = a.discoverMember()
-	}
+	node, err := a.fittest(a.members)
 	if err != nil {
 		return err
 	}
-	if _, err := node.do("BACKUP", "JOURNAL", "ON"); err != nil {
+	if node.fitness == nodeRemoved {
+		err = node.unfit()
+	} else {
+		_, err = node.do("BACKUP", "JOURNAL", "ON")
+	}
+	if err != nil {
 		node.close()
 		return err
 	}
-	a.node, a.members = node, members
+	a.node, a.members, a.checked = node, node.members, time.Now()
 	return nil
 }
 
-// discoverMember is discover, but rejects a node that has left its cluster and still runs.
-func (a *archiver) discoverMember() (*client, []member, error) {
-	node, members, err := a.discover()
-	if err == nil && slices.ContainsFunc(members, func(m member) bool { return m.Self && m.State == "removed" }) {
-		node.close()
-		return nil, nil, errors.New("the node has left its cluster")
+func (a *archiver) disconnect() {
+	a.node.close()
+	a.node = nil
+}
+
+// leaveUnfit reconnects if the node is unfit, and reports whether that led to another node.
+func (a *archiver) leaveUnfit() (moved bool, err error) {
+	if node, err := assess(a.node.client); err == nil && node.fitness == nodeFit {
+		a.members, a.checked = node.members, time.Now()
+		return false, nil
 	}
-	return node, members, err
+	id := a.node.id
+	a.disconnect()
+	err = a.reconnect()
+	return err == nil && a.node.id != id, err
 }
 
 func (a *archiver) stop() error {
@@ -134,9 +142,18 @@ func (a *archiver) read(ctx context.Context) error {
 	for head := causal.Time(math.MaxUint64); a.segment.UpTo < head; {
 		var r journalReply
 		if err := a.node.scan(&r, "BACKUP", "JOURNAL", int64(a.segment.UpTo)); err != nil {
-			a.node.close()
-			a.node = nil
+			a.disconnect()
 			return err
+		}
+		// What one node lacks, another may have. The cursor is a time, so it is valid on all of them.
+		if r.View != a.view || time.Since(a.checked) > reportInterval {
+			moved, err := a.leaveUnfit()
+			if err != nil {
+				return err
+			}
+			if moved {
+				continue
+			}
 		}
 		head = min(head, r.Head)
 		if r.UpTo == a.segment.UpTo {

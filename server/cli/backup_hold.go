@@ -36,7 +36,7 @@ type clusterSnapshot struct {
 	unreachable []member
 	time        time.Time
 	paused      time.Duration
-	databases   []byte // the client-visible number of each stored database
+	databases   []byte // the client-visible number of each stored database, on the first holder
 }
 
 const (
@@ -46,20 +46,33 @@ const (
 	slowTimeout = time.Minute
 )
 
-var errNotDrained = errors.New("writes did not drain while clients were paused: allow more time with --pause")
+var (
+	errNotDrained = errors.New("writes did not drain while clients were paused: allow more time with --pause")
+	errDiskHangs  = errors.New("the disk hangs")
+)
 
 // hold takes a consistent snapshot on all nodes while clients are paused. If the snapshot contains a write, it contains
 // every write that was acknowledged before that one was sent.
-func (s *Server) hold(members []member, pause time.Duration) (*clusterSnapshot, error) {
+func (c *BackupCommand) hold(members []member, w int) (*clusterSnapshot, error) {
+	var away []member
 	for try := 1; ; try++ {
-		h, err := s.holdOnce(members, pause)
+		h, stuck, err := c.holdOnce(members, c.Pause)
+		if err == nil {
+			h.unreachable = append(h.unreachable, away...)
+		}
 		if !errors.Is(err, errNotDrained) || try == holdTries {
 			return h, err
+		}
+		if len(away)+len(stuck) < w || c.Incomplete {
+			away = append(away, stuck...)
+			members = slices.DeleteFunc(members, func(m member) bool { return slices.Contains(stuck, m) })
 		}
 	}
 }
 
-func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapshot, error) {
+// holdOnce makes one attempt. With errNotDrained it returns the nodes that another can do without: those that failed,
+// and busy ones that are cut off. Any other busy node has to be paused, since it writes to its peers.
+func (s *Server) holdOnce(members []member, pause time.Duration) (_ *clusterSnapshot, stuck []member, _ error) {
 	out := &clusterSnapshot{}
 	conns, errs, wasPaused := s.connectAll(members)
 	defer func() {
@@ -111,9 +124,11 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		}))
 		out.paused = time.Since(begun)
 	}
-	for i := range members {
-		if errs[i] == nil && pause > 0 && (busy[i] || !replies[i].Quiet) {
-			notDrained = true
+	for i, m := range members {
+		writing := errs[i] == nil && pause > 0 && (busy[i] || !replies[i].Quiet)
+		notDrained = notDrained || writing
+		if errs[i] != nil || (writing && !m.Alive) {
+			stuck = append(stuck, m)
 		}
 	}
 	if notDrained && err == nil {
@@ -130,16 +145,16 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapsh
 		})
 	}
 	if err != nil {
-		return nil, errors.Join(err, s.dropAll(conns, replies))
+		return nil, stuck, errors.Join(err, s.dropAll(conns, replies))
 	}
 	for i := range members {
 		out.add(members[i], s.addressOf(&members[i]), &replies[i], lists[i], errs[i])
 	}
-	return out, nil
+	return out, nil, nil
 }
 
 // connectAll also reports whether writes are paused on any node. That finds a hung node before any client is paused:
-// its kernel still accepts connections.
+// its kernel still accepts connections. A node whose disk hangs counts as failed too.
 func (s *Server) connectAll(members []member) (conns []*client, errs []error, anyPaused bool) {
 	conns, paused := make([]*client, len(members)), make([]bool, len(members))
 	errs = s.eachMember(members, func(i int) error {
@@ -147,7 +162,10 @@ func (s *Server) connectAll(members []member) (conns []*client, errs []error, an
 		if err != nil {
 			return err
 		}
-		info, err := c.info("clients")
+		info, err := c.info("clients", "kindred")
+		if diskHangs(info) {
+			err = errDiskHangs
+		}
 		if err != nil && isNoConnection(err) { // a refusal is an answer
 			c.close()
 			return err
@@ -178,8 +196,11 @@ func (h *clusterSnapshot) add(m member, address string, r *holdReply, list []bac
 		return
 	}
 	h.holders = append(h.holders, &holder{member: m, address: address, snapshot: r.Snapshot, held: list})
+	if len(h.holders) == 1 {
+		h.databases = r.Databases
+	}
 	if at := time.UnixMilli(r.Time); at.After(h.time) {
-		h.time, h.databases = at, r.Databases
+		h.time = at
 	}
 }
 

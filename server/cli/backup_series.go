@@ -10,7 +10,7 @@ import (
 )
 
 // originOf identifies the cluster of a node. Its name stays unknown to a user who may not run CONFIG GET.
-func originOf(node *client, members []member) archive.Origin {
+func originOf(node *candidate) archive.Origin {
 	var o archive.Origin
 	if config, err := redis.StringMap(node.do("CONFIG", "GET", "cluster-name")); err == nil {
 		o.Cluster = config["cluster-name"]
@@ -18,7 +18,7 @@ func originOf(node *client, members []member) archive.Origin {
 	if info, err := node.info("kindred"); err == nil {
 		o.ID = info["cluster_id"]
 	}
-	for _, m := range members {
+	for _, m := range node.members {
 		o.Members = append(o.Members, m.ID)
 	}
 	return o

@@ -213,23 +213,40 @@ type ChangesCommand struct{ changing }
 
 // Run shows the ring change in progress, once or until it is done.
 func (c *ChangesCommand) Run(out io.Writer) error {
-	if c.Watch {
-		return c.watchChange(out)
+	for ; ; time.Sleep(watchPause) {
+		node, err := c.fittest(nil)
+		if err != nil {
+			return err
+		}
+		result, err := c.changes(node.client)
+		node.close()
+		switch {
+		case err != nil:
+			return err
+		case !c.Watch:
+			node.warnIfUnfit()
+		case result.Phase == "rest" && node.fitness != nodeFit:
+			return node.unfit()
+		}
+		if err := c.show(out, result, result.write); err != nil || !c.Watch || result.Phase == "rest" {
+			return err
+		}
 	}
-	result, err := c.changes()
-	if err != nil {
-		return err
-	}
-	return c.show(out, result, result.write)
 }
 
 // watchPause is the poll interval for a ring change.
 const watchPause = time.Second
 
-// watchChange shows the ring change until it is complete.
+// watchChange shows a change that began at the contact node until it is complete. It stays on that node even if it is
+// unfit, because the others may not know of the change.
 func (s *Server) watchChange(out io.Writer) error {
 	for {
-		result, err := s.changes()
+		node, err := s.connect()
+		if err != nil {
+			return err
+		}
+		result, err := s.changes(node)
+		node.close()
 		if err != nil {
 			return err
 		}

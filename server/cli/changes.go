@@ -51,12 +51,7 @@ func (t *transfer) left() string {
 }
 
 // changes gets the ring's status from one node, and the transfers from all.
-func (s *Server) changes() (*changesResult, error) {
-	first, err := s.connect()
-	if err != nil {
-		return nil, err
-	}
-	defer first.close()
+func (s *Server) changes(first *client) (*changesResult, error) {
 	var status struct {
 		Phase string             `redis:"phase"`
 		Nodes list[changingNode] `redis:"nodes"`

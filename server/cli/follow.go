@@ -24,7 +24,7 @@ type FollowCommand struct {
 	Stop         bool   `help:"Stop following once caught up. Move all clients to Kindred first."`
 	Now          bool   `help:"With --stop: do not wait for that."`
 	AsMaster     bool   `help:"Report role:master meanwhile, for clients that write only to a master."`
-	Force        bool   `help:"Start despite unsupported types, or stop despite skipped data."`
+	Force        bool   `help:"Start despite unsupported types, or stop despite skipped data or without a majority."`
 }
 
 // followResult is the JSON output of kindred follow.
@@ -52,11 +52,16 @@ type followedRedis struct {
 
 // Run starts or stops following, or shows the progress.
 func (c *FollowCommand) Run(out io.Writer) error {
-	node, err := c.connect()
+	best, err := c.fittest(nil)
 	if err != nil {
 		return err
 	}
+	node := best.client
 	defer node.close()
+	if err := best.unfit(); err != nil && c.Stop && !c.Force {
+		return fmt.Errorf("%w. To stop anyway, use --force", err)
+	}
+	best.warnIfUnfit()
 	switch {
 	case c.Stop && c.URL != "":
 		return errors.New("--stop takes no URL: the cluster follows one Redis")

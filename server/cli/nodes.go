@@ -26,6 +26,18 @@ type member struct {
 
 func (m *member) address() string { return net.JoinHostPort(m.Host, strconv.Itoa(m.Port)) }
 
+// distance is 0 for the node that lists m, 1 for a node that it reaches, and otherwise 2.
+func (m *member) distance() int {
+	switch {
+	case m.Self:
+		return 0
+	case m.Alive:
+		return 1
+	default:
+		return 2
+	}
+}
+
 // members returns the nodes that this node knows.
 func (c *client) members() ([]member, error) { return maps[member](c, "RING", "NODES") }
 

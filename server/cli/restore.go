@@ -79,18 +79,21 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	if len(all) == 0 {
 		return fmt.Errorf("%s has no backup", c.From)
 	}
-	node, members, err := c.discover()
+	node, err := c.fittest(nil)
 	if err != nil {
 		return err
 	}
 	defer node.close()
-	m, err := c.pick(ctx, from, all, originOf(node, members))
+	node.warnIfUnfit()
+	m, err := c.pick(ctx, from, all, originOf(node))
 	if err != nil {
 		return err
 	}
-	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, members: members, reporter: newReporter()}
+	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, contact: c.Server, reporter: newReporter()}
+	r.members = slices.DeleteFunc(slices.Clone(node.members), func(m member) bool { return !m.Alive })
+	r.hadFit = node.fitness == nodeFit
 	defer r.replay.close()
-	if err := r.prepare(node, all); err != nil {
+	if err := r.prepare(node.client, all); err != nil {
 		return err
 	}
 	if err := r.open(from); err != nil {
@@ -186,13 +189,16 @@ type restorer struct {
 	manifest   *archive.Manifest
 	reader     *archive.Reader
 	replay     changedKeys
-	members    []member
+	members    []member // those that the contact node reaches
 	checkpoint restoreCheckpoint
 	settings   bool
 	// resumable means that the cluster can record the progress: a release without the BACKUP command cannot.
 	resumable bool
+	// hadFit means that the restore began on a fit node. It then fails rather than go on without one.
+	hadFit bool
 
 	mu       sync.Mutex // guards the rest
+	contact  Server     // for cluster-wide state
 	result   restoreResult
 	complete map[int]bool // completed units after checkpoint.Done
 	// incomplete names the rejected keys. Their units are not complete, so a resumed restore tries them again.
@@ -296,8 +302,7 @@ func (r *restorer) run() error {
 	if r.settings && len(r.manifest.Settings) > 0 {
 		return r.restoreSettings()
 	}
-	_, err := r.anyNode(0, func(c *client) (any, error) { return c.do("BACKUP", "PROGRESS", "") })
-	return err
+	return r.onFittest(func(c *client) (any, error) { return c.do("BACKUP", "PROGRESS", "") })
 }
 
 // done records that a unit is complete.
@@ -325,8 +330,7 @@ func (r *restorer) saveCheckpoint(now bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.anyNode(0, func(c *client) (any, error) { return c.do("BACKUP", "PROGRESS", text) })
-	return err
+	return r.onFittest(func(c *client) (any, error) { return c.do("BACKUP", "PROGRESS", text) })
 }
 
 // restoreSettings restores the cluster-wide settings and ends the restore. It comes last because it may change this
@@ -337,25 +341,28 @@ func (r *restorer) restoreSettings() error {
 		args = append(args, s.Name, s.Value)
 	}
 	r.result.Settings = len(r.manifest.Settings)
-	_, err := r.anyNode(0, func(c *client) (any, error) { return c.doSlow("BACKUP", args...) })
-	return err
+	return r.onFittest(func(c *client) (any, error) { return c.doSlow("BACKUP", args...) })
 }
 
-// anyNode runs a request on the first reachable node, starting at index first.
-func (r *restorer) anyNode(first int, ask func(*client) (any, error)) (reply any, err error) {
-	for i := range r.members {
-		m := &r.members[(first+i)%len(r.members)]
-		var c *client
-		if c, err = r.connectTo(r.addressOf(m)); err != nil {
-			continue
+// onFittest runs a request on the fittest node, and again if that node is lost. Workers must hold mu.
+func (r *restorer) onFittest(ask func(*client) (any, error)) (err error) {
+	for range r.members {
+		var node *candidate
+		if node, err = r.contact.fittest(r.members); err != nil {
+			return err
 		}
-		reply, err = ask(c)
-		c.close()
-		if err == nil || !isNoConnection(err) {
-			return reply, err
+		if r.hadFit {
+			err = node.unfit()
+		}
+		if err == nil {
+			_, err = ask(node.client)
+		}
+		node.close()
+		if !errors.As(err, new(nodeError)) || !isNoConnection(err) {
+			break
 		}
 	}
-	return nil, err
+	return err
 }
 
 // clientDB returns the client-visible number of a key's database.
