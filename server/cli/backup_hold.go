@@ -179,13 +179,15 @@ func (s *Server) connectAll(members []member) (conns []*client, errs []error, an
 // pauseAndDrain pauses a node's clients, and reports whether it still has writes in flight after half of the pause. No
 // node may take its snapshot earlier, because a transaction also changes the stores of others.
 func (c *client) pauseAndDrain(pause time.Duration, mode string) (busy bool, err error) {
-	if _, err := c.do("CLIENT", "PAUSE", pause.Milliseconds(), mode); err != nil {
-		return false, err
+	// An older node lacks DRAIN, and would not say so until the pause is over. An ACL may also refuse it.
+	_, refused := c.do("BACKUP", "DRAIN", 0)
+	if refused != nil && isNoConnection(refused) {
+		return false, refused
+	}
+	if _, err := c.do("CLIENT", "PAUSE", pause.Milliseconds(), mode); err != nil || refused != nil {
+		return false, err // HOLD waits as well
 	}
 	quiet, err := redis.Bool(c.do("BACKUP", "DRAIN", (pause / 2).Milliseconds()))
-	if errors.As(err, new(redis.Error)) {
-		return false, nil // an older node, or an ACL that lists subcommands: HOLD waits as well
-	}
 	return !quiet, err
 }
 

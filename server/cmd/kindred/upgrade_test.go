@@ -141,3 +141,26 @@ func TestEarlierProgramsRefuseTheStore(t *testing.T) {
 		serve(t, dir).client().want("v", "GET", "only in the log")
 	})
 }
+
+func TestBackupOfAnEarlierRelease(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		var nodes [3]*node
+		var join []string
+		for i := range nodes {
+			nodes[i] = launchProgram(t, release, freePort(t), t.TempDir(), join...)
+			nodes[i].ready()
+			awaitMembers(t, nodes[:i+1]...)
+			join = joining(nodes[0])
+		}
+		folder, c := t.TempDir(), nodes[1].client()
+		c.want("OK", "SET", "k", "v")
+		nodes[0].cli(0, "changes", "-w")
+		nodes[2].kill()
+		first := nodes[0].client()
+		await(t, "the node is missed", func() bool { return members(first) == 2 })
+		wantText(t, nodes[0].cli(0, "backup", folder).out, "Other nodes have all acknowledged writes")
+		await(t, "a write succeeds", func() bool { return c.do("SET", "k", "later") == "OK" })
+		nodes[0].cli(0, "restore", folder, "--replace", "--settings")
+		c.want("v", "GET", "k")
+	})
+}
