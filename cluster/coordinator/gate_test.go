@@ -61,7 +61,7 @@ func TestGateBoundsOvertaking(t *testing.T) {
 		want("the first caller", a, true)
 		time.Sleep(maxOvertaking) // fake time, up to the bound
 		want("at the bound", a, true)
-		time.Sleep(1) // fake time, past the bound
+		time.Sleep(time.Nanosecond) // fake time, past the bound
 		want("past the bound", a, false)
 		want("the waiter's free slot", b, false)
 		want("another slot", []object.Slot{3}, true)

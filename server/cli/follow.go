@@ -53,6 +53,10 @@ type followedRedis struct {
 // Run starts or stops following, or shows the progress.
 func (c *FollowCommand) Run(out io.Writer) error {
 	best, err := c.fittest(nil)
+	if err != nil && !isNoConnection(err) { // the user may be allowed FOLLOW only
+		best = &candidate{fitness: nodeFit}
+		best.client, err = c.connect()
+	}
 	if err != nil {
 		return err
 	}

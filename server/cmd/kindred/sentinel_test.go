@@ -89,7 +89,8 @@ func TestAFollowingClusterIsAMasterToClientsThatNeedOne(t *testing.T) {
 	}
 	n.cli(0, "follow", url, "--as-master")
 	wantRole(n.client(), "master")
-	n.cli(0, "follow", url)
+	n.client().want("OK", "ACL", "SETUSER", "mover", "on", ">secret", "+follow", "+@connection")
+	n.cli(0, "follow", url, "--user", "mover", "-a", "secret")
 	wantRole(n.client(), "slave")
 	wantRole(dial(t, n.address(clusterPort)), "master")
 	n.client().do("SENTINEL", "MASTERS")
