@@ -277,7 +277,9 @@ func (m *mirror) toRead(limit int) (keys []object.Key) {
 		return nil
 	}
 	n := min(limit, len(m.unread))
-	keys, m.unread = m.unread[:n:n], m.unread[n:]
+	if keys, m.unread = m.unread[:n:n], m.unread[n:]; len(m.unread) == 0 {
+		m.unread = nil // frees the names of a long backlog
+	}
 	for _, key := range keys {
 		m.reading[key] = pendingRead{since: m.stale[key], began: m.round}
 		delete(m.stale, key)
