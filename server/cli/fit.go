@@ -84,7 +84,7 @@ func (s *Server) candidateAt(address string) (*candidate, error) {
 }
 
 // fittest connects to the contact node if that is fit. Otherwise it makes the fittest member the contact node, which
-// may be unfit as well. known are the members to try if the contact node does not answer.
+// may be unfit as well. known are members to try besides those that the contact node lists.
 func (s *Server) fittest(known []member) (*candidate, error) {
 	s.Server, s.Host, s.Port = address(s.Server, s.Host, s.Port), "", 0
 	best, err := s.candidateAt(s.Server)
@@ -92,7 +92,7 @@ func (s *Server) fittest(known []member) (*candidate, error) {
 		if best.fitness == nodeFit {
 			return best, nil
 		}
-		known = slices.DeleteFunc(slices.Clone(best.members), func(m member) bool { return m.Self })
+		known = slices.DeleteFunc(slices.Concat(best.members, known), func(m member) bool { return m.ID == best.id })
 	}
 	others := make([]*candidate, len(known))
 	s.eachMember(known, func(i int) (err error) {
