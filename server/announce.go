@@ -23,6 +23,7 @@ func announced(c *config.Config) cluster.Announced {
 
 // keepAnnouncing gossips addresses and patterns changed by CONFIG SET, and tells clients which nodes to use.
 func (n *Node) keepAnnouncing() {
+	configured := make(chan struct{}, 1)
 	n.live.Subscribe(func(change config.Change) {
 		if err := n.cluster.Announce(announced(change.Config)); err != nil {
 			n.log.Error("the announced addresses could not be changed", "error", err)
@@ -30,6 +31,10 @@ func (n *Node) keepAnnouncing() {
 		if err := n.cluster.SetSerialKeys(change.Config.SerialKeys); err != nil {
 			n.log.Error("serial-keys could not be changed", "error", err)
 		}
+		select {
+		case configured <- struct{}{}:
+		default:
+		}
 	})
-	n.running.Go(func() { admin.GuideClients(n.life, n.handler.Handler, n.cluster.Updates) })
+	n.running.Go(func() { admin.GuideClients(n.life, n.handler.Handler, n.cluster.Updates, configured) })
 }

@@ -21,7 +21,7 @@ type rangeOf struct {
 // slotMap returns the status that a client is to route by.
 func slotMap(r *command.Request) cluster.Status {
 	h, s := r.Handler, r.Handler.Cluster.Status()
-	if servesAlone(h, &s, r.Quorum) {
+	if reachesEnough(h, &s, r.Quorum) {
 		return completeMap(h, s)
 	}
 	var nodes []string
@@ -31,10 +31,13 @@ func slotMap(r *command.Request) cluster.Status {
 	return divertedMap(h, s, nodes)
 }
 
-// servesAlone reports whether this node can serve a client's reads or writes without any other.
-func servesAlone(h *command.Handler, s *cluster.Status, choice ring.Quorum) bool {
-	q := choice.Or(h.Settings().Quorum())
-	return min(q.R, q.W) == 1 && !hasLeft(s)
+// reachesEnough reports whether this node can serve a client's reads or its writes.
+func reachesEnough(h *command.Handler, s *cluster.Status, choice ring.Quorum) bool {
+	q, reached := choice.Or(h.Settings().Quorum()), 1
+	for i := range s.Nodes {
+		reached += flag(i != s.Self && s.Nodes[i].Alive && s.Nodes[i].Replicated > 0)
+	}
+	return int(min(q.R, q.W)) <= reached && !hasLeft(s)
 }
 
 // divertedMap is completeMap, unless this node is cut off from the quorum. It then coordinates all slots in its own

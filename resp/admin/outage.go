@@ -11,8 +11,9 @@ import (
 )
 
 // GuideClients tells Sentinel clients of a new master, and sends clients away while this node is cut off or has left
-// the cluster. updates returns a channel that is closed when the cluster changes. It runs until ctx ends.
-func GuideClients(ctx context.Context, h *command.Handler, updates func() <-chan struct{}) {
+// the cluster. updates returns a channel that is closed when the cluster changes, and configured receives after CONFIG
+// SET. It runs until ctx ends.
+func GuideClients(ctx context.Context, h *command.Handler, updates func() <-chan struct{}, configured <-chan struct{}) {
 	var detector outageDetector
 	for {
 		changed := updates()
@@ -38,6 +39,7 @@ func GuideClients(ctx context.Context, h *command.Handler, updates func() <-chan
 		}
 		select {
 		case <-changed:
+		case <-configured:
 		case <-due:
 		case <-ctx.Done():
 			return
@@ -73,7 +75,7 @@ func diversion(h *command.Handler, status cluster.Status, v verdict) *command.Di
 		switch {
 		case left && (spec.Pushes || spec.Publishes()):
 			return command.ErrorText(cluster.ErrRemoved)
-		case s.Persona == frontend.Cluster && len(d.Nodes) > 0 && !servesAlone(h, &status, quorum):
+		case s.Persona == frontend.Cluster && len(d.Nodes) > 0 && !reachesEnough(h, &status, quorum):
 			return moved(h, s, ranges, spec, args)
 		}
 		return ""

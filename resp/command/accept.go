@@ -41,6 +41,9 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte, choice
 			return ErrNoReplicas
 		}
 		if d := h.diversion.Load(); d != nil && d.Refusal != nil {
+			if s.Multi {
+				choice = s.Transaction.Quorum
+			}
 			return d.Refusal(s, spec, args, choice)
 		}
 		return ""

@@ -33,6 +33,30 @@ func TestANodeThatIsCutOffRedirectsClusterClients(t *testing.T) {
 	}
 	wantText(t, nodes[2].client().do("GET", "b"), "-CLUSTERDOWN")
 	c.want("OK", "QUORUM", "R", "1", "W", "1", "--", "SET", "a", "1")
+	c.want("OK", "QUORUM", "R", "1", "W", "1", "--", "MULTI")
+	c.want("QUEUED", "INCR", "a")
+	c.want("[2]", "EXEC")
+}
+
+func TestASmallerQuorumEndsTheRedirection(t *testing.T) {
+	t.Parallel()
+	const config = "read-quorum 3\nwrite-quorum 3\n"
+	nodes := []*node{serveFile(t, config)}
+	for range 4 {
+		nodes = append(nodes, serveFile(t, config, joining(nodes[0])...))
+	}
+	awaitMembers(t, nodes...)
+	c := dial(t, nodes[0].address(clusterPort))
+	await(t, "the ring is settled", func() bool { return strings.Contains(c.do("INFO", "kindred"), "ring_changing:0") })
+	for _, n := range nodes[2:] {
+		n.kill()
+	}
+	await(t, "it redirects", func() bool { return strings.HasPrefix(c.do("SET", "a", "1"), "-MOVED") })
+	if reply := c.do("QUORUM", "W", "2", "--", "SET", "a", "1"); strings.HasPrefix(reply, "-MOVED") {
+		t.Errorf("a write that needs only the two nodes gets %s", reply)
+	}
+	c.want("OK", "CONFIG", "SET", "read-quorum", "2", "write-quorum", "2")
+	await(t, "it serves", func() bool { return c.do("SET", "a", "1") == "OK" })
 }
 
 func TestANodeThatHasLeftSendsItsClientsAway(t *testing.T) {
