@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -151,4 +152,28 @@ func TestHasDirtyKeys(t *testing.T) {
 			t.Errorf("%q: %v, want %v", info, got, want)
 		}
 	}
+}
+
+func TestAPausedServerStopsItsChildren(t *testing.T) {
+	p, err := start(t.TempDir(), 0, "sh", "-c", "sleep 600 & echo $!; wait")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.kill()
+	await := func(path, want string) string {
+		for range 2000 {
+			if text, _ := os.ReadFile(path); strings.Contains(string(text), want) {
+				return string(text)
+			}
+			time.Sleep(10 * time.Millisecond) // a real process
+		}
+		t.Fatalf("%s never had %q", path, want)
+		return ""
+	}
+	child := strings.TrimSpace(await(p.log, "\n"))
+	idle := step{measure: func(*system) (float64, error) { return 0, nil }}
+	if _, err := idle.measureAndPause(&system{processes: []*process{p}}); err != nil {
+		t.Fatal(err)
+	}
+	await("/proc/"+child+"/status", "(stopped)")
 }

@@ -204,10 +204,10 @@ func (s step) measureAndPause(on *system) (float64, error) {
 		figure, err := s.measure(on)
 		return figure, errors.Join(err, on.settle(1))
 	}
-	server := on.processes[0].cmd.Process
-	resumed := server.Signal(syscall.SIGCONT)
+	group := -on.processes[0].cmd.Process.Pid // Redis rewrites its AOF in a child
+	resumed := syscall.Kill(group, syscall.SIGCONT)
 	figure, err := s.measure(on)
-	return figure, errors.Join(resumed, err, server.Signal(syscall.SIGSTOP))
+	return figure, errors.Join(resumed, err, syscall.Kill(group, syscall.SIGSTOP))
 }
 
 // starter starts a build of Kindred on up to ten ports.
