@@ -176,7 +176,7 @@ func TestBackupIgnoresTheStateOfACutOffNode(t *testing.T) {
 	backUp(nodes[1].address(0))
 	backUp(passing(t, nodes[0], "HOLD", func() { time.Sleep(50 * time.Millisecond) })) // makes its snapshot the latest
 
-	nodes[1].cli(0, "remove", nodes[0].id(), "-w")
+	nodes[1].cli(0, "remove", nodes[0].id(), "--force", "-w") // gossip may still count it as alive
 	c.all("SELECT 1\nDEL deleted")
 	for _, n := range nodes[1:] {
 		await(t, "the tombstone is reaped", func() bool {
