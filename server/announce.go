@@ -36,5 +36,5 @@ func (n *Node) keepAnnouncing() {
 		default:
 		}
 	})
-	n.running.Go(func() { admin.GuideClients(n.life, n.handler.Handler, n.cluster.Updates, configured) })
+	n.running.Go(func() { admin.DivertClients(n.life, n.handler.Handler, n.cluster.Updates, configured) })
 }

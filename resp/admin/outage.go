@@ -10,15 +10,17 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// GuideClients tells Sentinel clients of a new master, and sends clients away while this node is cut off or has left
+// DivertClients tells Sentinel clients of a new master, and sends clients away while this node is cut off or has left
 // the cluster. updates returns a channel that is closed when the cluster changes, and configured receives after CONFIG
 // SET. It runs until ctx ends.
-func GuideClients(ctx context.Context, h *command.Handler, updates func() <-chan struct{}, configured <-chan struct{}) {
+func DivertClients(
+	ctx context.Context, h *command.Handler, updates func() <-chan struct{}, configured <-chan struct{},
+) {
 	var detector outageDetector
 	for {
 		changed := updates()
 		status, settings := h.Cluster.Status(), h.Settings()
-		v := detector.observe(sighting{
+		v := detector.observe(sample{
 			at: time.Now(), self: status.Nodes[status.Self].ID, nodes: candidates(h, &status),
 			serves: status.Serves && !hasLeft(&status),
 			quorum: min(max(settings.ReadQuorum, settings.WriteQuorum), members(&status)),
@@ -49,6 +51,7 @@ func GuideClients(ctx context.Context, h *command.Handler, updates func() <-chan
 
 func hasLeft(s *cluster.Status) bool { return s.Nodes[s.Self].State == "removed" }
 
+// members counts the nodes that have slots.
 func members(s *cluster.Status) (n int) {
 	for i := range s.Nodes {
 		n += flag(s.Nodes[i].Replicated > 0)
@@ -56,8 +59,8 @@ func members(s *cluster.Status) (n int) {
 	return n
 }
 
-// diversion returns the Diversion for a verdict, or nil.
-func diversion(h *command.Handler, status cluster.Status, v verdict) *command.Diversion {
+// diversion returns the Diversion for a decision, or nil.
+func diversion(h *command.Handler, status cluster.Status, v decision) *command.Diversion {
 	left := hasLeft(&status)
 	if v.others == nil && !left {
 		return nil

@@ -12,8 +12,8 @@ const (
 	cutSpread = 3 * time.Second
 )
 
-// sighting is the cluster as a node sees it at one time.
-type sighting struct {
+// sample is the cluster as a node sees it at one time.
+type sample struct {
 	at     time.Time
 	self   string
 	serves bool
@@ -22,7 +22,7 @@ type sighting struct {
 }
 
 // others returns some nodes without this one and the excluded ones, or nil if they are too few to serve.
-func (s *sighting) others(nodes, excluded []*instance) []*instance {
+func (s *sample) others(nodes, excluded []*instance) []*instance {
 	others := slices.DeleteFunc(slices.Clone(nodes), func(n *instance) bool {
 		return n.ID == s.self || slices.ContainsFunc(excluded, func(o *instance) bool { return o.ID == n.ID })
 	})
@@ -38,12 +38,12 @@ func (s *sighting) others(nodes, excluded []*instance) []*instance {
 // serve, and which master they choose.
 type outageDetector struct {
 	master *instance
-	recent []sighting // in which it served; only the first is older than cutSpread
-	since  time.Time  // of the outage; zero while it serves
+	recent []sample  // in which it served; only the first is older than cutSpread
+	since  time.Time // of the outage; zero while it serves
 }
 
-// verdict is what to do after a sighting.
-type verdict struct {
+// decision is what to do after a sample.
+type decision struct {
 	// others can probably serve while this node cannot. Clients are to be sent there once wait has passed.
 	others []*instance
 	wait   time.Duration
@@ -51,7 +51,7 @@ type verdict struct {
 	from, to *instance
 }
 
-func (d *outageDetector) observe(s sighting) (v verdict) {
+func (d *outageDetector) observe(s sample) (v decision) {
 	if s.serves && len(s.nodes) > 0 {
 		if last := len(d.recent) - 1; last >= 0 && len(s.nodes) > len(d.recent[last].nodes) {
 			d.recent = nil // no cut has begun before a node appeared
@@ -76,7 +76,7 @@ func (d *outageDetector) observe(s sighting) (v verdict) {
 	return v
 }
 
-// forgetBefore drops the sightings that had been superseded by a time.
+// forgetBefore drops the samples that had been superseded by a time.
 func (d *outageDetector) forgetBefore(t time.Time) {
 	for len(d.recent) > 1 && !d.recent[1].at.After(t) {
 		d.recent = d.recent[1:]

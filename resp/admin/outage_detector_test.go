@@ -12,7 +12,7 @@ import (
 func TestWhereANodeSendsItsClients(t *testing.T) {
 	for _, c := range []struct {
 		name, self string
-		sightings  string // seconds, and the reachable nodes in the order of preference
+		samples    string // seconds, and the reachable nodes in the order of preference
 		want       string // switches of the master, and the nodes that clients are sent to
 	}{
 		{"the master dies", "b", "0:abc 10:bc 20:bc", "10:a>b"},
@@ -30,14 +30,14 @@ func TestWhereANodeSendsItsClients(t *testing.T) {
 	} {
 		var d outageDetector
 		var got []string
-		quorum := 2 + strings.Count(c.sightings, "e") // of five nodes, three
-		for text := range strings.FieldsSeq(c.sightings) {
+		quorum := 2 + strings.Count(c.samples, "e") // of five nodes, three
+		for text := range strings.FieldsSeq(c.samples) {
 			at, ids, _ := strings.Cut(text, ":")
 			since, err := time.ParseDuration(at + "s")
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := sighting{at: time.Unix(1, 0).Add(since), self: c.self, serves: len(ids) >= quorum, quorum: quorum}
+			s := sample{at: time.Unix(1, 0).Add(since), self: c.self, serves: len(ids) >= quorum, quorum: quorum}
 			for _, id := range ids {
 				s.nodes = append(s.nodes, &instance{NodeStatus: &cluster.NodeStatus{ID: string(id)}})
 			}

@@ -15,7 +15,7 @@ import (
 func TestConformance(t *testing.T) {
 	cases, err := testkit.LoadConformance()
 	if err != nil {
-		t.Skip(err)
+		t.Skip(err) // the cases are not part of the repository; the error says how to supply them
 	}
 	for _, persona := range []frontend.Persona{frontend.Single, frontend.Cluster} {
 		ran := 0
