@@ -314,6 +314,7 @@ func (n *Node) connect(o *Options) (err error) {
 		Down:      func(ring.NodeID) {},
 
 		OtherCluster: o.OtherCluster,
+		Superseded:   n.guard.Superseded,
 	}
 	o.Membership.Self.Process = n.peers.Process(string(n.peers.Self))
 	members, err := membership.Start(o.Membership)

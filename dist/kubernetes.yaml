@@ -64,10 +64,14 @@ spec:
           args:
             - /etc/kindred/kindred.conf
             - --advertise
-            - $(POD).kindred-nodes
-            - --join
-            - kindred-0.kindred-nodes:6379,kindred-1.kindred-nodes:6379,kindred-2.kindred-nodes:6379
+            - $(POD).$(DOMAIN)
+            - --join # with the namespace, since clusters that name the same seed merge
+            - kindred-0.$(DOMAIN):6379,kindred-1.$(DOMAIN):6379,kindred-2.$(DOMAIN):6379
           env:
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: DOMAIN
+              value: kindred-nodes.$(NAMESPACE).svc
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
           ports:

@@ -185,6 +185,92 @@ func TestClustersBegunTogether(t *testing.T) {
 	})
 }
 
+// found starts nodes that name some seeds, and has the first found a cluster.
+func found(t *testing.T, w *wires, numbers []int, seeds ...int) (nodes []*node) {
+	t.Helper()
+	for _, i := range numbers {
+		nodes = append(nodes, start(t, w, i, joins(seeds...)))
+	}
+	foundWith(t, nodes)
+	return nodes
+}
+
+func foundWith(t *testing.T, nodes []*node) ClusterID {
+	t.Helper()
+	awaitTogether(t, nodes)
+	first := nodes[0]
+	if err := first.Set(first.options.Self.ID, func(r Record) Record { r.State = ring.Member; return r }); err != nil {
+		t.Fatal(err)
+	}
+	return awaitClusterID(t, nodes)
+}
+
+// A node of another cluster gets the address of a member or a seed, and perhaps the id that is derived from it.
+func TestAnotherClusterGetsAnAddress(t *testing.T) {
+	for _, c := range []struct{ address, id int }{{3, 13}, {2, 13}, {3, 3}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWires()
+				one, other := found(t, w, []int{1, 2, 3}, 1, 2), found(t, w, []int{11, 12}, 11, 12)
+				oneID, otherID := one[0].clusterID(), other[0].clusterID()
+				stop(one[c.address-1])
+				one = slices.Delete(one, c.address-1, c.address)
+				other = append(other, start(t, w, c.id, func(o *Options) {
+					joins(11, 12)(o)
+					o.Self.Host, o.Self.Store = host(c.address), 13
+					o.Storage = &disk{kept: other[0].Encoded()}
+				}))
+				stop(one[0])
+				one[0] = start(t, w, 1, func(o *Options) { joins(1, 2)(o); o.Storage = one[0].disk })
+				defer stop(slices.Concat(one, other)...)
+				time.Sleep(10 * time.Minute) // fake time
+				if got := awaitClusterID(t, one); got != oneID || one[0].IsCompatible(otherID) {
+					t.Errorf("the first cluster is %v, was %v", got, oneID)
+				}
+				if got := awaitClusterID(t, other); got != otherID {
+					t.Errorf("the other cluster is %v, was %v", got, otherID)
+				}
+				for _, n := range slices.Concat(one, other) {
+					if got := n.Records(); len(got) != 3 {
+						t.Errorf("a node knows %v", got)
+					}
+				}
+				if one[0].sees(other[0]) || other[0].sees(one[0]) {
+					t.Error("the clusters gossip with each other")
+				}
+				if !one[0].logged("a node was refused", "it is of another cluster") {
+					t.Errorf("the log does not tell of the other cluster:\n%s", &one[0].log)
+				}
+			})
+		})
+	}
+}
+
+// All seeds return empty, and found a cluster before the other members reach them. The two merge, including a member
+// that names none of those seeds.
+func TestSeedsReturnEmpty(t *testing.T) {
+	for range 8 { // either id may be the smaller
+		synctest.Test(t, func(t *testing.T) {
+			w := newWires()
+			nodes := append(found(t, w, []int{1, 2, 3}, 1, 2), start(t, w, 4, joins(3)))
+			awaitTogether(t, nodes)
+			before := awaitClusterID(t, nodes)
+			stop(nodes[:2]...)
+			w.partition([]string{host(1), host(2)}, []string{host(3), host(4)})
+			for i := range 2 {
+				nodes[i] = start(t, w, i+1, func(o *Options) { joins(1, 2)(o); o.Self.Store += 100 })
+			}
+			defer stop(nodes...)
+			anew := foundWith(t, nodes[:2])
+			w.heal()
+			awaitTogether(t, nodes)
+			if got := awaitClusterID(t, nodes); got != min(before, anew) {
+				t.Errorf("of %v and %v the cluster has become %v", before, anew, got)
+			}
+		})
+	}
+}
+
 // A node can conclude that there is no cluster only after it has dialed all its seeds.
 func TestAllSeedsAreAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

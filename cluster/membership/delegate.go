@@ -21,6 +21,7 @@ type hello struct {
 	Vnodes   uint16 `json:"vnodes"`
 	// Cluster is the node's cluster id. It may lag behind the id in the node's other messages.
 	Cluster ClusterID `json:"cluster,omitempty"`
+	Seeds   seedSet   `json:"seeds,omitempty"`
 }
 
 // protocol is the version of the gossip messages.
@@ -37,49 +38,64 @@ func (d *delegate) NodeMeta(int) []byte {
 	return m.known.hello
 }
 
-func encodeHello(self *Record, cluster ClusterID) []byte {
-	b, err := json.Marshal(hello{Protocol: protocol, Replicas: self.Replicas, Vnodes: self.Vnodes, Cluster: cluster})
+func (k *known) encodeHello() []byte {
+	b, err := json.Marshal(hello{protocol, k.own.Replicas, k.own.Vnodes, k.cluster, k.seeds})
 	if err != nil {
 		panic("membership: " + err.Error())
 	}
 	return b
 }
 
-// NotifyMerge refuses a join that involves incompatible nodes.
+// NotifyMerge refuses a join that involves incompatible nodes, or only unrelated ones.
 func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
+	anyRelated := false
 	for _, n := range nodes {
-		if err := d.NotifyAlive(n); err != nil {
+		related, err := d.check(n)
+		if err != nil {
 			return err
 		}
+		anyRelated = anyRelated || related
+	}
+	if !anyRelated && len(nodes) > 0 {
+		return d.refuseCluster(nodes[0])
 	}
 	return nil
 }
 
 // NotifyAlive refuses alive messages about an incompatible node.
-func (d *delegate) NotifyAlive(n *memberlist.Node) error {
+func (d *delegate) NotifyAlive(n *memberlist.Node) error { return d.NotifyMerge([]*memberlist.Node{n}) }
+
+// check returns an error for a node that can never be in this cluster. Otherwise it reports whether the node is in it,
+// or seems to be in a related one.
+func (d *delegate) check(n *memberlist.Node) (related bool, err error) {
 	if _, err := ring.ParseNodeID(n.Name); err != nil {
-		return d.refuse(n, err.Error())
+		return false, d.refuse(n, err.Error())
 	}
 	d.m.mu.Lock()
-	own, cluster := d.m.known.hello, d.m.known.cluster
+	own, cluster, seeds := d.m.known.hello, d.m.known.cluster, d.m.known.seeds
+	_, member := d.m.known.records[ring.NodeID(n.Name)]
 	d.m.mu.Unlock()
 	if bytes.Equal(n.Meta, own) { // fast path: a push/pull calls this for every member
-		return nil
+		return true, nil
 	}
 	var h hello
 	if err := json.Unmarshal(n.Meta, &h); err != nil {
-		return d.refuse(n, err.Error())
+		return false, d.refuse(n, err.Error())
 	}
 	self := &d.m.options.Self
 	if h.Protocol != protocol || h.Replicas != self.Replicas || h.Vnodes != self.Vnodes {
-		return d.refuse(n, fmt.Sprintf("it has protocol %d, replicas %d, vnodes %d; here they are %d, %d, %d",
+		return false, d.refuse(n, fmt.Sprintf("it has protocol %d, replicas %d, vnodes %d; here they are %d, %d, %d",
 			h.Protocol, h.Replicas, h.Vnodes, protocol, self.Replicas, self.Vnodes))
 	}
 	if _, ok := cluster.merge(h.Cluster); !ok {
-		d.m.refusals.refused(foreignNode{n.Address(), otherCluster})
-		return ErrOtherCluster
+		return false, d.refuseCluster(n)
 	}
-	return nil
+	return !cluster.differs(h.Cluster) || member || seeds.overlaps(h.Seeds), nil
+}
+
+func (d *delegate) refuseCluster(n *memberlist.Node) error {
+	d.m.refusals.refused(foreignNode{n.Address(), otherCluster})
+	return ErrOtherCluster
 }
 
 func (d *delegate) refuse(n *memberlist.Node, why string) error {
@@ -137,8 +153,8 @@ func (d *delegate) setAlive(n *memberlist.Node, alive bool) {
 	}
 }
 
-// broadcast is a record queued for all members. A newer record of the same node replaces it. A broadcast without a
-// record has no id.
+// broadcast is a record queued for all members. A newer record of the same node replaces it. A broadcast of the
+// cluster id or the databases has no id.
 type broadcast struct {
 	id      ring.NodeID
 	message []byte

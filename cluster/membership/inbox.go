@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 )
@@ -47,8 +46,8 @@ func (m *Membership) applyBroadcasts(ctx context.Context) {
 			return
 		}
 		for _, e := range m.coalesce(m.inbox.drain()) {
-			if err := m.apply(&e); err != nil && !errors.Is(err, ErrOtherCluster) {
-				m.options.Logger.Warn("gossip was not understood", "error", err)
+			if err := m.apply(&e); err != nil {
+				m.options.Logger.Debug("gossip was refused", "error", err)
 			}
 		}
 	}

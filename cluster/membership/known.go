@@ -14,6 +14,7 @@ import (
 // published that a crash could undo, and readers never wait for the disk.
 type known struct {
 	cluster   ClusterID
+	seeds     seedSet // this node's
 	hello     []byte  // this node's metadata, encoded
 	own       Record  // this node's own version of its record
 	records   Records // immutable
@@ -71,7 +72,8 @@ func (m *Membership) load() error {
 	if k.cluster == 0 && self.State == ring.Member && len(k.records) == 1 && (restarted || len(m.options.Join) == 0) {
 		k.cluster = newClusterID(true)
 	}
-	k.hello = encodeHello(&k.own, k.cluster)
+	k.seeds = newSeedSet(m.options.Join)
+	k.hello = k.encodeHello()
 	return m.save(&k)
 }
 
@@ -112,7 +114,7 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 	}
 	next := m.known
 	var ok bool
-	next.cluster, ok = next.cluster.merge(with.Cluster)
+	next.cluster, ok = next.idWith(with)
 	if !ok {
 		return ErrOtherCluster
 	}
@@ -121,6 +123,10 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 		return err
 	}
 	updates := m.newerRecords(composed)
+	if slices.ContainsFunc(updates, next.own.supersededBy) {
+		m.options.Events.Superseded()
+		return ErrSuperseded
+	}
 	swapped := with.Databases != nil && with.Databases.newer(&next.databases)
 	if swapped {
 		next.databases = *with.Databases
@@ -140,7 +146,7 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 		updates = append(updates, *own)
 	}
 	if idChanged {
-		next.hello = encodeHello(&next.own, next.cluster)
+		next.hello = next.encodeHello()
 	}
 	if err := m.save(&next); err != nil {
 		m.options.Logger.Error("the member records could not be saved", "error", err)
@@ -181,8 +187,8 @@ func (m *Membership) publish(k *known, updates []Record, swapped, idChanged bool
 	for _, r := range updates {
 		m.queue.QueueBroadcast(&broadcast{id: r.ID, message: encode(k.cluster, []Record{r}, k.databases)})
 	}
-	if swapped || idChanged {
-		m.queue.QueueBroadcast(&broadcast{message: encode(k.cluster, nil, k.databases)})
+	if swapped || idChanged { // the record shows that the clusters are related
+		m.queue.QueueBroadcast(&broadcast{message: encode(k.cluster, []Record{k.records[k.own.ID]}, k.databases)})
 	}
 	if swapped {
 		m.notifyDatabases(k.databases) // before Changed, after which the node may serve clients
@@ -205,9 +211,9 @@ func (k *known) refute(updates []Record) *Record {
 		if r.ID != k.own.ID || r.State == ring.Removed {
 			continue
 		}
-		version := max(k.own.Version, r.Version)
+		version := k.own.Version
 		k.own.adopt(&r)
-		k.own.Version = version
+		k.own.Version = max(version, k.own.Version)
 		if k.own != r {
 			k.own.Version++
 			k.records[k.own.ID] = k.own

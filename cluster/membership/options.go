@@ -33,6 +33,8 @@ type Events struct {
 	// OtherCluster is called whenever this node is standalone and Join turns out to name members of another cluster. It
 	// may be nil.
 	OtherCluster func()
+	// Superseded is called whenever a record shows that this node's store must not be used: see ErrSuperseded.
+	Superseded func()
 	// Up and Down are called when gossip finds that a node is alive or down.
 	Up, Down func(ring.NodeID)
 }

@@ -76,6 +76,8 @@ type Flags struct {
 	PatternsVersion uint64 `json:"patternsVersion,omitempty"`
 	// Process is the transport.Transport.Process that goes with Started, or 0 if that is unknown.
 	Process uint64 `json:"process,omitempty"`
+	// Generation orders the stores of one node: a store that takes another's place has a greater one.
+	Generation uint64 `json:"generation,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -133,6 +135,9 @@ func (r *Record) IsReady(t *ring.Table) bool {
 // start, and must not thereby undo a change that it has yet to learn of.
 const ringStep = 1 << 20
 
+// storeStep is the same for a change of the node's store, which must not be undone by the starts of the earlier one.
+const storeStep = 1 << 10
+
 // versionAfter returns the version with which r replaces the node's previous record.
 func (r *Record) versionAfter(previous *Record) uint64 {
 	if r.Node() != previous.Node() {
@@ -160,6 +165,22 @@ func (r *Record) adopt(o *Record) {
 	if r.Store == o.Store && o.State == ring.Member { // a founding member that still has the same store
 		r.Incomplete = r.Incomplete && o.Incomplete
 	}
+	switch {
+	case r.Store == o.Store:
+		r.Generation = max(r.Generation, o.Generation)
+	case o.Generation > r.Generation, o.Generation == r.Generation && r.Incomplete:
+		r.Generation, r.Version = o.Generation+1, r.Version+storeStep
+	}
+}
+
+// ErrSuperseded is returned if another store has taken the place of this node's.
+var ErrSuperseded = errors.New("this node has run on another store since it last used this one")
+
+// supersededBy reports whether o shows that the node of r has since bootstrapped another store. Tombstones have then
+// been reaped without r's, which would bring deleted keys back.
+func (r *Record) supersededBy(o Record) bool {
+	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && !o.Incomplete && !r.Incomplete &&
+		o.State != ring.Removed
 }
 
 // newer reports whether r replaces o. Two rules take precedence over versions. Removal is final. Joining loses to
@@ -236,6 +257,8 @@ type encoded struct {
 	Cluster ClusterID `json:"cluster,omitempty"`
 	// Databases is present once any databases have been swapped.
 	Databases *Databases `json:"databases,omitempty"`
+	// Seeds are the sender's, in a push/pull.
+	Seeds seedSet `json:"seeds,omitempty"`
 	// Summary may come instead of records, in a push/pull.
 	Summary *summary `json:"summary,omitempty"`
 }
@@ -273,10 +296,18 @@ const format = 1
 func Encode(records []Record) []byte { return encode(0, records, Databases{}) }
 
 func encode(cluster ClusterID, records []Record, databases Databases) []byte {
-	e := encoded{Format: format, Cluster: cluster, Records: records}
+	return newEncoded(cluster, records, databases).bytes()
+}
+
+func newEncoded(cluster ClusterID, records []Record, databases Databases) *encoded {
+	e := &encoded{Format: format, Cluster: cluster, Records: records}
 	if databases.Version > 0 {
 		e.Databases = &databases
 	}
+	return e
+}
+
+func (e *encoded) bytes() []byte {
 	b, err := json.Marshal(e)
 	if err != nil {
 		panic("membership: a record that cannot be encoded: " + err.Error())

@@ -174,8 +174,9 @@ func FuzzMeta(f *testing.F) {
 	self, cluster, log := record(1), ClusterID(1), slog.New(slog.DiscardHandler)
 	m := &Membership{
 		options: Options{Self: self, Logger: log},
-		known:   known{cluster: cluster, own: self, hello: encodeHello(&self, cluster)}, refusals: newRefusalLog(log),
+		known:   known{cluster: cluster, own: self}, refusals: newRefusalLog(log),
 	}
+	m.known.hello = m.known.encodeHello()
 	d := &delegate{m}
 	f.Add(string(id(2)), d.NodeMeta(512))
 	f.Add("x", d.NodeMeta(512))
@@ -200,7 +201,9 @@ func FuzzMeta(f *testing.F) {
 func TestMetaFitsMemberlist(t *testing.T) {
 	self := record(1)
 	self.Replicas, self.Vnodes = 65535, 65535
-	d := &delegate{&Membership{known: known{hello: encodeHello(&self, math.MaxUint64)}}}
+	k := known{own: self, cluster: math.MaxUint64, seeds: newSeedSet(slices.Repeat([]string{"seed:1"}, 1000))}
+	k.hello = k.encodeHello()
+	d := &delegate{&Membership{known: k}}
 	if n := len(d.NodeMeta(memberlist.MetaMaxSize)); n > memberlist.MetaMaxSize {
 		t.Errorf("the metadata has %d bytes", n)
 	}

@@ -1,10 +1,6 @@
 package membership
 
-import (
-	"encoding/json"
-
-	"github.com/kindredkv/kindred/cluster/ring"
-)
+import "github.com/kindredkv/kindred/cluster/ring"
 
 // summary replaces the records in a periodic push/pull. Two nodes send each other their records only if their summaries
 // differ, so the size of this state does not grow with the number of records.
@@ -18,17 +14,14 @@ type summary struct {
 func (d *delegate) LocalState(join bool) []byte {
 	m := d.m
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	k := m.known
+	m.mu.Unlock()
+	e := &encoded{Format: format, Cluster: k.cluster, Summary: &summary{k.own.ID, k.sum}}
 	if join {
-		return m.known.encoded
+		e = newEncoded(k.cluster, k.records.List(), k.databases)
 	}
-	b, err := json.Marshal(encoded{
-		Format: format, Cluster: m.known.cluster, Summary: &summary{m.known.own.ID, m.known.sum},
-	})
-	if err != nil {
-		panic("membership: " + err.Error())
-	}
-	return b
+	e.Seeds = k.seeds
+	return e.bytes()
 }
 
 // MergeRemoteState applies the other node's half of a push/pull.
@@ -38,9 +31,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 		d.m.options.Logger.Warn("gossip was not understood", "error", err)
 		return
 	}
-	if err := d.m.apply(&e); err != nil {
-		return // another cluster: memberlist has refused the node, unless its metadata is stale
-	}
+	_ = d.m.apply(&e) // NotifyAlive logs another cluster; only the records can show that it is related
 	if e.Summary != nil {
 		d.m.compare(e.Summary)
 	}

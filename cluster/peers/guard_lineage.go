@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -91,6 +93,8 @@ func (g *Guard) WatchLineages() {
 // RequestLineage polls one peer without waiting for the response.
 func (g *Guard) RequestLineage(id ring.NodeID) {
 	seen, ago := g.lineages.of(id)
+	record, _ := g.peers.Record(id)
+	seen.Node = cmp.Or(seen.Node, record.Store)
 	requestedAt, payload := time.Now(), appendLineage(binary.BigEndian.AppendUint64(nil, uint64(ago)), seen)
 	g.peers.Call(string(id), KindLineage, payload, 0, func(r transport.Reply) {
 		if r.Err != nil || r.Status != coordinator.StatusOK {
@@ -98,6 +102,9 @@ func (g *Guard) RequestLineage(id ring.NodeID) {
 		}
 		if reported, err := decodeLineage(r.Payload); err == nil {
 			g.lineages.record(id, reported, requestedAt)
+			if reported.Node != seen.Node { // the records say which store is the later one
+				g.peers.Agree(id, func(bool) {})
+			}
 		}
 	})
 }
@@ -118,12 +125,20 @@ func (g *Guard) ServeLineage(request *transport.Request) (checked bool) {
 				"and this node bootstraps from the others. To restore all nodes from copies, stop all of them first",
 			errRestored, wallTime(own.Found), peer, wallTime(seen.Ceiling)))
 	case g.store.ReportLineage() == nil:
-		checked = g.lineages.pass(peer)
+		checked = cmp.Or(seen.Node, own.Node) == own.Node && g.lineages.pass(peer)
 		request.Respond(coordinator.StatusOK, appendLineage(nil, own))
 		return checked
 	}
 	request.Respond(coordinator.StatusRefused) // the peer keeps the lineage that it has seen
 	return false
+}
+
+// Superseded stops the node, because its store was replaced and has come back. It does not block.
+func (g *Guard) Superseded() {
+	g.peers.Go(func() {
+		g.store.MarkBroken(fmt.Errorf("%w, as after a start without its volume. It is quarantined at the next start, "+
+			"and this node bootstraps from the others", membership.ErrSuperseded))
+	})
 }
 
 func wallTime(t causal.Time) string { return t.Wall().UTC().Format(time.RFC3339) }
