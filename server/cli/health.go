@@ -70,11 +70,12 @@ func (c *HealthCommand) Run(out io.Writer) error {
 // maxResets bounds the retries after broken connections: a port that speaks another protocol breaks every one.
 const maxResets = 20
 
-// mayHeal reports whether retrying may succeed. A starting node refuses connections, and a dying one resets or closes
-// them.
+// mayHeal reports whether retrying may succeed. A starting node refuses connections, or leaves them unanswered while it
+// opens its store. A dying one resets or closes them.
 func mayHeal(result *healthResult, err error, resets int) bool {
 	if err != nil {
-		return errors.Is(err, syscall.ECONNREFUSED) || (wasReset(err) && resets < maxResets)
+		late := errors.Is(err, errLate) || os.IsTimeout(err)
+		return late || errors.Is(err, syscall.ECONNREFUSED) || (wasReset(err) && resets < maxResets)
 	}
 	return !result.Healthy
 }

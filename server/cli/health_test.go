@@ -78,3 +78,38 @@ func TestHealthWaitsForTheStrictCheck(t *testing.T) {
 		}
 	}
 }
+
+// A node that is opening its store accepts connections, but does not answer.
+func TestHealthWaitsThroughTimeouts(t *testing.T) {
+	const info = "node_state:member\r\nslots_without_quorum:0\r\n"
+	for protocol, reply := range map[string]string{
+		"RESP": fmt.Sprintf("$%d\r\n%s\r\n", len(info), info), "HTTP": "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
+	} {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() {
+			for accepted := 0; ; accepted++ {
+				conn, err := listener.Accept()
+				if err != nil {
+					return
+				}
+				if _, _ = conn.Read(make([]byte, 1024)); accepted >= 2 {
+					_, _ = io.WriteString(conn, reply)
+				}
+				_, _ = io.Copy(io.Discard, conn)
+				_ = conn.Close()
+			}
+		}()
+		health := HealthCommand{Server: listener.Addr().String(), Watch: true}
+		if protocol == "HTTP" {
+			health.URL, health.Server = "http://"+health.Server, ""
+		}
+		health.Timeout = 50 * time.Millisecond
+		if err := health.Run(io.Discard); err != nil {
+			t.Errorf("%s: %v", protocol, err)
+		}
+		_ = listener.Close()
+	}
+}
