@@ -31,6 +31,7 @@ type Store struct {
 	reserve      atomic.Pointer[TombstoneReserve]
 	pressure     chan struct{}
 	defragmented atomic.Uint64
+	drained      sync.Once
 }
 
 // Open opens or creates the store in o.Dir. It fails if another process uses the directory.
@@ -79,10 +80,17 @@ func (s *Store) flushed() {
 
 // Close waits for submitted tasks and writes a checkpoint. Nothing may be submitted afterwards.
 func (s *Store) Close() error {
-	s.views.EndOffloading()
-	s.shards.Close()
-	s.views.Close()
+	s.Drain()
 	return s.db.Close()
+}
+
+// Drain is the first half of Close: it waits for submitted tasks.
+func (s *Store) Drain() {
+	s.drained.Do(func() {
+		s.views.EndOffloading()
+		s.shards.Close()
+		s.views.Close()
+	})
 }
 
 // SetMaxSiblings sets the limit on the versions of a cell that a write leaves.

@@ -72,9 +72,21 @@ type Node struct {
 	halt            func()
 }
 
-// Start starts a node. On return it accepts clients, though it may still be looking for other members. If stop is
-// canceled before the store is open, Start returns errStopped and the process must exit.
+// Start starts a node. On return it accepts clients, though it may still be looking for other members. It runs until
+// Done is closed.
+//
+// If stop is canceled meanwhile, the error wraps context.Canceled. The directory then stays locked until a recovery
+// that has begun is over.
 func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.Logger, version string) (*Node, error) {
+	n, err := start(stop, loaded, seams, log, version)
+	if err == nil {
+		go n.stopOnRequest()
+	}
+	return n, err
+}
+
+// start is Start for a caller that receives the node's requests to stop.
+func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.Logger, version string) (*Node, error) {
 	c := &loaded.Config
 	if err := fitClients(c, openFiles(), log); err != nil {
 		return nil, err
@@ -85,7 +97,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	}
 	n.network = namedNetwork{seams.Network, directivePorts(c), stop, log}
 	n.life, n.halt = context.WithCancel(context.Background())
-	n.stopper = stopper{node: n, requests: make(chan stopRequest, 1)}
+	n.stopper = stopper{node: n, requests: make(chan stopRequest, 1), done: make(chan struct{})}
 	n.stopper.stopping, n.stopper.commit = context.WithCancel(context.Background())
 	n.apply(c)
 	n.live.Subscribe(func(change config.Change) {

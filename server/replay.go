@@ -35,7 +35,7 @@ func Replay(
 	seams := SystemSeams()
 	seams.Network, seams.Gossip = memnet.New().Host(host), new(memberlist.MockNetwork).NewTransport(host)
 	seams.Fatal = fail
-	n, err := Start(stop, loaded, seams, slog.New(slog.DiscardHandler), "")
+	n, err := start(stop, loaded, seams, slog.New(slog.DiscardHandler), "")
 	if err != nil {
 		return "", err
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -34,11 +35,12 @@ func Run(args []string, stdin io.Reader, stderr io.Writer, version string) error
 func RunOn(
 	seams func(*config.Config) (Seams, error), args []string, stdin io.Reader, stderr io.Writer, version string,
 ) error {
-	p := &process{version: version, level: new(slog.LevelVar), signals: watchSignals(), seams: seams}
+	p := &process{version: version, level: new(slog.LevelVar), seams: seams}
 	var err error
 	if p.loaded, err = config.Load(args, stdin); err != nil {
 		return err
 	}
+	p.signals = watchSignals() // only now, since Load may wait for stdin
 	c := &p.loaded.Config
 	out, err := openLog(c.LogFile, stderr)
 	if err != nil {
@@ -70,7 +72,7 @@ func (p *process) run() (again bool, err error) {
 	}
 	memory := heap.Manage(heapLimit(&p.loaded.Config))
 	defer memory.Close()
-	n, err := Start(p.signals.stop, p.loaded, seams, p.log, p.version)
+	n, err := start(p.signals.stop, p.loaded, seams, p.log, p.version)
 	if errors.Is(err, errStopped) {
 		p.log.Info("stopped while it was starting")
 		return false, nil
@@ -145,11 +147,11 @@ func (n *Node) status() string {
 }
 
 // errStopped means that the node was stopped during startup.
-var errStopped = errors.New("stopped while starting")
+var errStopped = fmt.Errorf("stopped while starting: %w", context.Canceled)
 
-// interruptible runs a slow startup phase, such as WAL recovery. If stop is canceled first, the phase is abandoned and
-// runs until the process exits.
-func interruptible[T any](stop context.Context, step func() (T, error)) (T, error) {
+// interruptible runs a slow startup phase, such as WAL recovery. If stop is canceled first, the phase is abandoned, and
+// its result closed.
+func interruptible[T io.Closer](stop context.Context, step func() (T, error)) (T, error) {
 	type outcome struct {
 		value T
 		err   error
@@ -163,6 +165,11 @@ func interruptible[T any](stop context.Context, step func() (T, error)) (T, erro
 	case o := <-done:
 		return o.value, o.err
 	case <-stop.Done():
+		go func() {
+			if o := <-done; o.err == nil {
+				_ = o.value.Close() // nobody is left to tell
+			}
+		}()
 		var none T
 		return none, errStopped
 	}

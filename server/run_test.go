@@ -8,24 +8,33 @@ import (
 	"testing"
 )
 
-// A slow startup is interrupted by a stop.
+type closer chan struct{}
+
+func (c closer) Close() error {
+	close(c)
+	return nil
+}
+
+// A slow startup is interrupted by a stop, and what it opens afterwards is closed.
 func TestWithin(t *testing.T) {
 	stop, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	failed := errors.New("failed")
-	if got, err := interruptible(stop, func() (int, error) { return 7, failed }); got != 7 || !errors.Is(err, failed) {
-		t.Errorf("a step returns %d, %v", got, err)
+	failed, opened := errors.New("failed"), make(closer)
+	got, err := interruptible(stop, func() (closer, error) { return opened, failed })
+	if got != opened || !errors.Is(err, failed) {
+		t.Errorf("a step returns %v, %v", got, err)
 	}
 	end := make(chan struct{})
-	defer close(end)
-	_, err := interruptible(stop, func() (int, error) {
+	_, err = interruptible(stop, func() (closer, error) {
 		cancel()
 		<-end
-		return 7, nil
+		return opened, nil
 	})
-	if !errors.Is(err, errStopped) {
+	if !errors.Is(err, errStopped) || !errors.Is(err, context.Canceled) {
 		t.Errorf("a step that was stopped returns %v", err)
 	}
+	close(end)
+	<-opened
 }
 
 // The log is reopened after it is moved or removed, and stays in the old file if that fails.

@@ -1,12 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -29,6 +31,10 @@ type stopper struct {
 
 	mu       sync.Mutex // guards draining
 	draining *draining  // not nil in the first phase
+
+	once sync.Once
+	done chan struct{} // closed when the node has stopped
+	err  error         // set before that
 }
 
 // stopRequest holds the parameters of a shutdown.
@@ -189,8 +195,42 @@ func (n *Node) stop(hurry context.Context, o stopRequest) error {
 // briefStop is how long other nodes may keep sending clients to a node that has closed its ports.
 const briefStop = 100 * time.Millisecond
 
-// Stop stops accepting, lets running commands finish until ctx ends, flushes the store and marks it clean.
-func (n *Node) Stop(ctx context.Context) error {
+// Done is closed when the node has stopped: by Stop, by SHUTDOWN, or because it cannot remain in its cluster.
+func (n *Node) Done() <-chan struct{} { return n.stopper.done }
+
+// Err waits for Done. It returns why the node had to stop, and what has failed while it did.
+func (n *Node) Err() error {
+	<-n.stopper.done
+	return n.stopper.err
+}
+
+// stopOnRequest stops a node that has no process to do so.
+func (n *Node) stopOnRequest() {
+	select {
+	case o := <-n.stopper.requests:
+		_ = n.stop(context.Background(), o) // see Err
+	case why := <-n.exit:
+		soon, cancel := context.WithTimeout(context.Background(), minGrace)
+		defer cancel()
+		_ = n.stopFor(soon, cmp.Or(why, membership.ErrRemoved)) // see Err
+	case <-n.Done():
+	}
+}
+
+// Stop stops accepting, lets running commands finish until ctx ends, flushes the store and marks it clean. Further
+// calls wait for the first, and return its result.
+func (n *Node) Stop(ctx context.Context) error { return n.stopFor(ctx, nil) }
+
+func (n *Node) stopFor(ctx context.Context, why error) error {
+	s := &n.stopper
+	s.once.Do(func() {
+		s.err = errors.Join(why, n.close(ctx))
+		close(s.done)
+	})
+	return s.err
+}
+
+func (n *Node) close(ctx context.Context) error {
 	var errs []error
 	if n.web != nil {
 		errs = append(errs, n.web.Close())
@@ -207,11 +247,32 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.halt()
 	n.running.Wait()
 	errs = append(errs, n.cluster.Close())
-	if cut != nil {
-		// With the peer connections closed, remaining commands end soon. Wait for them before closing the store.
-		last, cancel := context.WithTimeout(context.Background(), minGrace)
-		defer cancel()
-		_ = n.clients.Shutdown(last)
+	if cut != nil && !n.awaitCommands() {
+		n.log.Warn("commands are still running: the store is synced, but not closed")
+		errs = append(errs, n.store.Sync())
+		go func() { _ = n.closeStore() }() // unless the process ends first
+		return errors.Join(errs...)
 	}
-	return errors.Join(append(errs, n.snapshots.Close(), n.store.Close())...)
+	return errors.Join(append(errs, n.closeStore())...)
 }
+
+// awaitCommands waits briefly for the commands of clients that were cut off, and reports whether the store has finished
+// them. With the peer connections closed, only those that compute for seconds remain.
+func (n *Node) awaitCommands() bool {
+	last, cancel := context.WithTimeout(context.Background(), minGrace)
+	defer cancel()
+	_ = n.clients.Shutdown(last)
+	drained := make(chan struct{})
+	go func() {
+		n.store.Drain()
+		close(drained)
+	}()
+	select {
+	case <-drained:
+		return true
+	case <-time.After(minGrace):
+		return false
+	}
+}
+
+func (n *Node) closeStore() error { return errors.Join(n.snapshots.Close(), n.store.Close()) }
