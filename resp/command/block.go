@@ -15,15 +15,11 @@ type Block struct {
 	Kind object.Kind
 	// Read parses the arguments. If they are invalid it replies with an error and returns false.
 	Read func(r *Request) (Wanted, bool)
-	// Attempt returns the non-blocking command that pops from key: a keyed command, or one with MayWait. That command
-	// replies null or empty if there is nothing to pop.
-	Attempt func(args [][]byte, w *Wanted, key []byte) [][]byte
-	// Reply converts the attempt's reply to the client's. If it is nil they are the same.
-	Reply func(w *resp.Writer, key, reply []byte)
-	// AttemptAny and ReplyAny are the same for one command that pops from the first of several keys that has elements.
-	// AttemptAny is nil if the command waits for only one key.
-	AttemptAny func(args [][]byte, w *Wanted, keys [][]byte) [][]byte
-	ReplyAny   func(w *resp.Writer, reply []byte)
+	// Attempt returns the non-blocking command that pops from the first of some keys that has elements: a keyed
+	// command, or one with MayWait. That command replies null if there is nothing to pop.
+	Attempt func(args [][]byte, w *Wanted, keys [][]byte) [][]byte
+	// Reply converts the attempt's reply to the client's.
+	Reply func(w *resp.Writer, reply []byte)
 	// Undo returns the command that pushes back what a disconnected client's reply holds. It is nil if nothing can be
 	// lost.
 	Undo func(args [][]byte, reply []byte) [][]byte
@@ -54,9 +50,6 @@ const (
 	EndedByHangUp
 	EndedByMove // REGION PLACE has moved a key
 )
-
-// TookNothing reports whether a pop found nothing: its reply is null or an empty array.
-func TookNothing(reply []byte) bool { return IsNull(reply) || bytes.HasPrefix(reply, []byte("*0")) }
 
 func IsNull(reply []byte) bool {
 	return bytes.HasPrefix(reply, []byte("$-1")) || bytes.HasPrefix(reply, []byte("*-1")) ||

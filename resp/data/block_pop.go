@@ -31,8 +31,7 @@ func BlockSpecs() []command.Spec {
 			LastKey: -2, KeyStep: 1, KeyFlags: take,
 			Since: since, Complexity: complexity, Summary: summary,
 			Block: &command.Block{
-				Kind: k, Read: readPop, Attempt: popOf(pop), Reply: withKey(k), AttemptAny: popAny(k, side),
-				ReplyAny: flattened, Undo: unpop(pop),
+				Kind: k, Read: readPop, Attempt: popFrom(k, side), Reply: flattened, Undo: unpop(pop),
 			},
 		}
 	}
@@ -55,8 +54,7 @@ func BlockSpecs() []command.Spec {
 			Summary: "Removes and returns members from the first non-empty sorted set. Blocks until one is " +
 				"available.",
 			Block: &command.Block{
-				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: sortedMPop, Reply: prefixedPairs,
-				AttemptAny: mpopAny("zmpop"), ReplyAny: (*resp.Writer).Raw, Undo: unzpop,
+				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: popCountOf(object.ZSet), Reply: same, Undo: unzpop,
 			},
 		},
 		first("blpop", "lpop", "left", object.List, "2.0.0", list,
@@ -71,8 +69,7 @@ func BlockSpecs() []command.Spec {
 			Since: "7.0.0", Complexity: many,
 			Summary: "Pops elements from the first non-empty list. Blocks until one is available.",
 			Block: &command.Block{
-				Kind: object.List, Read: readMPop(listSides), Attempt: listMPop, Reply: prefixed,
-				AttemptAny: mpopAny("lmpop"), ReplyAny: (*resp.Writer).Raw, Undo: unmpop,
+				Kind: object.List, Read: readMPop(listSides), Attempt: popCountOf(object.List), Reply: same, Undo: unmpop,
 			},
 		},
 		{
@@ -81,7 +78,7 @@ func BlockSpecs() []command.Spec {
 			LastKey: 2, KeyStep: 1, KeyFlags: move,
 			Since: "6.2.0", Complexity: "O(1)",
 			Summary: "Pops an element from a list and pushes it to another list. Blocks until one is available.",
-			Block:   &command.Block{Kind: object.List, Read: readMove, Attempt: listMove},
+			Block:   &command.Block{Kind: object.List, Read: readMove, Attempt: listMove, Reply: same},
 		},
 		{
 			Name: "brpoplpush", Usage: "<source> <destination> <timeout>",
@@ -91,7 +88,7 @@ func BlockSpecs() []command.Spec {
 			DeprecatedSince: "6.2.0",
 			Summary: "Pops the last element of a list and pushes it to the front of another list. Blocks until one " +
 				"is available.",
-			Block: &command.Block{Kind: object.List, Read: readPopPush, Attempt: listPopPush},
+			Block: &command.Block{Kind: object.List, Read: readPopPush, Attempt: listPopPush, Reply: same},
 		},
 	}
 	for i := range specs {
@@ -164,11 +161,11 @@ func readPopPush(r *command.Request) (w command.Wanted, ok bool) {
 }
 
 // listMove is an attempt of BLMOVE, listPopPush one of BRPOPLPUSH.
-func listMove(args [][]byte, _ *command.Wanted, _ []byte) [][]byte {
+func listMove(args [][]byte, _ *command.Wanted, _ [][]byte) [][]byte {
 	return [][]byte{[]byte("lmove"), args[1], args[2], args[3], args[4]}
 }
 
-func listPopPush(args [][]byte, _ *command.Wanted, _ []byte) [][]byte {
+func listPopPush(args [][]byte, _ *command.Wanted, _ [][]byte) [][]byte {
 	return [][]byte{[]byte("rpoplpush"), args[1], args[2]}
 }
 
@@ -187,45 +184,27 @@ func readMPop(sides [2]string) func(r *command.Request) (command.Wanted, bool) {
 	}
 }
 
-// popOf returns an attempt that runs a command whose only argument is the key.
-func popOf(name string) func([][]byte, *command.Wanted, []byte) [][]byte {
-	return func(_ [][]byte, _ *command.Wanted, key []byte) [][]byte { return [][]byte{[]byte(name), key} }
+// popFrom returns an attempt that pops one element from the given side.
+func popFrom(k object.Kind, side string) func([][]byte, *command.Wanted, [][]byte) [][]byte {
+	word := []byte(side)
+	return func(_ [][]byte, _ *command.Wanted, keys [][]byte) [][]byte { return mpop(k, keys, word) }
 }
 
-// listMPop is an attempt of BLMPOP.
-func listMPop(args [][]byte, w *command.Wanted, key []byte) [][]byte {
-	name := []byte("lpop")
-	if command.EqualFold(args[w.Last+1], "right") {
-		name = []byte("rpop")
-	}
-	return [][]byte{name, key, strconv.AppendInt(nil, w.Count, 10)}
-}
-
-// sortedMPop is an attempt of BZMPOP.
-func sortedMPop(args [][]byte, w *command.Wanted, key []byte) [][]byte {
-	name := []byte("zpopmin")
-	if command.EqualFold(args[w.Last+1], "max") {
-		name = []byte("zpopmax")
-	}
-	return [][]byte{name, key, strconv.AppendInt(nil, w.Count, 10)}
-}
-
-// popAny returns an attempt on several keys that pops one element from the given side.
-func popAny(k object.Kind, side string) func([][]byte, *command.Wanted, [][]byte) [][]byte {
-	name := map[object.Kind]string{object.List: "lmpop", object.ZSet: "zmpop"}[k]
-	return func(_ [][]byte, _ *command.Wanted, keys [][]byte) [][]byte { return mpop(name, keys, []byte(side)) }
-}
-
-// mpopAny returns an attempt of BLMPOP or BZMPOP on several keys.
-func mpopAny(name string) func([][]byte, *command.Wanted, [][]byte) [][]byte {
+// popCountOf returns an attempt of BLMPOP or BZMPOP.
+func popCountOf(k object.Kind) func([][]byte, *command.Wanted, [][]byte) [][]byte {
 	return func(args [][]byte, w *command.Wanted, keys [][]byte) [][]byte {
-		return mpop(name, keys, args[w.Last+1:]...)
+		return mpop(k, keys, args[w.Last+1], []byte("count"), strconv.AppendInt(nil, w.Count, 10))
 	}
 }
 
-func mpop(name string, keys [][]byte, options ...[]byte) [][]byte {
-	return slices.Concat([][]byte{[]byte(name), strconv.AppendInt(nil, int64(len(keys)), 10)}, keys, options)
+var mpopNames = map[object.Kind][]byte{object.List: []byte("lmpop"), object.ZSet: []byte("zmpop")}
+
+func mpop(k object.Kind, keys [][]byte, options ...[]byte) [][]byte {
+	return slices.Concat([][]byte{mpopNames[k], strconv.AppendInt(nil, int64(len(keys)), 10)}, keys, options)
 }
+
+// same passes on the reply of an attempt.
+func same(w *resp.Writer, reply []byte) { w.Raw(reply) }
 
 // flattened replies with the key and the one element of the reply of LMPOP or ZMPOP, as one array.
 func flattened(w *resp.Writer, reply []byte) {
@@ -238,46 +217,6 @@ func flattened(w *resp.Writer, reply []byte) {
 	w.Array(1 + n)
 	w.Raw(key)
 	w.Raw(element)
-}
-
-// prefixedPairs replies with the key and pairs of members and scores. In RESP2 a pop does not pair them.
-func prefixedPairs(w *resp.Writer, key, reply []byte) {
-	if w.Proto > 2 {
-		prefixed(w, key, reply)
-		return
-	}
-	n, rest, _ := command.Header(reply)
-	w.Array(2)
-	w.Bulk(key)
-	w.Array(n / 2)
-	for range n / 2 {
-		var member, score []byte
-		member, rest, _ = command.FirstReply(rest)
-		score, rest, _ = command.FirstReply(rest)
-		w.Array(2)
-		w.Raw(member)
-		w.Raw(score)
-	}
-}
-
-// withKey replies with the key and the pop's reply, as one array.
-func withKey(k object.Kind) func(w *resp.Writer, key, reply []byte) {
-	if k == object.List {
-		return prefixed
-	}
-	return func(w *resp.Writer, key, reply []byte) {
-		n, rest, _ := command.Header(reply)
-		w.Array(n + 1)
-		w.Bulk(key)
-		w.Raw(rest)
-	}
-}
-
-// prefixed replies with the key and a reply.
-func prefixed(w *resp.Writer, key, reply []byte) {
-	w.Array(2)
-	w.Bulk(key)
-	w.Raw(reply)
 }
 
 // unpop returns the rollback of a pop, which pushes the element back on the same end.

@@ -80,6 +80,9 @@ func zMPop(c *command.Call) {
 		if o != nil {
 			c.Reply.Array(2)
 			c.Reply.Bulk(c.Args[i])
+			if q.count == 1 {
+				c.Access.PrefetchPops(key, q.last)
+			}
 			popped := popScored(c, key, o, q.count, q.last)
 			c.Reply.Array(len(popped))
 			for _, s := range popped {

@@ -226,22 +226,18 @@ var checks = map[object.Kind][]byte{object.List: []byte("llen"), object.ZSet: []
 
 // attempt returns the command to run for a.
 func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
-	key := b.args[b.wanted.First+a.Key]
+	keys := b.args[b.wanted.First:]
 	if a.Check {
-		return [][]byte{checks[b.spec.Block.Kind], key}
+		return [][]byte{checks[b.spec.Block.Kind], keys[a.Key]}
 	}
-	w := b.wanted
-	if coversSeveral(a) {
-		return b.spec.Block.AttemptAny(b.args, &w, b.args[w.First:w.First+a.Key+1])
-	}
-	if a.Max > 0 && !b.waiter.Atomic {
+	w, from := b.wanted, a.Key
+	if b.waiter.Atomic {
+		from = 0
+	} else if a.Max > 0 {
 		w.Count = min(w.Count, int64(a.Max))
 	}
-	return b.spec.Block.Attempt(b.args, &w, key)
+	return b.spec.Block.Attempt(b.args, &w, keys[from:a.Key+1])
 }
-
-// coversSeveral reports whether an attempt pops from the first of several keys that has elements.
-func coversSeveral(a *blocking.Attempt) bool { return a.Waiter.Atomic && a.Key > 0 }
 
 // prepare returns the command of an attempt.
 func (b *blocked) prepare(args [][]byte, check bool) *cluster.Command {
@@ -285,21 +281,18 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 	case err != nil:
 		w.Error(command.ErrorText(err))
 	case len(reply) > 0 && reply[0] == '-':
-		if !a.First && b.spec.Block.Undo != nil && !coversSeveral(a) && bytes.HasPrefix(reply, []byte("-WRONGTYPE")) {
+		oneKey := b.spec.Block.Undo != nil && (!b.waiter.Atomic || a.Key == 0)
+		if !a.First && oneKey && bytes.HasPrefix(reply, []byte("-WRONGTYPE")) {
 			return
 		}
 		w.Raw(reply)
 	case a.Check:
 		a.Found, _ = strconv.Atoi(strings.TrimSpace(string(reply[min(1, len(reply)):])))
 		return
-	case command.TookNothing(reply):
+	case command.IsNull(reply):
 		return
-	case coversSeveral(a):
-		b.spec.Block.ReplyAny(&w, reply)
-	case b.spec.Block.Reply == nil:
-		w.Raw(reply)
 	default:
-		b.spec.Block.Reply(&w, b.args[b.wanted.First+a.Key], reply)
+		b.spec.Block.Reply(&w, reply)
 	}
 	a.Outcome, b.reply = blocking.Completed, w.Buf
 }

@@ -76,7 +76,7 @@ func TestPopDuringShutdownIsDelivered(t *testing.T) {
 			id := c.do("client id").(int64)
 			c.wait(wait)
 			n.cluster.fail = func(cmd *cluster.Command) error {
-				if name := string(cmd.Args[0]); name == "lpop" || name == "lmove" {
+				if name := string(cmd.Args[0]); strings.HasSuffix(name, "pop") || name == "lmove" {
 					go func() { _ = n.Clients.(*frontend.Server).Shutdown(context.Background()) }() // it cannot fail
 					<-n.Clients.Client(uint64(id)).Context().Done()
 				}

@@ -225,7 +225,7 @@ func TestBlockedWithoutQuorum(t *testing.T) {
 			switch now := state.Load(); {
 			case now == noThree && cmd.Quorum.R == 3 && name != "rpush":
 				return cluster.ErrClusterDown
-			case now == inDoubt && name == "lpop":
+			case now == inDoubt && strings.HasSuffix(name, "pop"):
 				return cluster.ErrNoQuorum
 			}
 			return nil
@@ -394,7 +394,7 @@ func awaitSpec() command.Spec {
 			r.Await(command.Awaited{Streams: r.Args[1:2], Group: "g", Timeout: seconds}, func() blocking.Outcome {
 				get := r.Command([]byte("get"), r.Args[1])
 				r.Execute(get)
-				if command.TookNothing(get.Reply) {
+				if command.IsNull(get.Reply) {
 					return blocking.Nothing
 				}
 				r.Reply.Raw(get.Reply)

@@ -239,16 +239,16 @@ func (s *Txn) attempt(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		return
 	}
 	for i := wanted.First; i <= wanted.Last; i++ {
-		try := spec.Block.Attempt(args, &wanted, args[i])
+		try := spec.Block.Attempt(args, &wanted, args[i:i+1])
 		out := resp.Writer{Proto: w.Proto}
 		s.Do(&out, s.h.Table().Find(try), try)
 		switch {
-		case command.TookNothing(out.Buf):
+		case command.IsNull(out.Buf):
 			continue
-		case out.Buf[0] == '-' || spec.Block.Reply == nil:
+		case out.Buf[0] == '-':
 			w.Raw(out.Buf)
 		default:
-			spec.Block.Reply(w, args[i], out.Buf)
+			spec.Block.Reply(w, out.Buf)
 		}
 		return
 	}
