@@ -109,3 +109,20 @@ func TestFullLeaderThatIsBehindYields(t *testing.T) {
 		pushes.Wait()
 	})
 }
+
+// What a blocking pop has taken for a client that disconnected is put back with these commands.
+func TestAPopIsRolledBackOnFullDisks(t *testing.T) {
+	for _, full := range [][]int{{0}, {0, 1}, {1, 2}, {0, 1, 2}} {
+		withTrio(t, func(c trio) {
+			const deadline = "4000000000000"
+			c.want(0, "rpush k x;pexpireat k "+deadline, "(integer) 1 (integer) 1")
+			c.setFree(1<<20, full...)
+			for place := range 3 {
+				c.want(place, "kindred.lmpop 1 k left", "k x (integer) "+deadline)
+				c.want(place, "kindred.lpush k x "+deadline, "(integer) 1")
+			}
+			c.setFree(1<<30, full...)
+			c.want(0, "lrange k 0 -1;pexpiretime k", "x (integer) "+deadline)
+		})
+	}
+}

@@ -20,9 +20,8 @@ type Block struct {
 	Attempt func(args [][]byte, w *Wanted, keys [][]byte) [][]byte
 	// Reply converts the attempt's reply to the client's.
 	Reply func(w *resp.Writer, reply []byte)
-	// Undo returns the command that pushes back what a disconnected client's reply holds. It is nil if nothing can be
-	// lost.
-	Undo func(args [][]byte, reply []byte) [][]byte
+	// Undo returns the command that puts back what an attempt has taken. It is nil if nothing can be lost.
+	Undo func(attempt [][]byte, reply []byte) [][]byte
 }
 
 // Wanted is what a blocking command waits for.

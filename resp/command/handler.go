@@ -118,13 +118,16 @@ func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
 	h.RunAdmitted(access, c, &Admission{}, h.LongestReply)
 }
 
+// ErrNotAtCoordinator begins the reply of a coordinator that lacks a command: see Spec.Fallback.
+const ErrNotAtCoordinator = "ERR the coordinator does not know the command"
+
 // RunAdmitted is Run for a command that shares its maxmemory admission with others, as in a transaction.
 func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitted *Admission, longestReply int) {
 	spec := h.table.Find(c.Args)
 	if spec == nil || spec.Run == nil || !spec.ArityOK(len(c.Args)) {
 		// A node of another version sent a command that this one does not know.
 		w := resp.Writer{Buf: c.Reply, Proto: c.Proto}
-		w.Error("ERR the coordinator does not know the command '" + Quoted(c.Args[0]) + "'")
+		w.Error(ErrNotAtCoordinator + " '" + Quoted(c.Args[0]) + "'")
 		c.Reply = w.Buf
 		return
 	}

@@ -114,6 +114,8 @@ type Spec struct {
 	NeedsMayWait func(args [][]byte) bool
 	// Notify emits the keyspace events of a keyed command after Run, if events are enabled: see notifier.go.
 	Notify func(*Notifier)
+	// Fallback, if set, returns the command to send instead to a node of an earlier release, which lacks this one.
+	Fallback func(args [][]byte) [][]byte
 	// Inner is set for a prefix such as QUORUM. It returns the wrapped command, and may set Request.Quorum for it. If
 	// it returns nil, it has already replied.
 	Inner func(*Request) [][]byte

@@ -1,7 +1,6 @@
 package data
 
 import (
-	"bytes"
 	"math"
 	"math/big"
 	"slices"
@@ -25,20 +24,18 @@ func BlockSpecs() []command.Spec {
 		many   = "O(N+M) where N is the number of provided keys and M is the number of elements returned."
 	)
 	// first builds a command that pops from the first non-empty key. Its last argument is the timeout.
-	first := func(name, pop, side string, k object.Kind, since, complexity, summary string) command.Spec {
+	first := func(name, side string, k object.Kind, since, complexity, summary string) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -3, Flags: command.WriteFlag | command.NoScript | command.Blocking, FirstKey: 1,
 			LastKey: -2, KeyStep: 1, KeyFlags: take,
 			Since: since, Complexity: complexity, Summary: summary,
-			Block: &command.Block{
-				Kind: k, Read: readPop, Attempt: popFrom(k, side), Reply: flattened, Undo: unpop(pop),
-			},
+			Block: &command.Block{Kind: k, Read: readPop, Attempt: popFrom(k, side), Reply: flattened, Undo: unpop},
 		}
 	}
-	min := first("bzpopmin", "zpopmin", "min", object.ZSet, "5.0.0", sorted,
+	min := first("bzpopmin", "min", object.ZSet, "5.0.0", sorted,
 		"Removes and returns the member with the lowest score from one or more sorted sets. Blocks until one is "+
 			"available.").WithUsage("<key> ... <timeout>")
-	max := first("bzpopmax", "zpopmax", "max", object.ZSet, "5.0.0", sorted,
+	max := first("bzpopmax", "max", object.ZSet, "5.0.0", sorted,
 		"Removes and returns the member with the highest score from one or more sorted sets. Blocks until one is "+
 			"available.").WithUsage("<key> ... <timeout>")
 	min.Flags |= command.Fast
@@ -54,13 +51,14 @@ func BlockSpecs() []command.Spec {
 			Summary: "Removes and returns members from the first non-empty sorted set. Blocks until one is " +
 				"available.",
 			Block: &command.Block{
-				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: popCountOf(object.ZSet), Reply: same, Undo: unzpop,
+				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: popCountOf(object.ZSet), Reply: withKey,
+				Undo: unpop,
 			},
 		},
-		first("blpop", "lpop", "left", object.List, "2.0.0", list,
+		first("blpop", "left", object.List, "2.0.0", list,
 			"Removes and returns the first element in a list. Blocks until one is available. Deletes the list if the "+
 				"last element was popped.").WithUsage("<key> ... <timeout>"),
-		first("brpop", "rpop", "right", object.List, "2.0.0", list,
+		first("brpop", "right", object.List, "2.0.0", list,
 			"Removes and returns the last element in a list. Blocks until one is available. Deletes the list if the "+
 				"last element was popped.").WithUsage("<key> ... <timeout>"),
 		{
@@ -69,7 +67,8 @@ func BlockSpecs() []command.Spec {
 			Since: "7.0.0", Complexity: many,
 			Summary: "Pops elements from the first non-empty list. Blocks until one is available.",
 			Block: &command.Block{
-				Kind: object.List, Read: readMPop(listSides), Attempt: popCountOf(object.List), Reply: same, Undo: unmpop,
+				Kind: object.List, Read: readMPop(listSides), Attempt: popCountOf(object.List), Reply: withKey,
+				Undo: unpop,
 			},
 		},
 		{
@@ -197,7 +196,7 @@ func popCountOf(k object.Kind) func([][]byte, *command.Wanted, [][]byte) [][]byt
 	}
 }
 
-var mpopNames = map[object.Kind][]byte{object.List: []byte("lmpop"), object.ZSet: []byte("zmpop")}
+var mpopNames = map[object.Kind][]byte{object.List: []byte("kindred.lmpop"), object.ZSet: []byte("kindred.zmpop")}
 
 func mpop(k object.Kind, keys [][]byte, options ...[]byte) [][]byte {
 	return slices.Concat([][]byte{mpopNames[k], strconv.AppendInt(nil, int64(len(keys)), 10)}, keys, options)
@@ -206,10 +205,17 @@ func mpop(k object.Kind, keys [][]byte, options ...[]byte) [][]byte {
 // same passes on the reply of an attempt.
 func same(w *resp.Writer, reply []byte) { w.Raw(reply) }
 
-// flattened replies with the key and the one element of the reply of LMPOP or ZMPOP, as one array.
+// withKey replies with the key and the elements that an attempt has popped.
+func withKey(w *resp.Writer, reply []byte) {
+	key, elements, _ := cutDeadline(reply)
+	w.Array(2)
+	w.Raw(key)
+	w.Raw(elements)
+}
+
+// flattened replies with the key and the one element that an attempt has popped, as one array.
 func flattened(w *resp.Writer, reply []byte) {
-	_, rest, _ := command.Header(reply)
-	key, element, _ := command.FirstReply(rest)
+	key, element, _ := cutDeadline(reply)
 	n := 0
 	for element[0] == '*' { // the elements, and in a sorted set the pair of member and score
 		n, element, _ = command.Header(element)
@@ -217,54 +223,4 @@ func flattened(w *resp.Writer, reply []byte) {
 	w.Array(1 + n)
 	w.Raw(key)
 	w.Raw(element)
-}
-
-// unpop returns the rollback of a pop, which pushes the element back on the same end.
-func unpop(pop string) func(args [][]byte, reply []byte) [][]byte {
-	push := map[string]string{"lpop": "lpush", "rpop": "rpush"}[pop]
-	if push == "" {
-		return unzpop
-	}
-	return func(_ [][]byte, reply []byte) [][]byte { return append([][]byte{[]byte(push)}, elementsOf(reply)...) }
-}
-
-// unmpop rolls back a BLMPOP, pushing the elements back in reverse order.
-func unmpop(args [][]byte, reply []byte) [][]byte {
-	n, _ := strconv.Atoi(string(args[2]))
-	push := "lpush"
-	if command.EqualFold(args[3+n], "right") {
-		push = "rpush"
-	}
-	popped := elementsOf(reply) // the key comes first
-	slices.Reverse(popped[1:])
-	return append([][]byte{[]byte(push)}, popped...)
-}
-
-// unzpop restores popped members with their scores, unless they have been added again.
-func unzpop(_ [][]byte, reply []byte) [][]byte {
-	popped := elementsOf(reply)
-	undo := [][]byte{[]byte("zadd"), popped[0], []byte("nx")}
-	for i := 1; i+1 < len(popped); i += 2 {
-		undo = append(undo, popped[i+1], popped[i])
-	}
-	return undo
-}
-
-// elementsOf are the strings and numbers in a reply, in order.
-func elementsOf(reply []byte) (out [][]byte) {
-	for len(reply) > 0 {
-		n, rest, ok := command.Header(reply)
-		switch {
-		case !ok:
-			return out
-		case reply[0] == '$' && n >= 0 && n+2 <= len(rest):
-			out = append(out, rest[:n])
-			rest = rest[n+2:]
-		case reply[0] == ',' || reply[0] == ':':
-			line, _, _ := bytes.Cut(reply[1:], []byte("\r\n"))
-			out = append(out, line)
-		}
-		reply = rest
-	}
-	return out
 }

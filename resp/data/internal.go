@@ -7,16 +7,19 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
+// internal returns the row of an internal command.
+func internal(s command.Spec) command.Spec {
+	s.Name, s.Group, s.Since = "kindred."+s.Name, "generic", command.Kindred
+	s.Category = command.CatKeyspace | command.CatDangerous // they take encoded objects
+	if s.NumKeys == 0 {
+		s.FirstKey, s.LastKey, s.KeyStep = 1, cmp.Or(s.LastKey, 1), 1
+	}
+	return s
+}
+
 // InternalSpecs returns the internal commands from which others are composed.
 func InternalSpecs() []command.Spec {
-	row := func(s command.Spec) command.Spec {
-		s.Name, s.Group, s.Since = "kindred."+s.Name, "generic", command.Kindred
-		s.Category = command.CatKeyspace | command.CatDangerous // they take encoded objects
-		if s.NumKeys == 0 {
-			s.FirstKey, s.LastKey, s.KeyStep = 1, cmp.Or(s.LastKey, 1), 1
-		}
-		return s
-	}
+	row := internal
 	return []command.Spec{
 		row(command.CheckpointSpec(command.Spec{Mode: sets})),
 		row(command.Spec{

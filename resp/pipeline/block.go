@@ -34,6 +34,8 @@ type blocked struct {
 	began  time.Time
 
 	command cluster.Command // the latest attempt that could take something
+	tried   [][]byte        // its arguments
+	taken   []byte          // its reply, if it has taken something
 	reply   []byte          // the client's reply, from the final attempt
 
 	waits        bool // Waiting was called
@@ -156,13 +158,13 @@ func (b *blocked) stop() {
 
 // undo pushes back the elements that were popped for a client that has disconnected.
 func (b *blocked) undo() {
-	if b.spec.Block.Undo == nil || b.reply[0] == '-' {
+	if b.spec.Block.Undo == nil || b.taken == nil {
 		return
 	}
-	h, c := b.p.h, b.p.request.Command(b.spec.Block.Undo(b.args, b.reply)...)
+	h, c := b.p.h, b.p.request.Command(b.spec.Block.Undo(b.tried, b.taken)...)
 	c.DB = b.command.DB // SWAPDB may have run since
 	done := func() {
-		if c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-') {
+		if command.Failed(c) {
 			h.Logger.Warn("cannot restore elements popped for a disconnected client", "key", string(c.Args[1]),
 				"reply", string(c.Reply), "error", c.Err)
 		}
@@ -170,11 +172,31 @@ func (b *blocked) undo() {
 	executeThen(h, []*cluster.Command{c}, done)
 }
 
-// executeThen runs commands and calls then on whichever goroutine completes them.
+// executeThen runs commands and calls then on whichever goroutine completes them. Those that their coordinator does not
+// know are repeated as their Spec.Fallback.
 func executeThen(h *command.Handler, commands []*cluster.Command, then func()) {
-	over := h.Cluster.Execute(commands, then)
-	if over {
-		then()
+	ran := func() {
+		var again []*cluster.Command
+		for _, c := range commands {
+			if !bytes.HasPrefix(c.Reply, []byte("-"+command.ErrNotAtCoordinator)) {
+				continue
+			}
+			if fallback := h.Table().Find(c.Args).Fallback; fallback != nil {
+				*c = cluster.Command{
+					Args: fallback(c.Args), FirstKey: c.FirstKey, LastKey: c.LastKey, KeyStep: c.KeyStep, Slot: c.Slot,
+					DB: c.DB, Proto: c.Proto, Mode: c.Mode, Quorum: c.Quorum, By: c.By,
+				}
+				again = append(again, c)
+			}
+		}
+		if len(again) > 0 {
+			executeThen(h, again, then)
+		} else {
+			then()
+		}
+	}
+	if over := h.Cluster.Execute(commands, ran); over {
+		ran()
 	}
 }
 
@@ -236,7 +258,8 @@ func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 	} else if a.Max > 0 {
 		w.Count = min(w.Count, int64(a.Max))
 	}
-	return b.spec.Block.Attempt(b.args, &w, keys[from:a.Key+1])
+	b.tried = b.spec.Block.Attempt(b.args, &w, keys[from:a.Key+1])
+	return b.tried
 }
 
 // prepare returns the command of an attempt.
@@ -293,6 +316,7 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 		return
 	default:
 		b.spec.Block.Reply(&w, reply)
+		b.taken = reply
 	}
 	a.Outcome, b.reply = blocking.Completed, w.Buf
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -182,5 +184,87 @@ func TestAConsumerLearnsThatOneStreamIsInDoubt(t *testing.T) {
 	}
 	if got := n.run(s, "xreadgroup group g c block 1 streams a b > >"); !strings.HasPrefix(got, "-NOQUORUM") {
 		t.Errorf("the reply is %q", got)
+	}
+}
+
+// The pop has freed the space, and the key would have kept its deadline without it.
+func TestPopForDisconnectedClientLeavesTheKeyAsItWas(t *testing.T) {
+	for wait, fill := range map[string]string{
+		"blpop k 0": "rpush k 1", "brpop serial k 0": "rpush k 1", "blmpop 0 1 k right count 5": "rpush k 1 2 3",
+		"bzpopmin k 0": "zadd k 1 a", "bzmpop 0 2 serial k max count 5": "zadd k 1 a 2.5 b",
+	} {
+		for _, lacks := range []string{"nothing", "memory", "disk"} {
+			synctest.Test(t, func(t *testing.T) {
+				var popped atomic.Bool
+				n := newKeyspace(t, func(o *command.Options) {
+					o.MemoryFull = func() bool { return lacks == "memory" && popped.Load() }
+					o.DiskFull = func() bool { return lacks == "disk" && popped.Load() }
+				})
+				dial := serveClients(t, n)
+				gone, other := dial(), dial()
+				id := gone.do("client id").(int64)
+				state := func(key string) string { return fmt.Sprint(other.do("dump "+key), other.do("pexpiretime "+key)) }
+				other.do(strings.Replace(fill, " k ", " {k}new ", 1))
+				other.do("expire {k}new 100")
+				want := state("{k}new")
+				gone.wait(wait)
+				kill := func() {
+					popped.Store(true)
+					n.Clients.Kill(frontend.Filter{IDs: []uint64{uint64(id)}}, nil)
+				}
+				n.cluster.beforeTxn = kill
+				n.cluster.fail = func(cmd *cluster.Command) error {
+					if strings.HasSuffix(string(cmd.Args[0]), "pop") {
+						kill()
+					}
+					return nil
+				}
+				other.do("rename {k}new k")
+				synctest.Wait()
+				if got := state("k"); got != want || !popped.Load() {
+					t.Errorf("%s, %s is lacking: %q, want %q", wait, lacks, got, want)
+				}
+			})
+		}
+	}
+}
+
+// Between the pop and its rollback the key may expire, or be created again.
+func TestRollbackOfAPopGivesItsDeadlineOnlyToAnAbsentKey(t *testing.T) {
+	n := newKeyspace(t)
+	n.expect(t, n.session(),
+		"kindred.lpush k x 1", "0", "exists k", "0",
+		"rpush k new", "1", "kindred.lpush k x 1", "2", "lrange k 0 -1", "[x new]", "ttl k", "-1",
+		"kindred.rpush k x never", command.ErrNotInteger,
+	)
+}
+
+func TestPopAndRollbackAtAnEarlierRelease(t *testing.T) {
+	for wait, fill := range map[string]string{"brpop k 0": "rpush k 1", "bzmpop 0 1 k min count 2": "zadd k 1 a 2 b"} {
+		waiters(t, func(t *testing.T, n *node, dial func() *client) {
+			c, other := dial(), dial()
+			id := c.do("client id").(int64)
+			other.do(fill)
+			dump, want := other.do("dump k"), fmt.Sprint(plain(c.do(wait)))
+			var disconnects atomic.Bool
+			n.cluster.earlier = true
+			n.cluster.fail = func(cmd *cluster.Command) error {
+				if disconnects.Load() && strings.HasSuffix(string(cmd.Args[0]), "pop") {
+					n.Clients.Kill(frontend.Filter{IDs: []uint64{uint64(id)}}, nil)
+				}
+				return nil
+			}
+			c.wait(wait)
+			other.do(fill)
+			c.expect(want)
+
+			c.wait(wait)
+			disconnects.Store(true)
+			other.do(fill)
+			synctest.Wait()
+			if got := other.do("dump k"); got != dump {
+				t.Errorf("%s: %q, want %q", wait, got, dump)
+			}
+		})
 	}
 }

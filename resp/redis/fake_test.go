@@ -41,6 +41,8 @@ type fakeCluster struct {
 	async bool
 	// tasksOnly keeps commands from running in place.
 	tasksOnly bool
+	// earlier makes the coordinator one that knows no internal commands.
+	earlier bool
 	// fail is the error of a command, when not nil.
 	fail func(*cluster.Command) error
 	// beforeTxn, if not nil, is called as a transaction begins.
@@ -205,6 +207,10 @@ func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 			if cmd.Err != nil {
 				continue
 			}
+		}
+		if c.earlier && strings.HasPrefix(string(cmd.Args[0]), internalPrefix) {
+			cmd.Reply = []byte("-ERR the coordinator does not know the command '" + string(cmd.Args[0]) + "'\r\n")
+			continue
 		}
 		writes = writes || cmd.Mode&(cluster.Write|cluster.Atomic) != 0
 		tasks = append(tasks, &engine.Task{Slot: cmd.Slot, Func: fakeTask{c.handler, cmd}, Origin: cmd.By})

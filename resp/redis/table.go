@@ -16,7 +16,7 @@ func Table() *command.Table { return command.NewTable(families()) }
 
 // families returns the rows of the table, grouped by command family.
 func families() []command.Spec {
-	return data.WithWatchRules(data.WithEvents(slices.Concat(
+	return data.WithUndo(data.WithWatchRules(data.WithEvents(slices.Concat(
 		connection.Specs(), transaction.Specs(), eval.Specs(), admin.ServerSpecs(),
 		admin.ClusterSpecs(), admin.OwnSpecs(),
 		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(),
@@ -25,5 +25,5 @@ func families() []command.Spec {
 			connection.MonitorSpec(),
 		}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
 		data.Redis8StreamSpecs(),
-	)))
+	))))
 }
