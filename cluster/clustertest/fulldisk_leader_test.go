@@ -126,3 +126,19 @@ func TestAPopIsRolledBackOnFullDisks(t *testing.T) {
 		})
 	}
 }
+
+func TestAForwardedAttemptNeedsOnlyThePermissionsOfItsBlockingCommand(t *testing.T) {
+	withTrio(t, func(c trio) {
+		c.setFree(1<<20, 0)
+		c.wantAtEach(c.t, "OK", "ACL", "SETUSER", "default", "-lmpop", "-zmpop", "-lmove", "-rpoplpush")
+		c.want(1, "rpush k a b c d;zadd z 1 m", "(integer) 4 (integer) 1")
+		for _, row := range [][2]string{
+			{"blpop none k 1", "k a"}, {"blmpop 1 2 none k right", "k d"}, {"bzpopmin none z 1", "z m 1"},
+			{"blmove k other left left 1", "b"}, {"brpoplpush k other 1", "c"}, {"blpop none k 0.01", "(nil)"},
+		} {
+			if got, _ := c.repeat(c.nodes[0], 0, row[0]); got != row[1] {
+				c.t.Errorf("%s: %s, want %s", row[0], got, row[1])
+			}
+		}
+	})
+}

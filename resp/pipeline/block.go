@@ -283,7 +283,7 @@ func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][
 	r := b.p.h.NewRequest(b.p.s, spec, args, b.waiter.Quorum)
 	r.Ctx, r.Reply = context.Background(), &out
 	b.command.DB = r.Databases.Stored(b.waiter.Keys[0].DB) // for undo
-	transaction.Start(&r, &out, func(err error) {
+	transaction.StartAttempt(&r, b.args, a.Key, &out, func(err error) {
 		if b.recordOutcome(a, out.Buf, err); a.Outcome == blocking.Unavailable {
 			a.Outcome = blocking.OthersUnavailable
 		}

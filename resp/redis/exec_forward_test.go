@@ -1,11 +1,13 @@
 package redis
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // The node that lost its reply may have committed the transaction.
@@ -23,6 +25,65 @@ func TestAForwardedExecIsRepeatedOnlyIfItReads(t *testing.T) {
 		n.run(s, strings.Split("multi; "+commands, "; ")...)
 		if got := n.run(s, "exec"); sent != want || strings.HasPrefix(got, "-NOQUORUM") != (want == 1) {
 			t.Errorf("%s: %q after it was sent %d times, want %d", commands, got, sent, want)
+		}
+	}
+}
+
+// forwardingPair returns a node with a full disk, and the node to which it forwards. earlier removes the internal
+// commands that earlier releases lack.
+func forwardingPair(t *testing.T, earlier bool) (full, peer *node, sessions *[]*frontend.Session) {
+	full = newKeyspace(t, func(o *command.Options) { o.DiskFull = func() bool { return true } })
+	peer = newKeyspace(t, func(o *command.Options) {
+		o.Table = command.NewTable(slices.DeleteFunc(families(), func(s command.Spec) bool {
+			return earlier && (s.Fallback != nil || s.Name == "kindred.attempt")
+		}))
+	})
+	sessions = new([]*frontend.Session)
+	full.cluster.forwarded = func(_, _, commands string) (string, error) {
+		s := peer.session()
+		s.RemoteAddr, *sessions = command.PeerAddress, append(*sessions, s)
+		var batch [][][]byte
+		for rest := []byte(commands); len(rest) > 0; {
+			var n int
+			n, rest, _ = command.Header(rest)
+			args := make([][]byte, n)
+			for i := range args {
+				args[i], rest, _ = command.BulkOf(rest)
+			}
+			batch = append(batch, args)
+		}
+		return peer.serve(s, batch), nil
+	}
+	return full, peer, sessions
+}
+
+func TestForwardedAttemptsOfBlockingCommands(t *testing.T) {
+	for _, earlier := range []bool{false, true} {
+		full, peer, sessions := forwardingPair(t, earlier)
+		peer.run(peer.session(), "rpush k a b", "expire k 100")
+		full.expect(t, full.session(), "client no-touch on", "OK",
+			"blmpop 0 2 serial k left", "[k [a]]", "blmove k other left left 0", "b")
+		for _, s := range *sessions {
+			if !s.NoTouch {
+				t.Error("CLIENT NO-TOUCH is not forwarded")
+			}
+		}
+	}
+}
+
+func TestAForwardedAttemptIsChecked(t *testing.T) {
+	n := newKeyspace(t)
+	s := n.session()
+	n.run(s, "rpush k a", "acl setuser default -blpop")
+	for _, row := range [][3]string{
+		{s.RemoteAddr, "0 brpop k 0", "-CLUSTERDOWN"}, {command.PeerAddress, "0 blpop k 0", "-NOPERM"},
+		{command.PeerAddress, "1 brpop k 0", "-ERR"}, {command.PeerAddress, "-1 brpop k 0", "-ERR"},
+		{command.PeerAddress, "0 brpop k", "-ERR"}, {command.PeerAddress, "0 del k", "-ERR"},
+		{command.PeerAddress, "0 nothing k", "-ERR"}, {command.PeerAddress, "0 brpop k 0", "*2"},
+	} {
+		s.RemoteAddr = row[0]
+		if got := n.run(s, "kindred.attempt "+row[1]); !strings.HasPrefix(got, row[2]) {
+			t.Errorf("%q: %q", row, got)
 		}
 	}
 }

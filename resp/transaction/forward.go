@@ -97,6 +97,9 @@ func onBehalf(r *command.Request) [][]byte {
 	for _, w := range s.Watched {
 		args = append(args, []byte(w.Name), append([]byte{w.DB, w.Shown}, w.Version...))
 	}
+	if s.NoTouch {
+		args = append(args, []byte(noTouchOption), nil)
+	}
 	return args
 }
 
@@ -172,6 +175,9 @@ func isSelect(args [][]byte) bool { return len(args) == 2 && command.EqualFold(a
 // keys. If it fails, nothing else in the request runs.
 const behalf = "kindred.behalf"
 
+// The options of kindred.behalf look like watched keys whose version has another length. Earlier releases ignore those.
+const noTouchOption = "no-touch"
+
 func behalfSpec() command.Spec {
 	return command.Spec{
 		Name: behalf, Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast |
@@ -180,7 +186,7 @@ func behalfSpec() command.Spec {
 	}
 }
 
-// kindred.behalf state [key version ...]
+// kindred.behalf state [key version ...] [option value ...]
 func actOnBehalf(r *command.Request) {
 	s, state, keys := r.Session, r.Args[1], r.Args[2:]
 	if s.RemoteAddr != command.PeerAddress || len(state) != 5 || len(keys)%2 != 0 || !r.HasDatabase(int64(state[1])) {
@@ -193,6 +199,8 @@ func actOnBehalf(r *command.Request) {
 		if version := bytes.Clone(keys[1]); len(version) == 2+versionSize {
 			watched = append(watched,
 				frontend.Watched{DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:]})
+		} else if string(keys[0]) == noTouchOption {
+			s.Update(func() { s.NoTouch = true })
 		}
 	}
 	s.Update(func() {

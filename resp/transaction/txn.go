@@ -288,15 +288,6 @@ func beginSingle(r *command.Request, out *resp.Writer, done func(error)) (comple
 	}, done)
 }
 
-// Start is RunAsTransaction for a caller that must not block. It may call done before it returns.
-func Start(r *command.Request, out *resp.Writer, done func(error)) {
-	if r.ForwardsTransaction() {
-		go func() { done(RunAsTransaction(r, out)) }()
-	} else if completed, err := beginSingle(r, out, done); completed {
-		done(err)
-	}
-}
-
 // RunAsTransaction is the blocking form of beginSingle. It forwards the command if the disk is nearly full.
 func RunAsTransaction(r *command.Request, out *resp.Writer) error {
 	if r.ForwardsTransaction() {
