@@ -58,7 +58,7 @@ func ServerSpecs() []command.Spec {
 		},
 		{
 			Name: "waitaof", Usage: "<numlocal> <numreplicas> <timeout>",
-			Arity: 4, Flags: command.NoScript, Category: command.CatConnection, Tips: waits,
+			Arity: 4, Category: command.CatConnection, Tips: waits,
 			Group: "generic", Since: "7.2.0",
 			Complexity: "O(1)", Summary: "Waits until the client's writes are on disk.",
 			MayWait: connection.WaitAOF, WaitsLong: true,

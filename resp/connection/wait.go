@@ -43,9 +43,13 @@ func redisReplicas(h *command.Handler) func() feed.Progress {
 }
 
 // replicas waits until want nodes and Redis replicas have confirmed or the timeout expires, and returns their count.
+// In a script it returns 0: the script's writes are not committed yet, and it must not hold its locks for a round trip.
 func (c *ackWaiter) replicas(want int) int {
+	if c.r.InTxn() {
+		return 0
+	}
 	progress := redisReplicas(c.r.Handler)
-	if want <= 0 || c.inTransaction() {
+	if want <= 0 || c.r.Queued {
 		return c.countNow(progress)
 	}
 	for nodes := 0; ; {
@@ -63,9 +67,6 @@ func (c *ackWaiter) replicas(want int) int {
 		cancel()
 	}
 }
-
-// inTransaction reports whether the command runs in a transaction or script, where it does not wait for replicas.
-func (c *ackWaiter) inTransaction() bool { return c.r.Queued || c.r.InTxn() }
 
 // attempt returns a context that also ends when changed is closed, or when the client should be counted as blocked.
 func (c *ackWaiter) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {
@@ -121,10 +122,14 @@ func WaitAOF(r *command.Request) {
 	}
 }
 
-// disks waits until the writes are on the wanted disks, or the timeout expires. A node with a disk always syncs.
+// disks waits until the writes are on the wanted disks, or the timeout expires. A node with a disk always syncs, except
+// in a script.
 func (c *ackWaiter) disks(wantLocal bool, want int64) (local, replicas int, err error) {
+	if c.r.InTxn() {
+		return 0, 0, nil
+	}
 	progress := redisReplicas(c.r.Handler)
-	if c.inTransaction() {
+	if c.r.Queued {
 		wantLocal, want = false, 0
 	}
 	var results chan syncResult

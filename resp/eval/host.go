@@ -89,10 +89,11 @@ func (h *scriptHost) checkCall(spec *command.Spec, args [][]byte) string {
 	return ""
 }
 
-// allowedInScripts reports whether scripts may call a command. Blocking commands are allowed, but return immediately.
+// allowedInScripts reports whether scripts may call a command. Blocking commands, WAIT and WAITAOF are allowed, but
+// return immediately. MIGRATE is not.
 func allowedInScripts(s *command.Spec) bool {
 	switch {
-	case len(s.Subcommands) > 0, s.WaitsLong, s.Flags&command.NoScript != 0 && s.Block == nil:
+	case len(s.Subcommands) > 0, s.WaitsLong && s.OnKeys(), s.Flags&command.NoScript != 0 && s.Block == nil:
 		return false
 	}
 	return s.Since != command.Kindred || s.OnKeys()

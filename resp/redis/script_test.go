@@ -230,9 +230,6 @@ func TestScriptsReadLargeCollections(t *testing.T) {
 		`eval 'redis.call("incr", "n") redis.call("select", 1) return redis.call("incr", "n")' 0`, "1", "get n", "1",
 		`eval 'redis.call("rpush", KEYS[1], 1) return redis.call("blpop", KEYS[1], 0)' 1 l`, "[l 1]",
 		`eval 'return redis.call("blpop", KEYS[1], 0)' 1 l`, "{}",
-		`eval 'return redis.call("wait", 0, 0)' 0`,
-		"ERR This Redis command is not allowed from script script: 1eda5dd1a4b0f7470dc670a9e8ab2a46010c2255, on "+
-			"@user_script:1.",
 		`eval 'redis.call("set", "a", 1) redis.call("flushall") return redis.call("dbsize")' 0`, "0", "dbsize", "0",
 		`eval 'return redis.call("config", "get", "port")' 0`,
 		"ERR This Redis command is not allowed from script script: f169fa8b33fd162bfe5480d23d92bfd10a3ff870, on "+
@@ -346,5 +343,23 @@ func TestTransactionWithALongScript(t *testing.T) {
 			t.Errorf("after %s EXEC replies %s, want %s", c.meanwhile, got, c.reply)
 		}
 		n.expect(t, other, "get n", c.n)
+	}
+}
+
+// The replies are those of Redis 8.8 without replicas.
+func TestWaitInAScriptReturnsAtOnce(t *testing.T) {
+	for _, standalone := range []bool{false, true} {
+		n := newKeyspace(t)
+		n.cluster.store.SetStandalone(standalone)
+		n.cluster.synced = make(chan struct{}) // a sync would never end
+		n.expect(t, n.session(),
+			`eval 'redis.call("incr", KEYS[1]) return redis.call("wait", 1, 0)' 1 n`, "0", "get n", "1",
+			`eval 'redis.call("incr", KEYS[1]) return redis.call("waitaof", 0, 1, 0)' 1 n`, "[0 0]", "get n", "2",
+			`eval_ro 'return redis.call("wait", 0, 0)' 0`, "0",
+			`eval 'return redis.pcall("wait", 1, -1)' 0`, "ERR timeout is negative",
+			`eval 'return redis.pcall("waitaof", 0, -1, 0)' 0`, command.ErrPositive,
+			`eval 'return redis.pcall("save")' 0`, "ERR This Redis command is not allowed from script",
+			`eval 'return redis.pcall("migrate", "", 0, "n", 0, 0)' 0`, "ERR This Redis command is not allowed from script",
+		)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // rehearsal's query results are cached for the runs that follow.
 
 // queriesCluster reports whether a command may wait for other nodes even within a transaction.
-func queriesCluster(s *command.Spec) bool { return s.MayWait != nil && !s.OnKeys() }
+func queriesCluster(s *command.Spec) bool { return s.MayWait != nil && !s.OnKeys() && !s.WaitsLong }
 
 // queryCache holds the results of a transaction's queries across its runs.
 type queryCache struct {
