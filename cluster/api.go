@@ -131,6 +131,15 @@ func (n *Node) EventOrder() *pubsub.EventOrder { return n.coordinator.Events }
 // Databases returns the mapping from clients' database numbers to stored ones.
 func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }
 
+// Swaps returns how often this node has seen a database, by the number that clients know, get other keys.
+func (n *Node) Swaps(db uint8) uint32 { return n.databases.Swaps(db) }
+
+// ExpireNow removes what has expired of some keys, except those with another home region. It blocks, and may fail.
+func (n *Node) ExpireNow(keys []object.Key) {
+	remote := func(key object.Key) bool { return n.regions.LivesElsewhere([]byte(key.Name)) }
+	n.sweeper.ExpireNow(slices.DeleteFunc(keys, remote))
+}
+
 // SwapDatabases exchanges two databases, by the numbers that clients know.
 func (n *Node) SwapDatabases(a, b uint8) error {
 	if n.consensus.Serial.Possible(ring.Quorum{}) && !n.Standalone() {

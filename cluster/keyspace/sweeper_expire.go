@@ -130,9 +130,17 @@ func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.Ex
 			}
 		})
 	}
-	w.removeExpired(leaderless, w.keyspace.coordinator.Execute)
-	w.removeExpired(ordered, w.keyspace.execute)
+	unfinished := w.removeExpired(leaderless, w.keyspace.coordinator.Execute)
+	unfinished = w.removeExpired(ordered, w.keyspace.execute) || unfinished
+	w.unfinished = w.unfinished || unfinished
 	return next, err
+}
+
+// ExpireNow removes what has expired of some keys ahead of the next pass, unless expiry is suspended. It blocks.
+func (w *Sweeper) ExpireNow(keys []object.Key) {
+	if w.mayExpire() {
+		w.removeExpired(keys, w.keyspace.execute)
+	}
 }
 
 // wroteLast reports whether the latest write of an object was a leaderless one of this store. Expired fields are
@@ -142,10 +150,11 @@ func (w *Sweeper) wroteLast(o *object.Object) bool {
 	return slices.ContainsFunc(o.Context, func(e causal.Entry) bool { return e.Node == self && e.Time == newest })
 }
 
-// removeExpired removes those of the keys that have expired, and the expired fields of the others.
-func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) {
+// removeExpired removes those of the keys that have expired, and the expired fields of the others. It reports whether a
+// hash has more.
+func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) (unfinished bool) {
 	if len(keys) == 0 {
-		return
+		return false
 	}
 	batch := make([]*coordinator.Command, len(keys))
 	// An old hint could confirm a deadline that was extended. So only primaries count, if one of them can be spared.
@@ -166,8 +175,9 @@ func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) {
 		if c.Err == nil && string(c.Reply) == ":1\r\n" {
 			w.Expired.Add(1)
 		}
-		w.unfinished = w.unfinished || (c.Err == nil && string(c.Reply) == ":2\r\n")
+		unfinished = unfinished || (c.Err == nil && string(c.Reply) == ":2\r\n")
 	}
+	return unfinished
 }
 
 // ExpireCommand returns the command that removes a key if it has expired, and otherwise some of its expired fields.

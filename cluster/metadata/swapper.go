@@ -14,8 +14,9 @@ type Swapper struct {
 	hooks SwapHooks
 
 	mapping  atomic.Pointer[Databases]
-	accepted atomic.Uint64 // the version of the latest swap in which this node has taken part
-	lock     chan struct{} // held while this node coordinates a swap
+	swaps    [256]atomic.Uint32 // by database: see Swaps
+	accepted atomic.Uint64      // the version of the latest swap in which this node has taken part
+	lock     chan struct{}      // held while this node coordinates a swap
 
 	mu       sync.Mutex // guards promised, and serializes promise and accept
 	promised uint64
@@ -37,10 +38,18 @@ func NewSwapper(p *peers.Peers, h SwapHooks) *Swapper {
 // Mapping returns this node's current mapping.
 func (e *Swapper) Mapping() *Databases { return e.mapping.Load() }
 
+// Swaps returns how often a database has been remapped since this node started.
+func (e *Swapper) Swaps(db uint8) uint32 { return e.swaps[db].Load() }
+
 // Install makes a mapping current. Clients blocked on a key of a remapped database check its new location.
 func (e *Swapper) Install(d membership.Databases) {
 	after := mappingOf(d.Stored)
 	before := e.mapping.Swap(after)
+	for db := range e.swaps {
+		if before.Stored(uint8(db)) != after.Stored(uint8(db)) {
+			e.swaps[db].Add(1)
+		}
+	}
 	if !after.same(before) {
 		if d.Version != e.accepted.Load() {
 			e.peers.NoteMissedSwap()

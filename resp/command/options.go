@@ -87,6 +87,10 @@ type Cluster interface {
 	// stored numbers; SwapDatabases and Waiters take client numbers.
 	Databases() *metadata.Databases
 	SwapDatabases(a, b uint8) error
+	// Swaps counts the swaps of a database that this node has seen. It takes a client number.
+	Swaps(db uint8) uint32
+	// ExpireNow tries to remove what has expired of some keys, and waits. It may change the slice.
+	ExpireNow(keys []object.Key)
 	// Flush empties a database, all of them when db is negative.
 	Flush(StoredDB int) error
 	// ConfirmRegions waits until a number of regions have this one's acknowledged writes.

@@ -21,4 +21,6 @@ type Watched struct {
 	DB, Shown uint8
 	Name      string
 	Version   []byte
+	// Swaps is how many swaps of the database this node had seen.
+	Swaps uint32
 }

@@ -67,6 +67,7 @@ type fakeCluster struct {
 	// waiting is made when the first client waits.
 	waiting   func() *blocking.Service
 	databases atomic.Pointer[metadata.Databases]
+	swaps     [256]atomic.Uint32
 	swapIn    atomic.Int32 // calls of Databases until 0 and 1 are swapped
 	channels  *pubsub.Service
 	order     *pubsub.EventOrder
@@ -284,7 +285,22 @@ func (c *fakeCluster) Databases() *metadata.Databases {
 	return c.databases.Load()
 }
 
+func (c *fakeCluster) Swaps(db uint8) uint32 { return c.swaps[db].Load() }
+
+func (c *fakeCluster) ExpireNow(keys []object.Key) {
+	for _, key := range keys {
+		done := make(chan struct{})
+		if !c.run([]*cluster.Command{keyspace.ExpireCommand(key)}, func() { close(done) }) {
+			<-done
+		}
+	}
+}
+
 func (c *fakeCluster) SwapDatabases(a, b uint8) error {
+	if a != b {
+		c.swaps[a].Add(1)
+		c.swaps[b].Add(1)
+	}
 	c.databases.Store(c.Databases().Swap(a, b))
 	c.waiting().DatabasesSwapped(func(db uint8) bool { return db == a || db == b })
 	return nil

@@ -66,7 +66,7 @@ func PackExec(
 	slot := object.SlotOf(keys[0])
 	db := h.Cluster.Databases().Stored(s.DB)
 	for _, w := range watched {
-		if w.DB != db || w.Shown != s.DB {
+		if w.DB != db || w.Shown != s.DB || swappedSince(h, w) {
 			return SlotExec{}, false
 		}
 		keys = append(keys, []byte(w.Name))

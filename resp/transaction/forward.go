@@ -131,6 +131,9 @@ func forwardableMulti(r *command.Request) [][][]byte {
 	if !r.Session.Multi || t.Aborted || len(t.Commands) == 0 {
 		return nil
 	}
+	if slices.ContainsFunc(r.Session.Watched, func(w frontend.Watched) bool { return swappedSince(r.Handler, w) }) {
+		return nil // each node has its own count of swaps
+	}
 	for _, args := range t.Commands {
 		if spec := r.Handler.Table().Find(args); !joinsTxn(spec) && !spec.Publishes() && !spec.Flushes() {
 			return nil
@@ -197,8 +200,10 @@ func actOnBehalf(r *command.Request) {
 	var watched []frontend.Watched
 	for ; len(keys) > 0; keys = keys[2:] {
 		if version := bytes.Clone(keys[1]); len(version) == 2+versionSize {
-			watched = append(watched,
-				frontend.Watched{DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:]})
+			watched = append(watched, frontend.Watched{
+				DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:],
+				Swaps: r.Handler.Cluster.Swaps(version[1]),
+			})
 		} else if string(keys[0]) == noTouchOption {
 			s.Update(func() { s.NoTouch = true })
 		}

@@ -94,22 +94,40 @@ func watchKeys(r *command.Request) {
 		r.Fail(ErrWatchInside)
 		return
 	}
+	swaps := r.Handler.Cluster.Swaps(r.Session.DB)
+	watched, expired, ok := readVersions(r, swaps)
+	if len(expired) > 0 { // their removal changes their versions, so it must not come later
+		r.Handler.Cluster.ExpireNow(expired)
+		watched, _, ok = readVersions(r, swaps)
+	}
+	if ok {
+		r.Session.Update(func() { r.Session.Watched = append(r.Session.Watched, watched...) })
+		r.OK()
+	}
+}
+
+// readVersions reads the keys of WATCH, and also returns those that hold something expired. On failure it replies with
+// an error.
+func readVersions(r *command.Request, swaps uint32) (watched []frontend.Watched, expired []object.Key, ok bool) {
 	var commands []*cluster.Command
 	for _, key := range r.Args[1:] {
 		commands = append(commands, r.Command([]byte("kindred.version"), key))
 	}
 	if !r.ExecuteAll(commands) {
-		return
+		return nil, nil, false
 	}
 	for i, c := range commands {
-		_, version, _ := command.Header(c.Reply)
-		r.Session.Update(func() {
-			r.Session.Watched = append(r.Session.Watched, frontend.Watched{
-				DB: c.DB, Shown: r.Session.DB, Name: string(r.Args[1+i]), Version: bytes.Clone(version[:versionSize]),
-			})
-		})
+		version, _, _ := command.BulkOf(c.Reply)
+		w := frontend.Watched{
+			DB: c.DB, Shown: r.Session.DB, Name: string(r.Args[1+i]), Version: bytes.Clone(version[:versionSize]),
+			Swaps: swaps,
+		}
+		watched = append(watched, w)
+		if len(version) > versionSize {
+			expired = append(expired, object.Key{DB: w.DB, Name: w.Name})
+		}
 	}
-	r.OK()
+	return watched, expired, true
 }
 
 // UNWATCH
@@ -124,8 +142,16 @@ const versionSize = 9
 
 const forgotten = 2
 
-// kindred.version key
-func KeyVersion(c *command.Call) { c.Reply.Bulk(versionOf(c.Access, c.Key(1))) }
+// kindred.version key: the version, and one more byte if the key or a field has expired and is still stored. For a
+// serial key, its removal is then part of the same commit.
+func KeyVersion(c *command.Call) {
+	key := c.Key(1)
+	version := versionOf(c.Access, key)
+	if o := c.Access.Before(key); o != nil && !o.Tombstone() && c.Access.Visible(o) != o {
+		version = append(version, 1)
+	}
+	c.Reply.Bulk(version)
+}
 
 func versionOf(access *engine.Access, key object.Key) []byte {
 	o := access.Raw(key)
@@ -150,9 +176,13 @@ func versionOf(access *engine.Access, key object.Key) []byte {
 // changed reports whether any watched key has changed since WATCH.
 func (s *Txn) changed(watched []frontend.Watched) bool {
 	return slices.ContainsFunc(watched, func(w frontend.Watched) bool {
-		return s.h.Cluster.Databases().Stored(w.Shown) != w.DB ||
-			changedSince(s.Access, object.Key{DB: w.DB, Name: w.Name}, w.Version)
+		return swappedSince(s.h, w) || changedSince(s.Access, object.Key{DB: w.DB, Name: w.Name}, w.Version)
 	})
+}
+
+// swappedSince reports whether a key's database was swapped since WATCH, even if it was swapped back.
+func swappedSince(h *command.Handler, w frontend.Watched) bool {
+	return h.Cluster.Databases().Stored(w.Shown) != w.DB || h.Cluster.Swaps(w.Shown) != w.Swaps
 }
 
 // changedSince reports whether a key has changed since version. Reaping a tombstone alters the version of a deleted
