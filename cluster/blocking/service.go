@@ -27,6 +27,8 @@ type Options struct {
 	Store Store
 	// Coordinator returns this node's view of a key's coordinator, or "" if there is none.
 	Coordinator func(key object.Key) ring.NodeID
+	// Remote reports whether another region stores a key. Its writes cause no offers, so it is polled. Default: false.
+	Remote func(key object.Key) bool
 	// Call sends a request to another node.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 	// Timeout is how long a command may take.
@@ -69,6 +71,9 @@ func New(o Options) *Service {
 	}
 	if o.Standalone == nil {
 		o.Standalone = func() bool { return false }
+	}
+	if o.Remote == nil {
+		o.Remote = func(object.Key) bool { return false }
 	}
 	if o.After == nil {
 		o.After = func(d time.Duration, f func()) { time.AfterFunc(d, f) }
@@ -280,7 +285,7 @@ func (s *Service) announce(keys []Key) {
 	s.sendNotices(notices)
 }
 
-// renew reports all watched queues to their coordinators.
+// renew reports all watched queues to their coordinators, and polls the remote keys.
 func (s *Service) renew() {
 	s.mu.Lock()
 	notices := make([]notice, 0, len(s.queues))
@@ -291,6 +296,21 @@ func (s *Service) renew() {
 	}
 	s.mu.Unlock()
 	s.sendNotices(notices)
+	for _, n := range notices {
+		if s.o.Remote(n.key.Key) {
+			s.poll(n.key)
+		}
+	}
+}
+
+// poll starts a round without an offer, unless one is running.
+func (s *Service) poll(k Key) {
+	s.mu.Lock()
+	if q := s.queues[k]; q != nil && !q.running {
+		q.credit, q.again = unlimited, k.shared()
+		s.advance(q)
+	}
+	s.unlock()
 }
 
 // maxNotices bounds the notices in one message.

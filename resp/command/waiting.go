@@ -26,6 +26,7 @@ type waitingClient struct {
 	spec      *Spec
 	args      [][]byte // valid until EndWait
 	forwarded bool
+	waitID    string // see frontend.Session
 }
 
 // misplaced reports whether the client waits in the wrong region.
@@ -90,6 +91,22 @@ func (w *waiting) End(id uint64, why WaitEnd) bool {
 	return true
 }
 
+// EndForwarded ends the wait of the session with a WaitID, as a timeout does. It reports false if none is blocked.
+func (w *waiting) EndForwarded(waitID string) bool {
+	var found Waiter
+	w.mu.Lock()
+	for _, c := range w.clients {
+		if c.waitID != "" && c.waitID == waitID {
+			found = c.Waiter
+		}
+	}
+	w.mu.Unlock()
+	if found != nil {
+		found.End(EndedByTimeout)
+	}
+	return found != nil
+}
+
 // Timed returns how many blocked clients have a timeout.
 func (w *waiting) Timed() (n int) {
 	w.mu.Lock()
@@ -107,7 +124,7 @@ func (w *waiting) Timed() (n int) {
 func (r *Request) BeginWait(w Waiter, copied int) {
 	s := r.Session
 	r.waited, r.shown = true, true
-	c := waitingClient{w, r.spec, r.Args, s.Forwarded}
+	c := waitingClient{w, r.spec, r.Args, s.Forwarded, s.WaitID}
 	r.Handler.Waiting.add(s.ID, c)
 	s.SetLastCommand(&r.spec.fullName)
 	r.Handler.Show(s, r.spec, r.Args)

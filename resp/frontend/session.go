@@ -59,6 +59,8 @@ type Session struct {
 	Replay bool
 	// Forwarded is true if another node has admitted the commands, and given them their canonical names.
 	Forwarded bool
+	// WaitID identifies the blocking command that another region has forwarded, or is empty.
+	WaitID string
 	// Deadline returns when the lease of an in-process client ends. It is nil without a lease.
 	Deadline func() time.Time
 	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.

@@ -37,19 +37,25 @@ func (p *pipeline) finishRemote() {
 	p.remote = nil
 }
 
-// remoteWait is a client that is blocked in another region. Ending the request ends its wait there.
+// remoteWait is a client that is blocked in another region.
 type remoteWait struct {
+	transaction.HomeWait
+	ctx    context.Context // of its request
 	cancel context.CancelFunc
 	ending atomic.Uint32 // a command.WaitEnd
 }
 
-// End ends the client's waiting. After a move that is left to the former home, which may be sending an element.
+// End ends the client's waiting. The home may be sending an element, so it is asked to end the wait itself. After a
+// move it does so anyway.
 func (w *remoteWait) End(why command.WaitEnd) {
-	if why == command.EndedByMove {
+	if why == command.EndedByMove || !w.ending.CompareAndSwap(uint32(command.NotEnded), uint32(why)) {
 		return
 	}
-	w.ending.Store(uint32(why))
-	w.cancel()
+	go func() {
+		if confirmed := w.Unblock(w.ctx); !confirmed {
+			w.cancel()
+		}
+	}()
 }
 
 // Timed reports that this node keeps no timer for the client.
@@ -61,15 +67,15 @@ func (p *pipeline) blockAtHome(home string) {
 	p.copyBatch()
 	ctx, cancel := context.WithCancel(p.s.Context())
 	defer cancel()
-	w := &remoteWait{cancel: cancel}
+	w := &remoteWait{HomeWait: transaction.NewHomeWait(&p.request, home), ctx: ctx, cancel: cancel}
 	p.request.BeginWait(w, p.copied)
-	reply, err := transaction.BlockAtHome(ctx, &p.request, home)
+	reply, err := w.Run(ctx)
 	p.request.EndWait()
 	replyStart := len(p.s.Out.Buf)
 	switch {
 	case p.s.Context().Err() != nil:
 		p.s.Close = true
-	case err == nil || ctx.Err() == nil:
+	case err == nil && !command.IsNull(reply), err != nil && ctx.Err() == nil:
 		p.request.ReplyWith(reply, err)
 	case command.WaitEnd(w.ending.Load()) == command.EndedByUnblock:
 		p.s.Out.Error(command.ErrUnblocked)

@@ -203,7 +203,9 @@ func TestPopForDisconnectedClientLeavesTheKeyAsItWas(t *testing.T) {
 				dial := serveClients(t, n)
 				gone, other := dial(), dial()
 				id := gone.do("client id").(int64)
-				state := func(key string) string { return fmt.Sprint(other.do("dump "+key), other.do("pexpiretime "+key)) }
+				state := func(key string) string {
+					return fmt.Sprint(other.do("dump "+key), other.do("pexpiretime "+key))
+				}
 				other.do(strings.Replace(fill, " k ", " {k}new ", 1))
 				other.do("expire {k}new 100")
 				want := state("{k}new")

@@ -87,3 +87,21 @@ func TestAForwardedAttemptIsChecked(t *testing.T) {
 		}
 	}
 }
+
+// The region's request can reach another node than the one at which its command is blocked.
+func TestUnblockOfAForwardedWaitAsksTheOtherNodes(t *testing.T) {
+	n := newKeyspace(t)
+	n.cluster.status = cluster.Status{Nodes: []cluster.NodeStatus{{ID: "self"}, {ID: "other", Alive: true}}}
+	n.cluster.forwarded = func(_, _, commands string) (string, error) {
+		if strings.HasSuffix(commands, "$5\r\nthere\r\n$5\r\nlocal\r\n") {
+			return "+OK\r\n:1\r\n", nil
+		}
+		return "+OK\r\n:0\r\n", nil
+	}
+	s := n.session()
+	if got := n.run(s, "kindred.unblock there"); !strings.HasPrefix(got, "-") {
+		t.Errorf("a client gets %q", got)
+	}
+	s.RemoteAddr = command.PeerAddress
+	n.expect(t, s, "kindred.unblock there", "1", "kindred.unblock nowhere", "0", "kindred.unblock there local", "0")
+}

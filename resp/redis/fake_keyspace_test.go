@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -41,4 +42,13 @@ func (c *fakeCluster) CountEach(
 
 func (c *fakeCluster) RandomKey(context.Context, uint8, ring.Quorum) (string, bool, error) {
 	return "", false, nil
+}
+
+func (c *fakeCluster) ExpireNow(keys []object.Key) {
+	for _, key := range keys {
+		done := make(chan struct{})
+		if !c.run([]*cluster.Command{keyspace.ExpireCommand(key)}, func() { close(done) }) {
+			<-done
+		}
+	}
 }

@@ -287,15 +287,6 @@ func (c *fakeCluster) Databases() *metadata.Databases {
 
 func (c *fakeCluster) Swaps(db uint8) uint32 { return c.swaps[db].Load() }
 
-func (c *fakeCluster) ExpireNow(keys []object.Key) {
-	for _, key := range keys {
-		done := make(chan struct{})
-		if !c.run([]*cluster.Command{keyspace.ExpireCommand(key)}, func() { close(done) }) {
-			<-done
-		}
-	}
-}
-
 func (c *fakeCluster) SwapDatabases(a, b uint8) error {
 	if a != b {
 		c.swaps[a].Add(1)

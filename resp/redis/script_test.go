@@ -359,7 +359,8 @@ func TestWaitInAScriptReturnsAtOnce(t *testing.T) {
 			`eval 'return redis.pcall("wait", 1, -1)' 0`, "ERR timeout is negative",
 			`eval 'return redis.pcall("waitaof", 0, -1, 0)' 0`, command.ErrPositive,
 			`eval 'return redis.pcall("save")' 0`, "ERR This Redis command is not allowed from script",
-			`eval 'return redis.pcall("migrate", "", 0, "n", 0, 0)' 0`, "ERR This Redis command is not allowed from script",
+			`eval 'return redis.pcall("migrate", "", 0, "n", 0, 0)' 0`,
+			"ERR This Redis command is not allowed from script",
 		)
 	}
 }

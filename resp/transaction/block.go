@@ -16,8 +16,8 @@ const attemptName = "kindred.attempt"
 
 func attemptSpec() command.Spec {
 	return command.Spec{
-		Name: attemptName, Arity: -3, Flags: command.WriteFlag | command.NoScript | command.NoAuth | command.SkipMonitor,
-		Since: command.Kindred, Complexity: "That of the command.", MayWait: runAttempt,
+		Name: attemptName, Arity: -3, Since: command.Kindred, Complexity: "That of the command.", MayWait: runAttempt,
+		Flags:   command.WriteFlag | command.NoScript | command.NoAuth | command.SkipMonitor,
 		Summary: "Internal: runs a forwarded blocking command without blocking.",
 	}
 }

@@ -24,4 +24,5 @@
 //	databases.go, keyspace.go  FLUSHDB, SWAPDB, KEYS and SCAN within a transaction
 //	rehearsal.go               commands that query other nodes
 //	forward.go                 running on another node when the disk is nearly full
+//	block.go, home_wait.go     blocking commands on several slots, and in another region
 package transaction

@@ -179,7 +179,10 @@ func isSelect(args [][]byte) bool { return len(args) == 2 && command.EqualFold(a
 const behalf = "kindred.behalf"
 
 // The options of kindred.behalf look like watched keys whose version has another length. Earlier releases ignore those.
-const noTouchOption = "no-touch"
+const (
+	noTouchOption = "no-touch"
+	waitOption    = "wait" // the value is the session's WaitID
+)
 
 func behalfSpec() command.Spec {
 	return command.Spec{
@@ -206,6 +209,8 @@ func actOnBehalf(r *command.Request) {
 			})
 		} else if string(keys[0]) == noTouchOption {
 			s.Update(func() { s.NoTouch = true })
+		} else if string(keys[0]) == waitOption {
+			s.WaitID = string(keys[1])
 		}
 	}
 	s.Update(func() {

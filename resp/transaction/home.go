@@ -3,7 +3,6 @@ package transaction
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -42,15 +41,6 @@ func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 	}
 	home, _ = regions.Route(region.Use{Keys: slices.Values(keys), Writes: writes, Regions: int(r.Quorum.Regions)})
 	return home, commands
-}
-
-// BlockAtHome runs a blocking command in another region.
-func BlockAtHome(ctx context.Context, r *command.Request, home string) ([]byte, error) {
-	rest, err := r.Handler.Cluster.Regions().RunAt(ctx, home, r.Session.User, encodeForwarded(r, [][][]byte{r.Args}))
-	if reply := lastReply(rest, 1); reply != nil {
-		return reply, nil
-	}
-	return nil, cmp.Or(err, cluster.ErrNoQuorum)
 }
 
 // Remote is a transaction, script or message that goes to another region as one command of a batch.

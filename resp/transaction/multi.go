@@ -64,7 +64,7 @@ func Specs() []command.Spec {
 			Name: "unwatch", Flags: flags | command.Fast | command.AllowBusy, Since: "2.2.0", Complexity: "O(1)",
 			Summary: "Forgets about watched keys.", Local: unwatch,
 		}),
-		row(behalfSpec()), row(attemptSpec()),
+		row(behalfSpec()), row(attemptSpec()), row(unblockSpec()),
 	}
 }
 

@@ -207,3 +207,59 @@ func TestAHomeRunsNoScriptsIfItHasDisabledThem(t *testing.T) {
 	eu.cli(0, "region", "add", us.address(regionPort))
 	wantText(t, us.client().do("EVAL", "return 1", "1", "eu:n"), "unknown command")
 }
+
+// The far node is frozen while the home pops for it, so that it finds CLIENT UNBLOCK and the element together.
+func TestUnblockLosesNothingOnItsWayFromAHome(t *testing.T) {
+	t.Parallel()
+	eu, us := twoRegions(t)
+	home, worker, admin := eu.client(), us.client(), us.client()
+	id := worker.do("CLIENT", "ID")
+	block := func(args ...string) {
+		worker.send(encode(args...))
+		await(t, "it is blocked", func() bool { return home.infoField("clients", "blocked_clients") == "1" })
+	}
+	for range 20 {
+		block("BLPOP", "eu:jobs", "0")
+		us.signal(syscall.SIGSTOP)
+		admin.send(encode("CLIENT", "UNBLOCK", id, "ERROR"))
+		home.want("1", "RPUSH", "eu:jobs", "job")
+		us.signal(syscall.SIGCONT)
+		admin.next()
+		if got := worker.next(); got != "[eu:jobs job]" && home.do("LPOP", "eu:jobs") != "job" {
+			t.Fatalf("the job is lost, and the worker got %q", got)
+		}
+	}
+	for _, wait := range []string{"BLPOP eu:jobs 0", "XREAD BLOCK 0 STREAMS eu:s $"} {
+		block(strings.Fields(wait)...)
+		admin.want("1", "CLIENT", "UNBLOCK", id, "ERROR")
+		wantText(t, worker.next(), "UNBLOCKED")
+		block(strings.Fields(wait)...)
+		admin.want("1", "CLIENT", "UNBLOCK", id)
+		if got := worker.next(); got != worker.do("LPOP", "eu:jobs", "1") {
+			t.Errorf("%s: %q, want null", wait, got)
+		}
+	}
+	if home.infoField("clients", "blocked_clients") != "0" {
+		t.Error("the home still has a blocked client")
+	}
+}
+
+func TestBlockingOnKeysOfTwoHomes(t *testing.T) {
+	t.Parallel()
+	_, us := twoRegions(t)
+	us.cli(0, "region", "place", "us:*", "home", "us")
+	worker, other := us.client(), us.client()
+	for _, row := range [][3]string{
+		{"BLMPOP 0 2 us:q eu:q LEFT COUNT 2", "RPUSH eu:q a b", "[eu:q [a b]]"},
+		{"BZPOPMIN eu:z us:z 0", "ZADD eu:z 1 a", "[eu:z a 1]"},
+		{"BLPOP eu:q us:q 0", "RPUSH us:q a", "[us:q a]"},
+		{"XREAD BLOCK 0 STREAMS us:s eu:s $ $", "XADD eu:s 1-1 f v", "[[eu:s [[1-1 [f v]]]]]"},
+	} {
+		worker.send(encode(strings.Fields(row[0])...))
+		await(t, "it is blocked", func() bool { return other.infoField("clients", "blocked_clients") == "1" })
+		other.do(strings.Fields(row[1])...)
+		if got := worker.next(); got != row[2] {
+			t.Errorf("%s: %q, want %q", row[0], got, row[2])
+		}
+	}
+}
