@@ -211,9 +211,9 @@ func (k *known) refute(updates []Record) *Record {
 		if r.ID != k.own.ID || r.State == ring.Removed {
 			continue
 		}
-		version := k.own.Version
+		version := max(k.own.Version, r.Version)
 		k.own.adopt(&r)
-		k.own.Version = max(version, k.own.Version)
+		k.own.Version = version
 		if k.own != r {
 			k.own.Version++
 			k.records[k.own.ID] = k.own

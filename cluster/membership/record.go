@@ -76,8 +76,10 @@ type Flags struct {
 	PatternsVersion uint64 `json:"patternsVersion,omitempty"`
 	// Process is the transport.Transport.Process that goes with Started, or 0 if that is unknown.
 	Process uint64 `json:"process,omitempty"`
-	// Generation orders the stores of one node: a store that takes another's place has a greater one.
+	// Generation counts the stores of the node that have bootstrapped every acknowledged write of the one before.
 	Generation uint64 `json:"generation,omitempty"`
+	// Lossy means that the node's store may lack acknowledged writes, because too many stores were lost at once.
+	Lossy bool `json:"lossy,omitempty"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -135,13 +137,16 @@ func (r *Record) IsReady(t *ring.Table) bool {
 // start, and must not thereby undo a change that it has yet to learn of.
 const ringStep = 1 << 20
 
-// storeStep is the same for a change of the node's store, which must not be undone by the starts of the earlier one.
-const storeStep = 1 << 10
+// generationStep is the same for a new generation, which must not be undone by the starts of an earlier store.
+const generationStep = 1 << 10
 
 // versionAfter returns the version with which r replaces the node's previous record.
 func (r *Record) versionAfter(previous *Record) uint64 {
-	if r.Node() != previous.Node() {
+	switch {
+	case r.Node() != previous.Node():
 		return previous.Version + ringStep
+	case r.Generation != previous.Generation:
+		return previous.Version + generationStep
 	}
 	return previous.Version + 1
 }
@@ -165,12 +170,7 @@ func (r *Record) adopt(o *Record) {
 	if r.Store == o.Store && o.State == ring.Member { // a founding member that still has the same store
 		r.Incomplete = r.Incomplete && o.Incomplete
 	}
-	switch {
-	case r.Store == o.Store:
-		r.Generation = max(r.Generation, o.Generation)
-	case o.Generation > r.Generation, o.Generation == r.Generation && r.Incomplete:
-		r.Generation, r.Version = o.Generation+1, r.Version+storeStep
-	}
+	r.Generation, r.Lossy = max(r.Generation, o.Generation), r.Lossy || (r.Store == o.Store && o.Lossy)
 }
 
 // ErrSuperseded is returned if another store has taken the place of this node's.
@@ -179,8 +179,7 @@ var ErrSuperseded = errors.New("this node has run on another store since it last
 // supersededBy reports whether o shows that the node of r has since bootstrapped another store. Tombstones have then
 // been reaped without r's, which would bring deleted keys back.
 func (r *Record) supersededBy(o Record) bool {
-	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && !o.Incomplete && !r.Incomplete &&
-		o.State != ring.Removed
+	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && !r.Incomplete && o.State != ring.Removed
 }
 
 // newer reports whether r replaces o. Two rules take precedence over versions. Removal is final. Joining loses to

@@ -71,7 +71,7 @@ func (b *Rebalancer) rebuild() {
 				logged = true
 			}
 			if b.rebuildFrom(f) {
-				b.announceComplete()
+				b.announceComplete(b.isLossy(f))
 				return
 			}
 		}
@@ -120,17 +120,40 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 // majorityLost returns the slots of a node that it has rebuilt without a majority of their primaries, itself included.
 func (f *bootstrapState) majorityLost(table *ring.Table, self ring.NodeID) (slots []object.Slot) {
 	for slot := range object.Slot(object.Slots) {
-		primaries, missed := table.Primaries(slot), 0
-		for _, id := range primaries {
-			if have := f.done[id]; have == nil || !have.Has(slot) {
-				missed++
-			}
-		}
-		if 2*missed > len(primaries) && slices.Contains(primaries, self) {
+		primaries := table.Primaries(slot)
+		if 2*f.missed(primaries, slot) > len(primaries) && slices.Contains(primaries, self) {
 			slots = append(slots, slot)
 		}
 	}
 	return slots
+}
+
+// missed counts the nodes from which a slot was not fetched.
+func (f *bootstrapState) missed(nodes []ring.NodeID, slot object.Slot) (n int) {
+	for _, id := range nodes {
+		if have := f.done[id]; have == nil || !have.Has(slot) {
+			n++
+		}
+	}
+	return n
+}
+
+// isLossy reports whether a finished rebuild may have missed acknowledged writes, which only the lost store would have:
+// a slot has no other primary, one was left out, or a source is lossy itself.
+func (b *Rebalancer) isLossy(f *bootstrapState) bool {
+	for id := range f.done {
+		if r, _ := b.peers.Record(id); r.Lossy {
+			return true
+		}
+	}
+	table := b.peers.Ring()
+	for slot := range object.Slot(object.Slots) {
+		primaries := table.Primaries(slot)
+		if slices.Contains(primaries, b.peers.Self) && (len(primaries) == 1 || f.missed(primaries, slot) > 1) {
+			return true
+		}
+	}
+	return false
 }
 
 // rebuildSources returns the slots of this node still to be fetched, by primary. Permanently lost nodes are omitted.
@@ -158,11 +181,13 @@ func (b *Rebalancer) rebuildSources(
 }
 
 // announceComplete marks the store complete and gossips that this node serves reads.
-func (b *Rebalancer) announceComplete() {
+func (b *Rebalancer) announceComplete(lossy bool) {
 	err := b.markComplete()
 	if err == nil {
 		err = b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
-			r.Incomplete = false
+			if r.Incomplete, r.Lossy = false, lossy; !lossy {
+				r.Generation++
+			}
 			return r
 		})
 	}
