@@ -54,7 +54,7 @@ groups:
           severity: critical
         annotations:
           summary: "The node rejects writes that add data."
-          description: "{{ $labels.instance }}: Free disk space, or delete keys."
+          description: "{{ $labels.instance }}: Free disk space, or delete keys. Run kindred doctor first."
       - alert: KindredCommandsFail
         expr: 'rate(kindred_noquorum_total[5m]) + rate(kindred_clusterdown_total[5m]) > 0'
         for: 5m

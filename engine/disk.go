@@ -66,6 +66,9 @@ func (s *Store) Synced(m SyncMark) bool { return s.db.Synced(m) }
 // DiskNearlyFull reports whether writes that add data must be refused with ErrDiskFull.
 func (s *Store) DiskNearlyFull() bool { return s.db.NearlyFull() }
 
+// DirectoryMissing reports whether the store's directory was deleted, moved or replaced. DiskNearlyFull is then true.
+func (s *Store) DirectoryMissing() bool { return !s.db.InMemory() && s.db.Disk().DirectoryMissing() }
+
 // DiskSpare returns how many bytes may be written before the disk is nearly full. It is updated every second.
 func (s *Store) DiskSpare() int64 { return s.db.Spare() }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/region"
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -36,6 +37,7 @@ func (n *Node) storeFacts() command.StoreFacts {
 		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit, DirtyRows: stats.DirtyRows,
 		Policy: c.MaxMemoryPolicy, AppendFsync: string(c.AppendFsync), LastSync: stats.LastSync,
 		Changes: stats.Changes, Defragmented: stats.Defragmented, Compactions: stats.FullCompactions,
+		DirectoryMissing: n.store.DirectoryMissing(),
 	}
 }
 
@@ -49,6 +51,9 @@ func (n *Node) ready(strict bool) error {
 	}
 	if n.cluster.Regions().Status().State == region.StateLoading {
 		return region.ErrLoading
+	}
+	if strict && n.store.DirectoryMissing() { // a restart could lose the data
+		return disk.ErrDirectoryMissing
 	}
 	if strict {
 		return n.cluster.Ready()

@@ -45,6 +45,9 @@ const maxPartBytes = 64 << 20
 func (d *Disk) Compact(ctx context.Context, gapAfter func(key []byte) []byte) error {
 	released := d.Usage().Released
 	for first := gapAfter([]byte{0}); !d.Failed(); {
+		if d.directory.check() != nil {
+			return errNoDirectory
+		}
 		levels, err := d.db.SSTables()
 		if err != nil {
 			return err
@@ -142,6 +145,9 @@ func (d *Disk) takeTurn() (release func()) {
 func (d *Disk) Drop(first, end []byte) error {
 	if d.Failed() {
 		return ErrFailed
+	}
+	if d.directory.check() != nil {
+		return errNoDirectory
 	}
 	return d.outcome(d.db.Excise(d.ctx, pebble.KeyRange{Start: first, End: end}))
 }

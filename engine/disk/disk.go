@@ -48,6 +48,7 @@ type Disk struct {
 	options      Options
 	guarded      FS // options.FS for writes that must not fail: see guardedFS
 	lock         *pebble.Lock
+	directory    directory
 	db           *pebble.DB
 	tableOptions sstable.WriterOptions
 	log          atomic.Pointer[Log] // nil before OpenLog
@@ -71,7 +72,12 @@ type Disk struct {
 }
 
 // Close syncs the log and closes all files. The Disk must not be in use.
-func (d *Disk) Close() error { return errors.Join(d.shutDown(), d.lock.Close()) }
+func (d *Disk) Close() error { return errors.Join(d.shutDown(), d.unlock()) }
+
+func (d *Disk) unlock() error {
+	d.directory.close()
+	return d.lock.Close()
+}
 
 // shutDown stops background work, and closes everything but the lock.
 func (d *Disk) shutDown() (err error) {

@@ -23,9 +23,15 @@ var (
 	ErrCorrupt = errors.New("corrupt row")
 	// ErrLater means that the store has a format that this version does not know.
 	ErrLater = errors.New("the store was written by a later version")
-	// ErrNoSpace means that tables did not fit on the disk. Nothing was changed, and the store keeps running.
+	// ErrNoSpace means that tables did not fit on the disk, or that their directory is missing. Nothing was changed,
+	// and the store keeps running.
 	ErrNoSpace = errors.New("not enough disk space")
+	// ErrDirectoryMissing means that the store's path does not lead to its files.
+	ErrDirectoryMissing = errors.New("the data directory was deleted, moved or replaced")
 )
+
+// errNoDirectory is for a change that is refused while the directory is missing. Callers treat it like a full disk.
+var errNoDirectory = fmt.Errorf("%w: %w", ErrDirectoryMissing, ErrNoSpace)
 
 // asBroken wraps err in ErrBroken if it reports damaged or missing files. I/O errors, missing permissions and later
 // formats do not count, since the data may be intact. Pebble reports a missing version marker as ErrDBNotPristine.

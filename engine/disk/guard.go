@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -57,7 +58,7 @@ func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 			g.disk.space.starved.Store(false)
 		}
 		f, err := g.FS.Create(name, category)
-		if isFull(err) {
+		if isFull(err) || errors.Is(err, ErrDirectoryMissing) {
 			g.disk.space.starved.Store(true)
 			return nil, ErrNoSpace
 		}
@@ -68,6 +69,15 @@ func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	f, err := g.open(func() (vfs.File, error) { return g.FS.Create(name, category) })
 	if err != nil && g.disk.opened.Load() {
 		g.disk.Fail(fmt.Errorf("disk: %w", err))
+	}
+	return f, err
+}
+
+// Open delays its error while the directory is missing, because Pebble retries a compaction immediately.
+func (g guardedFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	f, err := g.FS.Open(name, o...)
+	if errors.Is(err, ErrDirectoryMissing) {
+		g.disk.sleep(compactionPause)
 	}
 	return f, err
 }
@@ -167,6 +177,9 @@ func (f guardedFile) SyncTo(length int64) (bool, error) {
 
 // synced handles the result of a sync. A failed sync cannot be retried, but releasing space lets the store start again.
 func (f guardedFile) synced(err error) error {
+	if f.compaction && f.disk.directory.check() != nil { // its inputs are open, but its output could not be opened
+		return f.handle(ErrNoSpace)
+	}
 	if err != nil && !f.compaction {
 		_ = f.disk.space.withReserve(0, func() error { return err }) // returns err
 	}

@@ -104,6 +104,9 @@ func (in *Ingest) Commit() error {
 		d.space.check()
 		return ErrNoSpace
 	}
+	if errors.Is(in.err, ErrDirectoryMissing) && !d.Failed() {
+		return errNoDirectory
+	}
 	if err := d.outcome(in.err); err != nil || len(in.paths) == 0 {
 		return err
 	}
@@ -116,6 +119,9 @@ func (in *Ingest) Commit() error {
 		}
 	}
 	defer d.takeTurn()()
+	if d.directory.check() != nil {
+		return errNoDirectory
+	}
 	if err := d.outcome(d.db.Ingest(context.Background(), in.paths)); err != nil {
 		return err
 	}
@@ -128,7 +134,8 @@ func (in *Ingest) Commit() error {
 func (in *Ingest) Abort() {
 	in.finishTable()
 	for _, path := range in.paths {
-		if err := in.disk.options.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := in.disk.options.FS.Remove(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrDirectoryMissing) {
 			in.disk.options.Logger.Warn("a temporary file could not be removed", "error", err)
 		}
 	}

@@ -51,6 +51,9 @@ func (l *Log) maintenanceLoop() {
 // maintain creates the spare segment, and deletes obsolete ones. Calls must not overlap.
 func (l *Log) maintain() error {
 	for _, step := range []func() error{l.createSpare, l.rotateIfObsolete, l.removeObsolete, l.createSpare} {
+		if l.disk.directory.check() != nil { // the active segment keeps growing until the next checkpoint
+			return nil
+		}
 		if err := step(); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ const cleanupTimeout = time.Second
 // makes Open fail instead of calling Fatal. load runs on its own goroutine, which Pebble may end on a fatal error.
 func Open(o Options, load func(*Disk) error) (*Disk, error) {
 	d := &Disk{options: o, turn: make(chan struct{}, 1), openResult: make(chan error, 1)}
-	d.options.FS = descriptorFS{o.FS, d.opened.Load, o.Logger}
+	d.options.FS = descriptorFS{directoryFS{o.FS, &d.directory}, d.opened.Load, o.Logger}
 	d.guarded = d.guard(d.options.FS)
 	if err := d.open(load); err != nil {
 		return nil, fmt.Errorf("open store %q: %w", o.Dir, err)
@@ -31,6 +31,7 @@ func (d *Disk) open(load func(*Disk) error) (err error) {
 	if d.lock, err = lockDirectory(d.guarded, d.options.Dir); err != nil {
 		return err
 	}
+	d.directory.watch(&d.options)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
@@ -45,7 +46,7 @@ func (d *Disk) open(load func(*Disk) error) (err error) {
 	case <-ended:
 	case <-time.After(cleanupTimeout):
 	}
-	return errors.Join(err, d.lock.Close())
+	return errors.Join(err, d.unlock())
 }
 
 // runOpening opens the store and reports the result, even if Pebble ends the goroutine.
@@ -103,7 +104,7 @@ func (d *Disk) openFiles() error {
 	if err := d.openPebble(); err != nil {
 		return err
 	}
-	if d.Headroom() > 0 {
+	if d.Headroom() > 0 || d.directory.watched() {
 		d.running.Go(d.spaceLoop)
 	}
 	return nil

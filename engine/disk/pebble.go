@@ -144,6 +144,7 @@ func (d *Disk) backgroundError(err error) {
 	switch {
 	case pebble.IsCorruptionError(err):
 		d.Fail(fmt.Errorf("background: %w", err))
+	case d.DirectoryMissing() && d.pebbleOpen.Load(): // that has been logged
 	case errors.Is(err, ErrNoSpace):
 		d.options.Logger.Warn("not enough disk space for a compaction, which will be retried")
 	case errors.Is(err, pebble.ErrCancelledCompaction): // by a concurrent ingestion; Pebble picks another

@@ -192,8 +192,8 @@ func (s *space) exhausted() bool {
 	return err == nil && int64(usage.AvailBytes) < urgentFiles*s.reserveFileBytes()
 }
 
-// NearlyFull reports whether writes that add data must be refused.
-func (d *Disk) NearlyFull() bool { return d.space.nearlyFull.Load() }
+// NearlyFull reports whether writes that add data must be refused. A missing directory has no space either.
+func (d *Disk) NearlyFull() bool { return d.space.nearlyFull.Load() || d.DirectoryMissing() }
 
 // CriticallyFull reports whether less than half of the headroom is free. Even running writes should then stop.
 func (d *Disk) CriticallyFull() bool { return d.NearlyFull() && d.space.free.Load() < d.Headroom()/2 }

@@ -489,6 +489,7 @@ func infoKindred(w *infoWriter) {
 	w.field("disk_free_bytes", store.DiskFree)
 	w.field("disk_nearly_full", flag(store.DiskShort))
 	w.field("disk_refused_writes", store.DiskRefused)
+	w.field("disk_directory_missing", flag(store.DirectoryMissing))
 	w.field("store_commits", store.Commits)
 	w.field("store_stalls", store.Stalls)
 	w.field("store_longest_commit_us", store.LongestCommit.Microseconds())

@@ -318,6 +318,8 @@ type StoreFacts struct {
 	DiskFree    int64
 	DiskShort   bool
 	DiskRefused uint64
+	// DirectoryMissing says that the data directory was deleted, moved or replaced.
+	DirectoryMissing bool
 	// Commits counts the store's commits, and Stalls the slow ones. LongestCommit is the slowest without a sync.
 	Commits, Stalls uint64
 	LongestCommit   time.Duration

@@ -263,6 +263,9 @@ func checkDisk(c *checkup) []finding {
 	return c.each(func(p *nodeFacts) (string, string) {
 		used, free := p.number("disk_bytes"), p.number("disk_free_bytes")
 		switch {
+		case p.number("disk_directory_missing") == 1:
+			return "its data directory was deleted, moved or replaced, so it rejects writes that add data",
+				"move the directory back; if it is gone, run kindred backup before you stop the node"
 		case p.number("disk_nearly_full") == 1:
 			return "its disk is nearly full, so it rejects writes that add data", "free disk space, or delete keys"
 		case free > 0 && used > 1<<30 && free < used/2:

@@ -128,7 +128,14 @@ export function findings(c) {
         todo: "Its statistics are missing here. Check its log if this persists.",
       });
     }
-    if (m.info?.disk_nearly_full === "1") {
+    if (m.info?.disk_directory_missing === "1") {
+      out.push({
+        level: "bad",
+        what: `The data directory of ${m.address} was deleted, moved or replaced`,
+        means: "It rejects writes that add data.",
+        todo: "Move the directory back. If it is gone, run kindred backup before you stop the node.",
+      });
+    } else if (m.info?.disk_nearly_full === "1") {
       out.push({
         level: "bad",
         what: `The disk of ${m.address} is nearly full`,
