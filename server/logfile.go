@@ -36,7 +36,7 @@ func (l *logFile) open() error {
 	return nil
 }
 
-// Write appends a line, to the old file if reopening fails. The log handler serializes calls.
+// Write appends a line, to the old file if reopening fails. Calls must not overlap.
 func (l *logFile) Write(line []byte) (int, error) {
 	if now, err := os.Stat(l.name); err != nil || !os.SameFile(now, l.info) {
 		_ = l.open()

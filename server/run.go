@@ -19,6 +19,7 @@ type process struct {
 	loaded     *config.Loaded
 	version    string
 	log        *slog.Logger
+	logQueue   *logQueue
 	level      *slog.LevelVar
 	signals    signals
 	supervisor supervisor
@@ -46,8 +47,10 @@ func RunOn(
 	if err != nil {
 		return err
 	}
+	p.logQueue = &logQueue{out: out}
+	defer p.logQueue.flush()
 	p.level.Set(c.LogLevel.Level())
-	p.log = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: p.level}))
+	p.log = slog.New(slog.NewTextHandler(p.logQueue, &slog.HandlerOptions{Level: p.level}))
 	p.supervisor.log = p.log
 	for _, w := range p.loaded.Warnings {
 		p.log.Warn("configuration", "warning", w)
@@ -69,6 +72,11 @@ func (p *process) run() (again bool, err error) {
 	seams, err := p.seams(&p.loaded.Config)
 	if err != nil {
 		return false, err
+	}
+	fatal := seams.Fatal
+	seams.Fatal = func(err error) {
+		p.logQueue.flush()
+		fatal(err)
 	}
 	memory := heap.Manage(heapLimit(&p.loaded.Config))
 	defer memory.Close()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -35,9 +36,14 @@ func main() {
 	}
 	// A node does not keep the parser, which is a megabyte of small objects for every garbage collection to trace.
 	if err := program.Serve.Run(os.Stdout); err != nil {
-		kong.Must(&program, options...).FatalIfErrorf(err)
+		parser := kong.Must(&program, options...)
+		time.AfterFunc(reportTimeout, func() { os.Exit(1) })
+		parser.FatalIfErrorf(err)
 	}
 }
+
+// reportTimeout limits the wait for a standard error that is blocked, when a node has failed.
+const reportTimeout = 2 * time.Second
 
 // decodeString takes an argument byte for byte. kong's own mapper goes through JSON, which replaces invalid UTF-8.
 func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
