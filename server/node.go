@@ -100,16 +100,7 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	n.stopper = stopper{node: n, requests: make(chan stopRequest, 1), done: make(chan struct{})}
 	n.stopper.stopping, n.stopper.commit = context.WithCancel(context.Background())
 	n.apply(c)
-	n.live.Subscribe(func(change config.Change) {
-		n.apply(change.Config)
-		if slices.Contains(change.Names, "maxmemory") || slices.Contains(change.Names, "maxmemory-policy") {
-			n.warnOfPolicy(change.Config)
-		}
-		if unused := change.Unused(); unused != "" {
-			log.Warn("CONFIG SET has changed directives that have no effect here: their values are only kept for "+
-				"CONFIG GET", "directives", unused)
-		}
-	})
+	n.live.Subscribe(n.applyChange)
 	// On failure, close what was opened in reverse order.
 	var undo []func()
 	fail := func(err error) (*Node, error) {
@@ -128,13 +119,17 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	if err != nil {
 		return fail(err)
 	}
-	n.advertised = advertised(c, n.host)
-	n.seeds, n.founder = seeds(c, n.advertised)
+	if err := n.locate(stop, seedHosts(c), net.InterfaceAddrs); err != nil {
+		return fail(err)
+	}
 	if n.store, err = interruptible(stop, func() (*engine.Store, error) { return n.openMember(c) }); err != nil {
 		return fail(err)
 	}
 	n.store.SetMemoryBound(n.bound.Load().bytes)
 	undo = append(undo, func() { _ = n.store.Close() })
+	if err := n.locateAmongMembers(stop); err != nil {
+		return fail(err)
+	}
 	importing, err := n.planImport(c)
 	if err != nil {
 		return fail(err)
@@ -255,6 +250,18 @@ func explainOpen(dir string, err error) error {
 	return err
 }
 
+// applyChange applies a CONFIG SET.
+func (n *Node) applyChange(change config.Change) {
+	n.apply(change.Config)
+	if slices.Contains(change.Names, "maxmemory") || slices.Contains(change.Names, "maxmemory-policy") {
+		n.warnOfPolicy(change.Config)
+	}
+	if unused := change.Unused(); unused != "" {
+		n.log.Warn("CONFIG SET has changed directives that have no effect here: their values are only kept for "+
+			"CONFIG GET", "directives", unused)
+	}
+}
+
 // apply applies the directives that can change at runtime.
 func (n *Node) apply(c *config.Config) {
 	n.settings.Store(&command.Settings{
@@ -348,7 +355,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if net.ParseIP(self.Host) != nil && isIPv6(self.Host) != isIPv6(bind) {
+	if net.ParseIP(self.Host) != nil && isIPv6(self.Host) != isIPv6(bind) && !dualStack(c, bind) {
 		n.log.Warn("the advertised address is of a different family than the first bind address, on which this node "+
 			"listens for peers", "advertises", self.Host, "listens", bind)
 	}
@@ -385,7 +392,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		},
 		Transport: transport.Options{
 			ID: string(id), Cluster: c.ClusterName, Secret: []byte(c.Secret),
-			Listen: net.JoinHostPort(bind, strconv.Itoa(c.PeerPort())), Network: n.network, Logger: n.log,
+			Listen: nodeListener(c, bind, c.PeerPort()), Network: n.network, Logger: n.log,
 			RequestTimeout: c.RequestTimeout, MaxClockDrift: c.MaxClockDrift, Certificate: certificate,
 			Watch: n.clients.Watch,
 		},

@@ -26,7 +26,8 @@ func (n *Node) regionHost() region.Host {
 func (n *Node) regionSettings(c *config.Config) region.Settings {
 	port := strconv.Itoa(c.RegionPort())
 	s := region.Settings{
-		Name: c.Region.Name, Backlog: c.Region.Backlog, Flush: c.Region.Flush, Listen: net.JoinHostPort(n.host, port),
+		Name: c.Region.Name, Backlog: c.Region.Backlog, Flush: c.Region.Flush,
+		Listen:    nodeListener(c, n.host, c.RegionPort()),
 		Advertise: cmp.Or(c.Region.Advertise, net.JoinHostPort(n.advertised, port)),
 	}
 	for _, secret := range []config.Secret{c.Region.Secret, c.Region.OtherSecret} {

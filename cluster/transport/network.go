@@ -22,12 +22,13 @@ type TCP struct{}
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 5 * time.Second, Count: 2}
 
 // Listen listens on host:port. An IPv4 or IPv6 address, including a wildcard, listens on that address family only.
+// An empty host listens on both.
 func (TCP) Listen(address string) (net.Listener, error) {
 	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
 	network := "tcp"
 	if host, _, err := net.SplitHostPort(address); err == nil {
 		switch ip, err := netip.ParseAddr(host); {
-		case err != nil: // a name
+		case err != nil: // a name, or none
 		case ip.Is4():
 			network = "tcp4"
 		default:

@@ -238,3 +238,22 @@ func TestWildcards(t *testing.T) {
 		}
 	}
 }
+
+// Other nodes reach a node on each address family that bind has a wildcard for.
+func TestWildcardsForPeers(t *testing.T) {
+	t.Parallel()
+	if l, err := net.Listen("tcp6", "[::1]:0"); err != nil {
+		t.Skip(err)
+	} else if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for bind, open := range map[string]string{"*": "127.0.0.1", "* -::*": "127.0.0.1 ::1", "::* *": "127.0.0.1 ::1"} {
+		n := serve(t, "", "--bind", bind, "--advertise", "127.0.0.1", "--secret", strings.Repeat("s", 32))
+		_, port, _ := strings.Cut(strings.Trim(n.client().do("CONFIG", "GET", "peer-port"), "[]"), " ")
+		for _, host := range []string{"127.0.0.1", "::1"} {
+			if got := refusesConnections(net.JoinHostPort(host, port)); got == strings.Contains(open, host) {
+				t.Errorf("bind %s: %s refuses peers on port %s: %v", bind, host, port, got)
+			}
+		}
+	}
+}
