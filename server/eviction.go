@@ -133,6 +133,17 @@ func (n *Node) fitBeside(other int64) {
 	n.store.SetMemoryBound(b.bytes - s.yielded)
 }
 
+// followMemory adopts a change of totalMemory, as when a container is resized. fitBeside then resizes the cache.
+func (n *Node) followMemory(total int64) {
+	n.sizing.Lock()
+	before := n.sizing.total
+	n.sizing.total = total
+	n.sizing.Unlock()
+	if diff := total - before; max(diff, -diff) > before/16 { // a balloon driver causes many small changes
+		n.log.Info("the available memory has changed", "bytes", total, "was", before)
+	}
+}
+
 // applyBound applies the memory limit of a configuration.
 func (n *Node) applyBound(c *config.Config) {
 	n.sizing.Lock()

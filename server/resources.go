@@ -1,11 +1,15 @@
 package server
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"runtime"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 
 	"github.com/kindredkv/kindred/server/config"
 	"github.com/kindredkv/kindred/server/heap"
@@ -125,18 +129,45 @@ func backlogBytes(c *config.Config) int64 {
 	return c.ReplBacklogSize
 }
 
-// totalMemory returns the lower of the machine's memory and the cgroup limit, or 0 if unknown.
-func totalMemory() int64 {
-	total := memInfo("/proc/meminfo", "MemTotal:")
-	if bound := groupMemory(os.DirFS("/")); bound > 0 && (total == 0 || bound < total) {
-		total = bound
-	}
-	return total
+// memoryGauge measures the memory that the process may use.
+type memoryGauge struct {
+	root fs.FS
+	last atomic.Int64
 }
 
-// memInfo returns a field of a file formatted like /proc/meminfo, in bytes, or 0 if it is missing.
-func memInfo(file, name string) int64 {
-	b, err := os.ReadFile(file)
+var systemMemory = memoryGauge{root: os.DirFS("/")}
+
+// totalMemory returns the lower of the machine's memory and the cgroup limit, or 0 if unknown.
+func totalMemory() int64 { return systemMemory.read() }
+
+// read repeats its last result while the process is out of descriptors, which would look like the absence of a limit.
+func (g *memoryGauge) read() int64 {
+	root := &starvedFS{FS: g.root}
+	total := memInfo(root, "MemTotal:")
+	if bound := groupMemory(root); bound > 0 && (total == 0 || bound < total) {
+		total = bound
+	}
+	if !root.starved {
+		g.last.Store(total)
+	}
+	return g.last.Load()
+}
+
+// starvedFS notes whether a file could not be opened for lack of a descriptor.
+type starvedFS struct {
+	fs.FS
+	starved bool
+}
+
+func (s *starvedFS) Open(name string) (fs.File, error) {
+	f, err := s.FS.Open(name)
+	s.starved = s.starved || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+	return f, err
+}
+
+// memInfo returns a field of /proc/meminfo, in bytes, or 0 if it is missing.
+func memInfo(root fs.FS, name string) int64 {
+	b, err := fs.ReadFile(root, "proc/meminfo")
 	if err != nil {
 		return 0
 	}

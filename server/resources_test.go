@@ -1,7 +1,9 @@
 package server
 
 import (
+	"io/fs"
 	"runtime"
+	"syscall"
 	"testing"
 )
 
@@ -18,6 +20,37 @@ func TestSpareProcessor(t *testing.T) {
 		spare.set(true)
 		if got := runtime.GOMAXPROCS(0); got != test.want {
 			t.Errorf("%+v: got %d", test, got)
+		}
+	}
+}
+
+// refusingFS fails to open one file for lack of a descriptor.
+type refusingFS struct {
+	fs.FS
+	refused string
+}
+
+func (r refusingFS) Open(name string) (fs.File, error) {
+	if name == r.refused {
+		return nil, syscall.EMFILE
+	}
+	return r.FS.Open(name)
+}
+
+// A changed limit is seen, but a limit that cannot be read does not count as lifted.
+func TestMemoryGauge(t *testing.T) {
+	const limit = "sys/fs/cgroup/memory.max"
+	var g memoryGauge
+	for _, c := range []struct {
+		limit, refused string
+		want           int64
+	}{{"2048", "", 2048}, {"1024", "", 1024}, {"1024", limit, 1024}, {"max", "", 8192}} {
+		g.root = refusingFS{files(map[string]string{
+			"proc/meminfo": "MemTotal: 8 kB\n", "proc/self/cgroup": "0::/\n", limit: c.limit,
+			"proc/self/mountinfo": "30 23 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n",
+		}), c.refused}
+		if got := g.read(); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func RunOn(
 	}
 }
 
-// statusInterval is the time between status updates to the supervisor.
+// statusInterval is the time between status updates to the supervisor, and between checks of the available memory.
 const statusInterval = 5 * time.Second
 
 // run runs a node. again reports that it must restart because the cluster removed it while it was down.
@@ -111,6 +111,8 @@ func (p *process) run() (again bool, err error) {
 		select {
 		case <-ticker.C:
 			p.supervisor.update(n.status())
+			n.followMemory(totalMemory())
+			memory.SetLimit(heapLimit(n.live.Config()))
 		case <-p.signals.hangups:
 			p.log.Info("SIGHUP was received and ignored: use CONFIG SET to change directives")
 			p.supervisor.reloading("Nothing to reload")
