@@ -55,6 +55,13 @@ groups:
         annotations:
           summary: "The node rejects writes that add data."
           description: "{{ $labels.instance }}: Free disk space, or delete keys. Run kindred doctor first."
+      - alert: KindredCertificateExpires
+        expr: 'kindred_tls_expiry_seconds > 0 and kindred_tls_expiry_seconds - time() < 7 * 86400'
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node's certificate or its CA expires within a week, or has expired."
+          description: "{{ $labels.instance }}: Renew the files. If certificates are short-lived, lower this threshold."
       - alert: KindredCommandsFail
         expr: 'rate(kindred_noquorum_total[5m]) + rate(kindred_clusterdown_total[5m]) > 0'
         for: 5m

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -10,36 +12,35 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/youmark/pkcs8"
 
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/server/config"
 )
 
 // certificates holds the node's TLS configuration. The files are loaded at startup, when CONFIG SET changes a TLS
 // directive, and when they change on disk. A failed reload keeps the previous configuration.
 type certificates struct {
-	log      *slog.Logger
-	current  atomic.Pointer[loadedTLS]
-	checking sync.Mutex   // held while checking the files; guards failure
-	failure  string       // why the last reload failed, so that it is logged once
-	checked  atomic.Int64 // time of the last check, in Unix nanoseconds
+	log     *slog.Logger
+	current atomic.Pointer[loadedTLS]
+	failure string // why the last reload failed, so that it is logged once
 }
 
 // loadedTLS is the configuration built from the TLS directives and their files.
 type loadedTLS struct {
-	clients *tls.Config
-	web     *tls.Config    // like clients, but without requiring a certificate: health checks are public
-	peers   *x509.CertPool // CAs for peer certificates; nil if peers need none
-	from    config.TLS
-	files   string // fingerprint of the files when they were loaded
+	clients  *tls.Config
+	web      *tls.Config       // like clients, but without requiring a certificate: health checks are public
+	peers    *x509.CertPool    // CAs for peer certificates; nil if peers need none
+	expiring *x509.Certificate // see firstToExpire
+	from     config.TLS
+	files    string // fingerprint of the files when they were loaded
 }
 
 const (
-	// reloadInterval is the minimum time between checks for changed files. New connections trigger them.
+	// reloadInterval is the time between checks for changed files.
 	reloadInterval = 10 * time.Second
 	// handshakeTimeout limits a client's TLS handshake.
 	handshakeTimeout = 10 * time.Second
@@ -78,15 +79,16 @@ func (c *certificates) read(t *config.TLS) error {
 			return err
 		}
 	}
-	c.current.Store(&loadedTLS{clients, web, peers, *t, files})
+	expiring := firstToExpire(clients.Certificates[0], cmp.Or(peers, clients.ClientCAs))
+	c.current.Store(&loadedTLS{clients, web, peers, expiring, *t, files})
 	return nil
 }
 
 // Clients returns the TLS configuration for a new client connection.
-func (c *certificates) Clients() *tls.Config { return c.latest().clients }
+func (c *certificates) Clients() *tls.Config { return c.current.Load().clients }
 
 // Web returns the TLS configuration for a new HTTP connection.
-func (c *certificates) Web() *tls.Config { return c.latest().web }
+func (c *certificates) Web() *tls.Config { return c.current.Load().web }
 
 // Trusts reports whether a client's certificate chain, leaf first, verifies against the client CAs.
 func (c *certificates) Trusts(chain []*x509.Certificate) bool {
@@ -98,7 +100,7 @@ func (c *certificates) Trusts(chain []*x509.Certificate) bool {
 		others.AddCert(cert)
 	}
 	_, err := chain[0].Verify(x509.VerifyOptions{
-		Roots: c.latest().clients.ClientCAs, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{
+		Roots: c.current.Load().clients.ClientCAs, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{
 			x509.ExtKeyUsageClientAuth,
 		},
 	})
@@ -107,18 +109,15 @@ func (c *certificates) Trusts(chain []*x509.Certificate) bool {
 
 // Peers returns this node's certificate and the CAs that verify its peers.
 func (c *certificates) Peers() (own tls.Certificate, trusted *x509.CertPool) {
-	now := c.latest()
+	now := c.current.Load()
 	return now.clients.Certificates[0], now.peers
 }
 
-func (c *certificates) latest() *loadedTLS {
-	now := time.Now().UnixNano()
-	if now-c.checked.Load() > int64(reloadInterval) && c.checking.TryLock() {
-		defer c.checking.Unlock()
-		c.checked.Store(now)
+// watch reloads changed files until ctx is canceled. A configuration must be loaded.
+func (c *certificates) watch(ctx context.Context) {
+	for throttle.Sleep(ctx, reloadInterval) == nil {
 		c.reload()
 	}
-	return c.current.Load()
 }
 
 // reload reads the files again if they have changed. It retries after a failure, which a chmod may have cured.
@@ -192,7 +191,10 @@ func keyPair(t *config.TLS) (cert tls.Certificate, err error) {
 		return cert, errors.New(
 			"tls-key-file: the key is encrypted in a form that is not safe: convert it by openssl pkcs8 -topk8")
 	}
-	if cert, err = tls.X509KeyPair(chain, key); err != nil {
+	if cert, err = tls.X509KeyPair(chain, key); err == nil && cert.Leaf == nil { // GODEBUG=x509keypairleaf=0
+		cert.Leaf, err = x509.ParseCertificate(cert.Certificate[0])
+	}
+	if err != nil {
 		return cert, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
 	}
 	return cert, nil

@@ -54,9 +54,11 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		if err := c.read(&of); err != nil {
 			t.Fatal(err)
 		}
+		go c.watch(t.Context())
 		expect := func(want string) {
 			t.Helper()
-			time.Sleep(reloadInterval + time.Second) // fake time
+			time.Sleep(reloadInterval) // fake time
+			synctest.Wait()
 			if got := nameOf(t, c.Clients()); got != want {
 				t.Errorf("clients are served by %s, want %s", got, want)
 			}

@@ -210,6 +210,8 @@ func exported() []metric {
 			func(n *Node) float64 { return n.cluster.DiskWait().Seconds() }),
 		newMetric("store_cache_bytes", "Bytes of a disk store's data that are in memory.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().CacheBytes) }),
+		newMetric("tls_expiry_seconds", "Unix time at which the node's certificate or its CA expires; 0 without one.",
+			gauge, func(n *Node) float64 { _, until := n.certificates.validity(); return float64(until) }),
 		newMetric("members_alive", "Members that this node can reach, itself included.", gauge,
 			countMembers(func(m cluster.NodeStatus) bool { return m.Alive })),
 		newMetric("members_slow", "Members that coordinate no slots because they answer slowly.", gauge,

@@ -114,6 +114,10 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	if err := n.certificates.begin(&c.TLS); err != nil {
 		return nil, err
 	}
+	if n.certificates.current.Load() != nil {
+		n.running.Go(func() { n.certificates.watch(n.life) })
+		undo = append(undo, n.halt)
+	}
 	listeners, err := n.listen(c)
 	undo = append(undo, func() { closeAll(listeners); n.file.remove() })
 	if err != nil {
@@ -143,7 +147,8 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		MemoryFull: n.full, DiskFull: n.store.DiskNearlyFull, Evicting: n.needsBackpressure,
 		Usage: &n.usage, Renames: c.Renames,
 		Process: n.process(c, loaded.File), Store: n.storeFacts, Compact: n.store.Compact, Logger: log,
-		Now: n.store.Now, Ready: func() error { return n.ready(true) },
+		Certificate: n.certificates.validity,
+		Now:         n.store.Now, Ready: func() error { return n.ready(true) },
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
 	n.clients = frontend.NewServer(frontend.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,

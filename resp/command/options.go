@@ -265,6 +265,8 @@ type Options struct {
 	// DiskFull, if set, reports whether the disk is nearly full, so that this node rejects DenyOOM commands. It must be
 	// cheap.
 	DiskFull func() bool
+	// Certificate, if set, returns the validity of the node's TLS certificate in Unix seconds, or zeros if it has none.
+	Certificate func() (from, until int64)
 	// Evicting, if set, reports whether DenyOOM commands should wait briefly for eviction to catch up. It must be
 	// cheap.
 	Evicting func() bool

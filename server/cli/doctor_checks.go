@@ -55,7 +55,7 @@ var checks = []struct {
 	{"quorum", checkQuorum}, {"serial keys", checkSerial}, {"nodes", checkNodes}, {"copies", checkCopies},
 	{"versions", checkVersions}, {"zones", checkZones},
 	{"clocks", checkClocks}, {"disk", checkDisk}, {"memory", checkMemory}, {"huge pages", checkHugePages},
-	{"clients", checkClients},
+	{"clients", checkClients}, {"certificates", checkCertificates},
 	{"descriptors", checkDescriptors}, {"hints", checkHints}, {"tombstones", checkTombstones}, {"repair", checkRepair},
 	{"regions", checkRegions},
 }
@@ -324,6 +324,25 @@ func checkClients(c *checkup) []finding {
 				limit), fmt.Sprintf("close idle ones by CONFIG SET timeout 300, or CONFIG SET maxclients %d", 2*limit)
 		}
 		return "", ""
+	})
+}
+
+// A certificate is reported in the last fifth of its life, but no earlier than expiryWarning before its end. Automatic
+// renewal usually comes before that, however short the life is.
+const expiryWarning = 14 * 24 * time.Hour
+
+func checkCertificates(c *checkup) []finding {
+	const advice = "renew tls-cert-file or tls-ca-cert-file: the node reloads them without a restart"
+	return c.each(func(p *nodeFacts) (string, string) {
+		from, until := p.number("tls_valid_from"), p.number("tls_valid_until")
+		left, end := until-p.number("server_time_usec")/1e6, time.Unix(until, 0).UTC().Format(time.RFC3339)
+		switch {
+		case until == 0 || left > min((until-from)/5, int64(expiryWarning.Seconds())):
+			return "", ""
+		case left < 0:
+			return "its certificate or CA expired at " + end + ": new connections that verify it fail", advice
+		}
+		return "its certificate or CA expires at " + end + ", in " + span(left), advice
 	})
 }
 

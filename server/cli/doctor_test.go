@@ -20,7 +20,8 @@ func healthy() *checkup {
 			}, files: 65536,
 			info: map[string]string{"replicas": "3", "maxclients": "10000", "connected_clients": "10",
 				"used_memory": "1000000", "total_system_memory": "8000000000",
-				"aof_enabled": "1", "disk_bytes": "2000000000", "disk_free_bytes": "9000000000"},
+				"aof_enabled": "1", "disk_bytes": "2000000000", "disk_free_bytes": "9000000000",
+				"tls_valid_from": "0", "tls_valid_until": "86400", "server_time_usec": "43200000000"},
 		})
 	}
 	return c
@@ -70,6 +71,9 @@ func TestDoctor(t *testing.T) {
 		{"huge pages", "stalls programs", "defer+madvise", func(c *checkup) { c.defrag = "always" }},
 		{"huge pages", "barely used", "max_ptes_none", func(c *checkup) { c.hugePages = "always" }},
 		{"clients", "9000 of 10000", "maxclients 20000", set("connected_clients", "9000")},
+		{"certificates", "expires at 1970-01-02T00:00:00Z", "renew",
+			set("tls_valid_until", "86400", "server_time_usec", "82800000000")},
+		{"certificates", "expired at", "renew", set("tls_valid_until", "86400", "server_time_usec", "86401000000")},
 		{"descriptors", "1024 files", "LimitNOFILE=65536", func(c *checkup) { c.nodes[1].files = 1024 }},
 		{"hints", "up to 1h0m0s old", "start dddddddd", func(c *checkup) {
 			c.nodes[1].hints = []hint{{Owner: "dddddddddd", Keys: 3, OldestSeconds: 3600}}

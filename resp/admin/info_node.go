@@ -1,0 +1,26 @@
+package admin
+
+// writeStore writes the fields of INFO kindred about the store and its disk.
+func writeStore(w *infoWriter) {
+	store := w.h.Store()
+	w.field("disk_bytes", store.DiskBytes)
+	w.field("disk_free_bytes", store.DiskFree)
+	w.field("disk_nearly_full", flag(store.DiskShort))
+	w.field("disk_refused_writes", store.DiskRefused)
+	w.field("disk_directory_missing", flag(store.DirectoryMissing))
+	w.field("store_commits", store.Commits)
+	w.field("store_stalls", store.Stalls)
+	w.field("store_longest_commit_us", store.LongestCommit.Microseconds())
+	w.field("store_dirty_keys", store.DirtyRows)
+	w.field("appendfsync", store.AppendFsync)
+}
+
+// writeCertificate writes the fields of INFO kindred about the node's TLS certificate.
+func writeCertificate(w *infoWriter) {
+	var from, until int64
+	if w.h.Certificate != nil {
+		from, until = w.h.Certificate()
+	}
+	w.field("tls_valid_from", from)
+	w.field("tls_valid_until", until)
+}
