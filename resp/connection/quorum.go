@@ -23,17 +23,17 @@ func QuorumSpec() command.Spec {
 	}
 }
 
-func quorumSecrets(h *command.Handler, args [][]byte) func(int) bool {
-	inner := 1 + slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
-	if inner == 0 || inner == len(args) {
-		return func(int) bool { return false }
-	}
-	if spec := h.Table().Find(args[inner:]); spec != nil && spec.Inner != nil { // which is refused
-		return command.SecretsFrom(inner)(h, args)
-	}
-	secret := h.SecretsOf(args[inner:])
-	return func(i int) bool { return i >= inner && secret(i-inner) }
+// quorumSecrets redacts all that follows the options. A command there is logged by itself once it has been accepted;
+// otherwise it may be misspelled or renamed, so nobody knows which arguments are passwords.
+func quorumSecrets(_ *command.Handler, args [][]byte) func(int) bool {
+	other := slices.IndexFunc(args[1:], func(arg []byte) bool {
+		_, isNumber := wire.ParseInt(arg)
+		return !isNumber && !slices.ContainsFunc(quorumWords, func(w string) bool { return command.EqualFold(arg, w) })
+	})
+	return func(i int) bool { return other >= 0 && i > other }
 }
+
+var quorumWords = []string{"reset", "sloppy", "strict", "serial", "regions", "r", "w"}
 
 // QUORUM [R n] [W n] [REGIONS n] [SLOPPY | STRICT | SERIAL] [RESET] [-- command [arg ...]]
 //
