@@ -20,6 +20,7 @@ func (n *Node) regionHost() region.Host {
 			const unlimited = 100 * 365 * 24 * time.Hour // a command may block
 			return n.runAs(ctx, user, peerAddress, commands, bounds{timeout: unlimited, bytes: 1 << 30})
 		},
+		Admit: n.handler.AdmitForwarded,
 	}
 }
 

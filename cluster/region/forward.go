@@ -119,14 +119,29 @@ func (s *Service) serveHome(ctx context.Context, r *request) ([]byte, error) {
 		if in.Failed() {
 			return nil, coordinator.ErrMalformed
 		}
-		if home, _ := s.Route(Use{Keys: c.Keys}); home != "" {
-			return nil, fmt.Errorf("the home has moved to %s", home)
-		}
 		c.By, batch = 0, append(batch, c)
+	}
+	if err := s.executeForwarded(ctx, batch); err != nil {
+		return nil, err
+	}
+	return coordinator.AppendOutcomes(nil, batch), nil
+}
+
+// executeForwarded runs the keyed commands of another region. The home may move while they wait for admission.
+func (s *Service) executeForwarded(ctx context.Context, batch []*coordinator.Command) (err error) {
+	if s.o.Admit != nil {
+		if batch, err = s.o.Admit(ctx, batch); err != nil {
+			return err
+		}
+	}
+	for _, c := range batch {
+		if home, _ := s.Route(Use{Keys: c.Keys}); home != "" {
+			return fmt.Errorf("the home has moved to %s", home)
+		}
 	}
 	ended := make(chan struct{})
 	if finished := s.o.Execute(batch, func() { close(ended) }); !finished {
 		<-ended
 	}
-	return coordinator.AppendOutcomes(nil, batch), nil
+	return nil
 }

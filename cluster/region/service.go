@@ -46,6 +46,9 @@ type Host struct {
 	Network  transport.Network
 	// RunAs runs RESP commands as a user, and returns their replies.
 	RunAs func(ctx context.Context, user string, commands []byte) ([]byte, error)
+	// Admit, if set, waits until the keyed commands of another region may run. It replies to those that it refuses, and
+	// returns the others.
+	Admit func(ctx context.Context, batch []*coordinator.Command) ([]*coordinator.Command, error)
 	// Interval is the time between batches on a link; 0 means 50 ms.
 	Interval time.Duration
 }

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// pipelineOf encodes commands that are separated by semicolons.
+func pipelineOf(line string) (encoded string, commands int) {
+	for command := range strings.SplitSeq(line, ";") {
+		encoded, commands = encoded+encode(strings.Fields(command)...), commands+1
+	}
+	return encoded, commands
+}
+
+// lastReplyTo sends such commands together, and returns the last reply.
+func (c *client) lastReplyTo(line string) (reply string) {
+	encoded, commands := pipelineOf(line)
+	c.send(encoded)
+	for range commands {
+		reply = c.next()
+	}
+	return reply
+}
+
+func TestAHomeHoldsTheWritesOfOtherRegions(t *testing.T) {
+	t.Parallel()
+	eu, us := twoRegions(t)
+	home, far, reader := eu.client(), us.client(), us.client()
+	for _, line := range []string{"SET eu:a 1", "MULTI; SET eu:a 1; EXEC", "MSET eu:a 1 eu:b 1"} {
+		home.want("OK", "SET", "eu:a", "0")
+		home.want("OK", "CONFIG", "SET", "min-replicas-to-write", "1")
+		if got := far.lastReplyTo(line); !strings.Contains(got, "NOREPLICAS") {
+			t.Errorf("%s without replicas: %s", line, got)
+		}
+		reader.want("0", "GET", "eu:a")
+		home.want("OK", "CONFIG", "SET", "min-replicas-to-write", "0")
+
+		home.want("OK", "CLIENT", "PAUSE", "600000", "WRITE")
+		encoded, commands := pipelineOf(line)
+		far.send(encoded)
+		for range 20 { // each of these round trips gives the write time to arrive
+			reader.want("0", "GET", "eu:a")
+		}
+		home.want("OK", "CLIENT", "UNPAUSE")
+		for range commands {
+			far.next()
+		}
+		reader.want("1", "GET", "eu:a")
+	}
+}
