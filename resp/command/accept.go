@@ -63,7 +63,9 @@ func (h *Handler) Accept(s *frontend.Session, spec *Spec, args [][]byte) {
 // Reject replies with an error to a command that is not run. spec is nil for an unknown command.
 func (h *Handler) Reject(s *frontend.Session, spec *Spec, refusal string) {
 	FailMulti(s)
-	h.Stats.reject(spec)
+	if !s.Forwarded {
+		h.Stats.reject(spec)
+	}
 	s.Out.Error(refusal)
 }
 

@@ -33,7 +33,7 @@ type Call struct {
 
 	longestReply int
 	measured     bool // WillBeTooLong has measured the reply
-	lookups      lookups
+	lookups      Lookups
 }
 
 // Rand returns the generator for a command that draws members.
@@ -51,10 +51,14 @@ type globalSource struct{}
 
 func (globalSource) Uint64() uint64 { return rand.Uint64() }
 
-// lookups are keyspace hits and misses that are not yet in the statistics.
-type lookups struct{ hits, misses int64 }
+// Lookups are keyspace hits and misses that are not yet in the statistics.
+type Lookups struct{ hits, misses int64 }
 
-func (l lookups) addTo(s *stats) {
+// Add adds others.
+func (l *Lookups) Add(more Lookups) { l.hits, l.misses = l.hits+more.hits, l.misses+more.misses }
+
+// AddLookups counts the lookups of a run that is not repeated.
+func (s *stats) AddLookups(l Lookups) {
 	if l.hits > 0 {
 		s.Hits.Add(l.hits)
 	}

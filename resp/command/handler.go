@@ -115,14 +115,19 @@ const defaultMaxReply = 512 << 20
 
 // Run runs a keyed command at its coordinator. It implements cluster.Runner.
 func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
-	h.RunAdmitted(access, c, &Admission{}, h.LongestReply)
+	if lookups := h.RunAdmitted(access, c, &Admission{}, h.LongestReply); !access.Stopped() {
+		h.Stats.AddLookups(lookups)
+	}
 }
 
 // ErrNotAtCoordinator begins the reply of a coordinator that lacks a command: see Spec.Fallback.
 const ErrNotAtCoordinator = "ERR the coordinator does not know the command"
 
 // RunAdmitted is Run for a command that shares its maxmemory admission with others, as in a transaction.
-func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitted *Admission, longestReply int) {
+// The caller counts the lookups, if it keeps the run.
+func (h *Handler) RunAdmitted(
+	access *engine.Access, c *cluster.Command, admitted *Admission, longestReply int,
+) (lookups Lookups) {
 	spec := h.table.Find(c.Args)
 	if spec == nil || spec.Run == nil || !spec.ArityOK(len(c.Args)) {
 		// A node of another version sent a command that this one does not know.
@@ -148,10 +153,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	call.Access, call.Args, call.DB, call.Reply.Buf, call.Reply.Proto = access, c.Args, c.DB, c.Reply, c.Proto
 	call.Settings, call.spec, call.Handler, call.Command, call.longestReply = h.Settings(), spec, h, c, longestReply
 	call.run()
-	if !access.Stopped() {
-		call.lookups.addTo(&h.Stats)
-	}
-	c.Reply = call.Reply.Buf
+	c.Reply, lookups = call.Reply.Buf, call.lookups
 	*call = Call{}
 	h.calls.Put(call)
 	if c.FollowerRead || spec.RunsOthers {
@@ -160,6 +162,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	for key := range c.Keys {
 		h.noteUse(access, key, spec, c.Mode&cluster.NoTouch == 0)
 	}
+	return lookups
 }
 
 // noteUse records a command's use of a key for HOTKEYS and, with touch, for eviction.

@@ -69,7 +69,7 @@ func (r *Run) Execute(rec *Recorder, rest func(Pending)) int {
 		rec.Ran(c.Spec, c.Args)
 		rec.Meter(c.Spec, c.Args, c.replyEnd-start)
 		if out.Buf[start] == '-' {
-			h.Stats.CountError(c.Spec, out.Buf[start:c.replyEnd])
+			rec.Failed(c.Spec, out.Buf[start:c.replyEnd])
 		}
 		start = c.replyEnd
 	}
@@ -126,7 +126,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 	c.command.AtFirstPrimary = true
 	r.declare(in, db)
 	in.Begin(r.writes, h.Author(s))
-	var counted lookups
+	var counted Lookups
 	for ; ran < len(r.pending); ran++ {
 		p := &r.pending[ran]
 		if full && p.Spec.Flags&DenyOOM != 0 {
@@ -142,7 +142,7 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 		r.queueEvents(c.command.Events)
 		s.Out.Buf, p.replyEnd, counted = c.Reply.Buf, len(c.Reply.Buf), c.lookups
 	}
-	counted.addTo(&h.Stats)
+	h.Stats.AddLookups(counted)
 	c.Call = Call{}
 	return ran
 }

@@ -20,8 +20,8 @@ type MeterSettings struct {
 	SlotStats bool
 }
 
-// meters record what the commands of this node's clients cost, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS. As for
-// SLOWLOG, a command's time is its share of the time that its part of a pipeline took.
+// meters record what the commands of this node's clients cost, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS. As in
+// stats, commands that run together share their time.
 type meters struct {
 	requests, replies slowlog
 	profiling         atomic.Bool // profile is active
@@ -41,14 +41,30 @@ type metered struct {
 func (rec *Recorder) Meter(spec *Spec, args [][]byte, reply int) {
 	settings, m := &rec.h.Settings().Meters, &rec.h.Stats.Meters
 	if threshold := settings.RequestLargerThan; threshold >= 0 && rec.s.QueryBytes() >= threshold {
-		if size := requestSize(args); size >= threshold {
-			rec.logLarge(&m.requests, spec, args, size, settings.RequestMaxLen)
-		}
+		rec.MeterRequest(spec, args)
 	}
 	if threshold := settings.ReplyLargerThan; threshold >= 0 && int64(reply) >= threshold {
 		rec.logLarge(&m.replies, spec, args, int64(reply), settings.ReplyMaxLen)
 	}
-	if (!settings.SlotStats && !m.profiling.Load()) || !spec.OnKeys() {
+	if settings.SlotStats || m.profiling.Load() {
+		rec.meterKeys(spec, args, reply)
+	}
+}
+
+// MeterRequest records only the size of a command, such as one that is queued for EXEC.
+func (rec *Recorder) MeterRequest(spec *Spec, args [][]byte) {
+	settings := &rec.h.Settings().Meters
+	if threshold := settings.RequestLargerThan; threshold >= 0 && rec.s.QueryBytes() >= threshold {
+		if size := requestSize(args); size >= threshold {
+			rec.logLarge(&rec.h.Stats.Meters.requests, spec, args, size, settings.RequestMaxLen)
+		}
+	}
+}
+
+// meterKeys records the cost of a command for its keys, if that is wanted.
+func (rec *Recorder) meterKeys(spec *Spec, args [][]byte, reply int) {
+	wanted := rec.h.Settings().Meters.SlotStats || rec.h.Stats.Meters.profiling.Load()
+	if !wanted || !spec.OnKeys() || rec.s.Forwarded {
 		return
 	}
 	var keys []object.Key
@@ -61,7 +77,7 @@ func (rec *Recorder) Meter(spec *Spec, args [][]byte, reply int) {
 }
 
 func (rec *Recorder) logLarge(l *slowlog, spec *Spec, args [][]byte, bytes int64, limit int) {
-	if limit == 0 || spec.Flags&SkipSlowlog != 0 || spec.Inner != nil || len(args) == 0 {
+	if limit == 0 || spec.Flags&SkipSlowlog != 0 || spec.Inner != nil || len(args) == 0 || rec.s.Forwarded {
 		return
 	}
 	l.mu.Lock()

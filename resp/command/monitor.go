@@ -2,9 +2,9 @@ package command
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -17,14 +17,33 @@ func (s *Spec) barredFromMonitor() bool {
 
 // Hidden reports whether MONITOR omits a command here: it is administrative, or is shown elsewhere.
 func (s *Spec) Hidden(args [][]byte) bool {
-	return s.Flags&(Admin|SkipMonitor) != 0 ||
-		(s.Inner != nil && slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "--" }))
+	return s.Flags&(Admin|SkipMonitor) != 0 || s.Wraps(args)
 }
 
-// Show sends a client's command to MONITOR clients.
+// Show sends a client's command to MONITOR clients. That of a forwarded request is left to the client's node.
 func (h *Handler) Show(s *frontend.Session, spec *Spec, args [][]byte) {
-	if m := h.Cluster.Monitor(); m.Wanted() && !spec.Hidden(args) {
+	if m := h.Cluster.Monitor(); m.Wanted() && !spec.Hidden(args) && !s.Forwarded {
 		m.Publish(h.MonitorLine(s.DB, ShownAddress(s), args))
+	}
+}
+
+// ShowForwarded shows what a transaction on this node would show itself: a script, or the commands of an EXEC. db is
+// the database in which they begin.
+func (h *Handler) ShowForwarded(s *frontend.Session, db uint8, commands ...[][]byte) {
+	m := h.Cluster.Monitor()
+	if !m.Wanted() {
+		return
+	}
+	for _, args := range commands {
+		spec := h.table.Find(args)
+		if spec.Name == "select" && spec.ArityOK(len(args)) {
+			if n, ok := wire.ParseInt(args[1]); ok && n >= 0 && n < int64(h.Settings().Databases) {
+				db = uint8(n)
+			}
+		}
+		if spec.IsScript || !spec.Hidden(args) {
+			m.Publish(h.MonitorLine(db, ShownAddress(s), args))
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -34,18 +35,67 @@ const (
 	slowMaxBytes = 128
 )
 
-// add logs the commands of a pipeline segment, and trims the log to limit entries.
-func (l *slowlog) add(rec *Recorder, sent [][][]byte, duration time.Duration, now time.Time, limit int) {
+// addEach logs the recorder's commands, which took duration each, and trims the log to limit entries.
+func (l *slowlog) addEach(rec *Recorder, duration time.Duration, now time.Time, limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	from := max(0, len(sent)-limit)
+	from := max(0, len(rec.counts)-limit)
 	l.nextID += int64(from)
-	for _, args := range sent[from:] {
-		if spec := rec.h.table.Find(args); spec != nil && spec.Flags&SkipSlowlog == 0 {
-			l.keep(rec, args, duration.Microseconds(), now)
+	for _, c := range rec.counts[from:] {
+		if rec.loggable(c) && c.spec.Flags&SkipSlowlog == 0 {
+			l.keep(rec, c.args, duration.Microseconds(), now)
 		}
 	}
 	l.trim(limit)
+}
+
+// addSlowest logs the recorder's commands, which took elapsed together, as one entry. That names the command most
+// likely to have been slow, and says how many others there were.
+func (l *slowlog) addSlowest(rec *Recorder, elapsed time.Duration, now time.Time, limit int) {
+	var slowest specCount
+	others := int64(-1)
+	for _, c := range rec.counts {
+		if !rec.loggable(c) {
+			continue
+		}
+		if c.spec.Flags&SkipSlowlog == 0 && c.spec.Name != "multi" {
+			others += c.n
+		}
+		if slowest.spec == nil || cmp.Or(c.spec.slowness()-slowest.spec.slowness(), int(slowest.n-c.n)) > 0 {
+			slowest = c
+		}
+	}
+	if slowest.spec == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keep(rec, slowest.args, elapsed.Microseconds(), now)
+	if e := &l.entries[len(l.entries)-1]; others > 0 {
+		e.args = append(e.args, fmt.Appendf(nil, "... (timed with %d more commands)", others))
+	}
+	l.trim(limit)
+}
+
+// loggable reports false for a prefix such as QUORUM, whose command is counted too, and for the script debugger's
+// commands.
+func (rec *Recorder) loggable(c specCount) bool {
+	return rec.h.table.Find(c.args) == c.spec && !c.spec.Wraps(c.args)
+}
+
+// slowness ranks commands by how likely they are to take long. EXEC is logged only if its commands have not run.
+func (s *Spec) slowness() int {
+	switch {
+	case s.Name == "multi":
+		return 0
+	case s.Flags&SkipSlowlog != 0:
+		return 1
+	case s.IsScript:
+		return 4
+	case s.Flags&Fast != 0 || s.Complexity == "O(1)":
+		return 2
+	}
+	return 3
 }
 
 // keep adds an entry. mu is held.

@@ -12,8 +12,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// stats are the command statistics for INFO. A command's duration is its share of the time its pipeline segment took,
-// so measuring costs one clock reading per segment.
+// stats are the command statistics for INFO. Commands that run together share their time equally, so measuring
+// costs them one clock reading: see Recorder.
 type stats struct {
 	Commands     []CommandStats // by Spec.ID
 	Processed    atomic.Int64
@@ -79,8 +79,8 @@ func (s *stats) reject(spec *Spec) {
 	}
 }
 
-// CountError counts an error reply by its code. spec is nil when the command was refused.
-func (s *stats) CountError(spec *Spec, reply []byte) {
+// countError counts an error reply by its code. spec is nil when the command was refused.
+func (s *stats) countError(spec *Spec, reply []byte) {
 	if spec != nil {
 		s.Commands[spec.ID].Failed.Add(1)
 	}
@@ -198,13 +198,13 @@ func (s *stats) Reset(now time.Time) {
 	s.mu.Unlock()
 }
 
-// CallCount counts the calls of a command within a transaction.
+// CallCount counts the calls of a command by scripts.
 type CallCount struct {
 	Spec                    *Spec
 	Calls, Failed, Rejected int64
 }
 
-// AddCalls records such calls. Their time is attributed to the transaction.
+// AddCalls records such calls. Their time is attributed to the script.
 func (s *stats) AddCalls(calls ...CallCount) {
 	for _, c := range calls {
 		of := &s.Commands[c.Spec.ID]

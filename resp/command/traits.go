@@ -39,6 +39,15 @@ func (s *Spec) ChangesDatabases() bool { return s.Flushes() || s.fullName == "sw
 
 func (s *Spec) Flushes() bool { return s.fullName == "flushall" || s.fullName == "flushdb" }
 
+// Wraps reports whether a command is a prefix such as QUORUM, with another command after it.
+func (s *Spec) Wraps(args [][]byte) bool {
+	if s.Inner == nil {
+		return false
+	}
+	_, inner := CutInner(args)
+	return len(inner) > 0
+}
+
 // CutInner splits a command that has Inner at "--". inner is empty if no command follows.
 func CutInner(args [][]byte) (outer, inner [][]byte) {
 	if at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" }); at > 0 {

@@ -57,7 +57,8 @@ type Session struct {
 	NoEvict, NoTouch bool
 	// Replay is true if the commands come from a replication stream, for which no key counts as expired.
 	Replay bool
-	// Forwarded is true if another node has admitted the commands, and given them their canonical names.
+	// Forwarded is true if another node has admitted the commands, and given them their canonical names. That
+	// node also counts them, and shows them to MONITOR.
 	Forwarded bool
 	// WaitID identifies the blocking command that another region has forwarded, or is empty.
 	WaitID string

@@ -97,7 +97,7 @@ func (p *pipeline) waitEviction() {
 		}
 		return nil, nil
 	})
-	p.waited = true
+	p.waited, p.clock = true, p.h.Now() // as in Redis, eviction is not part of a command's duration
 	p.resume()
 }
 

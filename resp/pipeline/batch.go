@@ -160,10 +160,7 @@ func (p *pipeline) batchRan(err error) flow {
 		if i > 0 {
 			p.skipBatched(all[i].Queued)
 		}
-		for _, args := range all[i].Queued {
-			p.recorder.Count(p.h.Table().Find(args))
-		}
-		p.request = all[i].Request
+		p.request, p.queued = all[i].Request, all[i].Queued
 		p.reply(p.shared.Reply(i), err)
 	}
 	p.shared.Clear()
@@ -175,12 +172,12 @@ func (p *pipeline) batchRan(err error) flow {
 func (p *pipeline) skipBatched(queued [][][]byte) {
 	if queued != nil {
 		p.s.Out.SimpleString("OK")
-		p.recorder.Count(p.h.Table().Find(p.batch[p.next]))
+		p.recorder.Count(p.h.Table().Find(p.batch[p.next]), p.batch[p.next])
 		p.next += 1 + len(queued)
 	}
 	for _, args := range queued {
 		p.s.Out.SimpleString("QUEUED")
-		p.recorder.Meter(p.h.Table().Find(args), args, 0)
+		p.recorder.MeterRequest(p.h.Table().Find(args), args)
 	}
 	p.next++
 }

@@ -10,7 +10,8 @@
 //	dispatch     runs the command that ended the segment.
 //
 // Local commands read no keys, so running them ahead of keyed ones is not observable. A keyed command captures the
-// session's database, protocol and quorum when it is collected.
+// session's database, protocol and quorum when it is collected. The commands of a segment are timed together, and the
+// one that ends it separately.
 //
 // The goroutine that calls Serve must not block, so each stage returns a flow: either it is done, or it has suspended
 // the pipeline and will resume it later. pipeline.go has this state machine, backpressure.go the waits between

@@ -56,7 +56,7 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		replyStart := p.beginReply()
 		transaction.Queue(p.h, p.s, spec, args, &p.scratch)
 		p.endReply(nil, replyStart)
-		p.recorder.Meter(spec, args, 0)
+		p.recorder.MeterRequest(spec, args)
 	case spec.Run != nil && (spec.NeedsMayWait == nil || !spec.NeedsMayWait(args)):
 		p.gatherKeyed(spec, args, choice)
 	case spec.FullName() == "exec":
@@ -104,15 +104,17 @@ func (p *pipeline) gatherExec(exec *command.Spec, args [][]byte, choice ring.Quo
 	if p.s.Multi {
 		choice = p.s.Transaction.Quorum
 	}
-	packed, ok := transaction.PackExec(p.h, p.s, &p.scratch, &p.recorder)
+	queued := p.s.Transaction.Commands
+	packed, ok := transaction.PackExec(p.h, p.s, &p.scratch)
 	if !ok {
 		p.setRequest(exec, args, choice)
-		p.ended = true
+		p.ended, p.queued = true, queued
 		return
 	}
 	c := p.add(p.h.Table().Find(packed.Args), packed.Args, packed.Slot, choice)
 	c.Mode, c.Known = packed.Mode|c.Mode&(cluster.NoTouch|cluster.Replay), packed.Known
 	p.items = append(p.items, item{spec: exec, command: c, silent: p.muted})
+	p.recorder.SentExec(c, queued)
 	p.recorder.Ran(exec, args)
 }
 

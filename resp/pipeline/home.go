@@ -21,20 +21,36 @@ func (p *pipeline) gatherRemote() (open bool) {
 	if p.used > 0 {
 		previous = p.commands[p.used-1].Forwarded
 	}
-	c := p.freeCommand()
+	c, watches := p.freeCommand(), p.queued != nil && len(p.s.Watched) > 0
 	remote := transaction.NewRemote(&p.request, c, home, commands, previous)
 	p.remote, p.ended = append(p.remote, remote), false
 	p.items = append(p.items, item{spec: spec, command: c, silent: p.muted})
+	if p.queued != nil {
+		p.recorder.SentExec(c, p.queued)
+	}
+	if watches && p.h.Cluster.Monitor().Wanted() { // only the reply tells whether its commands have run
+		p.recorder.RanUnshown(spec, c.Args)
+		p.watching = c
+		return false
+	}
+	p.showForwarded(p.s.DB, true)
 	p.recorder.Ran(spec, c.Args)
+	p.queued = nil
 	return !remote.Selects()
 }
 
 // finishRemote sets the replies of the segment's transactions in other regions.
 func (p *pipeline) finishRemote() {
+	db := p.s.DB
 	for _, remote := range p.remote {
 		remote.Finish(p.s)
 	}
 	p.remote = nil
+	if c := p.watching; c != nil {
+		p.showForwarded(db, command.ExecRan(c.Reply))
+		p.h.Show(p.s, p.request.Spec(), c.Args)
+		p.watching, p.queued = nil, nil
+	}
 }
 
 // remoteWait is a client that is blocked in another region.
@@ -63,7 +79,6 @@ func (w *remoteWait) Timed() bool { return false }
 
 // blockAtHome runs the blocking command that ended the segment in another region, and resumes.
 func (p *pipeline) blockAtHome(home string) {
-	p.flushStatsBefore()
 	p.copyBatch()
 	ctx, cancel := context.WithCancel(p.s.Context())
 	defer cancel()

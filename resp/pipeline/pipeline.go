@@ -27,15 +27,14 @@ const (
 // pipeline runs one batch, a segment at a time: see the package comment. One goroutine owns it at a time. Pipelines are
 // pooled, so that serving allocates little.
 type pipeline struct {
-	owner   *Handler
-	h       *command.Handler
-	s       *frontend.Session
-	batch   [][][]byte
-	done    func()
-	counted int   // commands of batch already in the statistics
-	next    int   // index of the next command to gather
-	copied  int   // size of batch if copyBatch has copied it
-	large   int64 // size of the batch if it reaches largeBatch; otherwise 0
+	owner  *Handler
+	h      *command.Handler
+	s      *frontend.Session
+	batch  [][][]byte
+	done   func()
+	next   int   // index of the next command to gather
+	copied int   // size of batch if copyBatch has copied it
+	large  int64 // size of the batch if it reaches largeBatch; otherwise 0
 
 	inPlace  inPlace
 	commands []*cluster.Command // every command allocated so far, for reuse
@@ -50,10 +49,12 @@ type pipeline struct {
 	admission admission
 
 	remote     []transaction.Remote // the segment's commands that are transactions in another region
+	watching   *cluster.Command     // the last of them, if MONITOR waits for its outcome: see gatherRemote
 	messages   messages
 	subscribed bool // other nodes may not know of its latest subscriptions
 
 	request    command.Request // the current command, unless it is a plain keyed one
+	queued     [][][]byte      // its commands, if it is an EXEC
 	ended      bool            // request ends the segment and has not started yet
 	tried      bool            // its Quick has been called
 	debugged   bool            // it is for the script debugger
@@ -84,7 +85,7 @@ func newPipeline(owner *Handler) *pipeline {
 
 func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 	p.s, p.batch, p.done, p.copied = s, batch, done, 0
-	p.counted, p.next, p.large, p.unbatched, p.unmixed, p.touched = 0, 0, 0, 0, 0, 0
+	p.next, p.large, p.unbatched, p.unmixed, p.touched = 0, 0, 0, 0, 0
 	p.recorder.Begin(p.h, s)
 	p.clock = p.h.Now()
 }
@@ -145,6 +146,7 @@ func (p *pipeline) executed() { p.resumeAfter(p.finishSegment()) }
 func (p *pipeline) finishSegment() flow {
 	p.checkFlush()
 	p.finishRemote()
+	p.recorder.ExecsRan()
 	if next := p.publish(); next == suspended {
 		return suspended
 	}
@@ -225,9 +227,11 @@ func (p *pipeline) wait() {
 	mem.GrowStack()
 	p.request.Ctx = p.s.Context()
 	transaction.KeepQueued(p.s)
+	if p.queued != nil {
+		p.queued = p.s.Transaction.Commands // the copies, in which EXEC restores canonical names
+	}
 	copied := 0
 	if spec := p.request.Spec(); spec.Flags&command.Blocking != 0 || spec.WaitsLong {
-		p.flushStatsBefore() // copyBatch drops the earlier commands
 		p.copyBatch()
 		copied = p.copied
 	}
@@ -331,6 +335,6 @@ func (p *pipeline) release() {
 	if cap(p.buffered) > keepReply {
 		p.buffered = nil
 	}
-	p.s, p.batch, p.done, p.request = nil, nil, nil, command.Request{}
+	p.s, p.batch, p.done, p.request, p.queued = nil, nil, nil, command.Request{}, nil
 	p.owner.pipelines.Put(p)
 }

@@ -50,18 +50,21 @@ func (p *pipeline) endReply(spec *command.Spec, replyStart int) {
 func (p *pipeline) replied(spec *command.Spec, replyStart int) {
 	reply := p.s.Out.Buf[replyStart:]
 	if len(reply) > 0 && reply[0] == '-' {
-		p.h.Stats.CountError(spec, reply)
+		p.recorder.Failed(spec, reply)
+	}
+	if p.queued != nil {
+		p.recorder.RanQueued(p.queued, reply)
+		p.queued = nil
 	}
 	if p.muted && p.s.Replies() != frontend.ReplyOn && (spec == nil || !spec.Pushes) { // CLIENT REPLY ON is answered
 		p.s.Out.Buf = p.s.Out.Buf[:replyStart]
 	}
 	if spec != nil {
-		args := p.request.Args
-		p.recorder.Meter(spec, args, len(reply))
-		if p.request.Shown() || p.debugged {
-			args = nil
+		p.recorder.Meter(spec, p.request.Args, len(reply))
+		p.recorder.RanUnshown(spec, p.request.Args)
+		if !p.request.Shown() && !p.debugged {
+			p.h.Show(p.s, spec, p.request.Args)
 		}
-		p.recorder.Ran(spec, args)
 	}
 }
 
@@ -85,15 +88,15 @@ func (p *pipeline) finished(replyStart int) {
 // flushStats adds the commands run since the previous call to the statistics.
 func (p *pipeline) flushStats() {
 	now := p.h.Now()
-	p.recorder.Flush(p.batch[p.counted:p.next], now.Sub(p.clock), now)
-	p.clock, p.counted = now, p.next
+	p.recorder.Flush(now.Sub(p.clock), now)
+	p.clock = now
 }
 
-// flushStatsBefore is flushStats without the command that ended the segment.
+// flushStatsBefore is flushStats for the commands of a segment, if it has any. The one that ended it is timed alone.
 func (p *pipeline) flushStatsBefore() {
-	p.next--
-	p.flushStats()
-	p.next++
+	if p.recorder.Pending() {
+		p.flushStats()
+	}
 }
 
 // sendReplies writes, in order, the replies of a segment that the cluster has run.
@@ -125,7 +128,7 @@ func (p *pipeline) sendReplies() flow {
 		replyStart := len(out.Buf)
 		command.SendReply(out, it.command)
 		if len(out.Buf) > replyStart && out.Buf[replyStart] == '-' {
-			p.h.Stats.CountError(it.spec, out.Buf[replyStart:])
+			p.recorder.Failed(it.spec, out.Buf[replyStart:])
 		}
 		if it.silent {
 			out.Buf = out.Buf[:replyStart]
@@ -133,9 +136,7 @@ func (p *pipeline) sendReplies() flow {
 	}
 	p.items, p.buffered = p.items[:0], p.buffered[:0]
 	p.used, p.sent = 0, 0
-	if !p.ended {
-		p.flushStats()
-	}
+	p.flushStatsBefore()
 	return proceed
 }
 

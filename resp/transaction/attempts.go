@@ -64,7 +64,7 @@ func (b *txnFunc) run(access *engine.Access) {
 	b.Access, b.missed, b.missedSet, b.events, b.afterCommit = access, nil, nil, nil, nil
 	b.latest[0], b.used, b.reportsUses = object.Key{}, nil, !access.Dynamic()
 	b.ended, b.admission, b.deferredOps, b.flushed = false, command.Admission{}, deferred{}, nil
-	b.scripting.calls, b.usesKeys = b.scripting.calls[:0], false
+	b.scripting.calls, b.lookups, b.usesKeys = b.scripting.calls[:0], command.Lookups{}, false
 	b.footprint = footprint{names: b.names}
 	b.databases = b.h.Cluster.Databases()
 	b.leases.end(false) // left by a trial run that restarted
@@ -155,7 +155,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	s := &a.session
 	s.ID, s.RemoteAddr, s.Persona, s.User, s.Account = from.ID, from.RemoteAddr, from.Persona, from.User, from.Account
 	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
-	s.NoTouch, s.Deadline = from.NoTouch, from.Deadline
+	s.NoTouch, s.Deadline, s.Forwarded = from.NoTouch, from.Deadline, from.Forwarded
 	b := &a.fn
 	b.h, b.session, b.quorum = r.Handler, &a.session, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
@@ -184,6 +184,7 @@ func (a *runner) committed() {
 	}
 	a.r.Handler.Cluster.PublishEvents(a.fn.events)
 	a.r.Handler.Stats.AddCalls(a.scripting.calls...)
+	a.r.Handler.Stats.AddLookups(a.fn.lookups)
 	if len(a.fn.used) > 0 {
 		a.r.Handler.Cluster.ReportUses(a.fn.used)
 	}

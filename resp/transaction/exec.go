@@ -99,7 +99,6 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 		e.pending = append(e.pending, queued{reply: own.Buf})
 		return
 	}
-	h.Stats.AddCalls(command.CallCount{Spec: spec, Calls: 1})
 	if e.joins(spec, keysFollow) {
 		if !harmless(spec) {
 			e.require(quorum)

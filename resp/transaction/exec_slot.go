@@ -34,9 +34,7 @@ type SlotExec struct {
 
 // PackExec ends the session's transaction and returns it as one command. It reports false, and does nothing, for a
 // transaction that cannot run that way.
-func PackExec(
-	h *command.Handler, s *frontend.Session, scratch *command.Scratch, rec *command.Recorder,
-) (SlotExec, bool) {
+func PackExec(h *command.Handler, s *frontend.Session, scratch *command.Scratch) (SlotExec, bool) {
 	if len(s.Transaction.Commands) > maxQuick || !mayExec(h, s) {
 		return SlotExec{}, false
 	}
@@ -80,7 +78,6 @@ func PackExec(
 		return SlotExec{}, false // MONITOR needs to know here whether the commands ran
 	}
 	for i, queued := range t.Commands {
-		rec.Count(specs[i])
 		h.Show(s, specs[i], queued)
 	}
 	command.EndMulti(s)
@@ -153,6 +150,9 @@ func ExecInSlot(c *command.Call) {
 	}
 	if len(s.missed) > 0 {
 		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))
+	}
+	if c.Access.Refused() == nil && !c.Access.Stopped() {
+		c.Handler.Stats.AddLookups(s.lookups)
 	}
 	c.Command.Events = s.events
 	has, atFirstPrimary := s.has, s.atFirstPrimary

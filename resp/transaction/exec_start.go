@@ -39,14 +39,12 @@ func MayStartExec(h *command.Handler, s *frontend.Session) bool {
 
 // Start runs the session's transaction and replies. It returns true if it has completed; otherwise done is called
 // later.
-func (x *Exec) Start(r *command.Request, rec *command.Recorder) bool {
+func (x *Exec) Start(r *command.Request) bool {
 	e := &x.e
 	e.r, e.watched, e.pending, e.admission.Granted = r, r.Session.Watched, x.pending[:0], true
 	e.firstDB = r.Session.DB
 	for _, args := range r.Session.Transaction.Commands {
-		spec := r.Handler.Table().Find(args)
-		e.pending = append(e.pending, queued{spec: spec, args: args})
-		rec.Count(spec)
+		e.pending = append(e.pending, queued{spec: r.Handler.Table().Find(args), args: args})
 	}
 	command.EndMulti(r.Session)
 	x.txn.keys = x.keys[:0]

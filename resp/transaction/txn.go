@@ -38,6 +38,7 @@ type Txn struct {
 	atFirstPrimary func() bool             // see cluster.Command
 	command        cluster.Command         // for reuse
 	events         []pubsub.Event          // keyspace events, published after the commit
+	lookups        command.Lookups         // counted after the commit
 	used           []object.Key            // keys whose coordinators learn of their use after the commit
 
 	reportsUses    bool       // other nodes may coordinate its keys
@@ -86,7 +87,7 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		s.run(c)
 		w.Buf, c.Reply = c.Reply, reply
 	case spec.MayWait != nil:
-		if spec.Flags&command.SkipMonitor != 0 { // MONITOR shows a script before its commands
+		if spec.Flags&command.SkipMonitor != 0 && !s.session.Forwarded { // MONITOR shows a script before its commands
 			s.show(command.ShownAddress(s.session), args)
 		}
 		spec.MayWait(s.request(w, spec, args))
@@ -218,7 +219,7 @@ func (s *Txn) run(c *cluster.Command) {
 	}
 	c.AtFirstPrimary = s.atFirstPrimary()
 	s.Access.NextCommand()
-	s.h.RunAdmitted(s.Access, c, &s.admission, s.maxReply)
+	s.lookups.Add(s.h.RunAdmitted(s.Access, c, &s.admission, s.maxReply))
 	s.addEvents(c.Events)
 	if table := s.h.Usage.Table(); table != nil && s.reportsUses && c.Mode&cluster.NoTouch == 0 {
 		for key := range c.Keys {
@@ -343,7 +344,7 @@ func (s *Txn) show(from string, args [][]byte) {
 
 // showSent is show for a command that the client has sent itself.
 func (s *Txn) showSent(spec *command.Spec, args [][]byte) {
-	if !spec.Hidden(args) {
+	if !spec.Hidden(args) && !s.session.Forwarded {
 		s.show(command.ShownAddress(s.session), args)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -47,5 +48,32 @@ func TestAHomeHoldsTheWritesOfOtherRegions(t *testing.T) {
 			far.next()
 		}
 		reader.want("1", "GET", "eu:a")
+	}
+}
+
+func TestMonitorShowsCommandsInTheRegionOfTheirClient(t *testing.T) {
+	t.Parallel()
+	eu, us := twoRegions(t)
+	home, far, atHome, atOrigin := eu.client(), us.client(), eu.client(), us.client()
+	atHome.want("OK", "MONITOR")
+	atOrigin.want("OK", "MONITOR")
+	const ran = "SET eu:a x; EVAL return 1 eu:a; MSET eu:a x eu:b 1; MULTI; INCR eu:a; INCR eu:b; EXEC; " +
+		"WATCH eu:a; MULTI; GET eu:a; GET eu:b; EXEC; BLPOP eu:l 0.01; WATCH eu:a; DEL eu:a; MULTI; "
+	far.lastReplyTo(ran + "DECR eu:a; DECR eu:b; EXEC; ECHO end")
+	home.do("ECHO", "end")
+	for monitor, want := range map[*client]string{atOrigin: ran + "EXEC; ECHO end", atHome: "ECHO end"} {
+		var shown []string
+		for !slices.Contains(shown, "ECHO end") {
+			_, command, _ := strings.Cut(monitor.next(), "] ")
+			shown = append(shown, strings.ReplaceAll(command, `"`, ""))
+		}
+		if got := strings.Join(shown, "; "); got != want {
+			t.Errorf("MONITOR shows\n%s, want\n%s", got, want)
+		}
+	}
+	wantText(t, far.infoField("commandstats", "cmdstat_incr"), "calls=2,", "failed_calls=1")
+	if got := home.do("INFO", "commandstats", "errorstats"); strings.Contains(got, "cmdstat_incr") ||
+		strings.Contains(got, "cmdstat_quit") || strings.Contains(got, "errorstat_ERR") {
+		t.Errorf("the home counts %s", got)
 	}
 }

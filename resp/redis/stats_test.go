@@ -1,0 +1,205 @@
+package redis
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
+)
+
+// slowEntries returns SLOWLOG, oldest first, as lines of microseconds and arguments.
+func slowEntries(t *testing.T, n *node) (lines []string) {
+	for _, e := range slices.Backward(n.reply(t, n.session(), batchOf("slowlog get -1")).([]any)) {
+		lines = append(lines, fmt.Sprint(e.([]any)[2], e.([]any)[3]))
+	}
+	return lines
+}
+
+// newTimedNode returns a node whose clock advances only while t.slow runs, by a second.
+func newTimedNode(t *testing.T, change ...func(*command.Options)) *node {
+	var elapsed atomic.Int64
+	slow := command.Spec{
+		Name: "t.slow", Arity: -2, FirstKey: 1, LastKey: -1, KeyStep: 1, KeyFlags: []command.KeyFlags{command.KeyRW},
+		Mode: cluster.Read | cluster.Write, Flags: command.WriteFlag, Complexity: "O(N)", Run: func(c *command.Call) {
+			elapsed.Add(int64(time.Second))
+			c.Reply.OK()
+		},
+	}
+	began := time.Now()
+	return newKeyspace(t, append(change, func(o *command.Options) {
+		o.Table = command.NewTable(append(families(), slow))
+		o.Now = func() time.Time { return began.Add(time.Duration(elapsed.Load())) }
+	})...)
+}
+
+func TestSlowlogFindsTheSlowCommand(t *testing.T) {
+	gets := strings.Repeat("get a; ", 200)
+	for _, row := range [][2]string{ // a | separates batches
+		{gets + "t.slow a b", "[t.slow a b]"},
+		{"get a; get a; t.slow a b; get a", "[t.slow a b]"},
+		{gets + "t.slow a; set a 1", "[t.slow a ... (timed with 201 more commands)]"},
+		{"quorum r 1 -- t.slow a", "[t.slow a]"},
+		{"multi | t.slow a | exec", "[t.slow a]"},
+		{"multi | t.slow a b | exec", "[t.slow a b]"},
+		{"multi | set a 1 | t.slow a | client setname x | exec", "[t.slow a ... (timed with 2 more commands)]"},
+		{"multi; " + gets + "t.slow b; exec", "[t.slow b ... (timed with 200 more commands)]"},
+	} {
+		n := newTimedNode(t)
+		n.settings.SlowlogSlowerThan = 10 * time.Millisecond
+		s := n.session()
+		for batch := range strings.SplitSeq(row[0], "|") {
+			n.run(s, strings.Split(batch, ";")...)
+		}
+		if got := slowEntries(t, n); !slices.Equal(got, []string{"1000000 " + row[1]}) {
+			t.Errorf("%s: %q", strings.Replace(row[0], gets, "200 gets; ", 1), got)
+		}
+	}
+}
+
+func TestTheCommandThatEndsASegmentIsTimedAlone(t *testing.T) {
+	n := newTimedNode(t)
+	n.run(n.session(), "get a", "get a", "t.slow a b")
+	fields, _ := infoOf(t, n, n.session(), "info commandstats")
+	if !strings.HasPrefix(fields["cmdstat_get"], "calls=2,usec=0,") ||
+		!strings.HasPrefix(fields["cmdstat_t.slow"], "calls=1,usec=1000000,") {
+		t.Error(fields)
+	}
+}
+
+// With a threshold of 0, SLOWLOG lists the commands that have run, in order.
+func TestSlowlogOfAllCommands(t *testing.T) {
+	n := newTimedNode(t)
+	n.settings.SlowlogSlowerThan = 0
+	n.run(n.session(), "multi", "set a 1", "get a", "exec", "multi", "set a 2", "exec", "get", "get a",
+		"multi", "set a 3", "discard", "watch a", "del a", "multi", "set a 4", "exec")
+	want := "0 [multi]0 [set a 1]0 [get a]0 [multi]0 [set a 2]0 [get a]" +
+		"0 [multi]0 [discard]0 [watch a]0 [del a]0 [multi]"
+	if got := strings.Join(slowEntries(t, n), ""); got != want {
+		t.Error(got)
+	}
+}
+
+func TestPasswordsAfterQuorumAreNotLogged(t *testing.T) {
+	for _, line := range []string{
+		"quorum r 1 -- myconf set masterauth hidden", "quorum r 9 -- myconf set masterauth hidden",
+		"quorum -- config set masterauth hidden", "quorum -- acl setusr u >hidden", "quorum r 1 auth hidden",
+	} {
+		for _, lines := range [][]string{{line}, {"multi", line}, {"multi", line, "exec"}} {
+			n := newKeyspace(t, func(o *command.Options) {
+				o.Renames = []command.Rename{{From: "config", To: "myconf"}}
+			})
+			n.settings.SlowlogSlowerThan = 0
+			shown := n.monitor()
+			n.run(n.session(), lines...)
+			if got := fmt.Sprint(slowEntries(t, n), *shown); strings.Contains(got, "hidden") {
+				t.Errorf("%q: %s", lines, got)
+			}
+		}
+	}
+}
+
+var statsCounter = regexp.MustCompile(`(?m)^(?:keyspace_|total_error|errorstat_|cmdstat_)\S*`)
+
+// countersOf returns the hits, calls and errors of an INFO, without times.
+func countersOf(info string) map[string]bool {
+	counters, times := map[string]bool{}, regexp.MustCompile(`,(usec|slowlog)\w*=[\d.]+`)
+	for _, line := range statsCounter.FindAllString(info, -1) {
+		counters[times.ReplaceAllString(line, "")] = true
+	}
+	return counters
+}
+
+// The expected values are those of Redis 8.8.
+func TestCommandsOfExecAreCountedByTheirReplies(t *testing.T) {
+	const ok, failed = ",rejected_calls=0,failed_calls=0", ",rejected_calls=0,failed_calls=1"
+	for _, other := range []string{"llen l", "get b", "client setname x", "quorum r 1 -- get b"} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, "rpush l 1", "multi", other, "incr l", "exec", "multi", other, "decr l", "exec")
+		n.run(s, "watch l", "rpush l 2", "multi", other, "lpop l", "exec")
+		got := countersOf(n.run(s, "info everything"))
+		for _, want := range []string{
+			"total_error_replies:2", "errorstat_WRONGTYPE:count=2", "cmdstat_exec:calls=3" + ok,
+			"cmdstat_incr:calls=1" + failed, "cmdstat_decr:calls=1" + failed,
+		} {
+			if !got[want] || got["cmdstat_lpop:calls=1"+ok] {
+				t.Errorf("%s: want %s, and no LPOP, in %v", other, want, slices.Sorted(maps.Keys(got)))
+			}
+		}
+	}
+}
+
+func TestDiscardedRunsCountNoLookups(t *testing.T) {
+	slow := fmt.Sprintf(`local t = redis.call("time") repeat local u = redis.call("time") `+
+		`until (u[1] - t[1]) * 1e6 + u[2] - t[2] > %d`, 3*transaction.MaxLockTime.Microseconds())
+	for line, want := range map[string][2]string{
+		`eval 'redis.call("get", "w_1") redis.call("get", "no") ` + slow + `' 0`: {"1", "1"},
+		`eval 'redis.call("get", "w_1") redis.call("get", "w_2")' 0`:             {"1", "1"},
+		"sort l by w_*": {"2", "1"},
+	} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, "set w_1 1", "rpush l 1 2", line)
+		fields, _ := infoOf(t, n, s, "info stats")
+		if got := [2]string{fields["keyspace_hits"], fields["keyspace_misses"]}; got != want {
+			t.Errorf("%s: hits and misses are %v, want %v", line, got, want)
+		}
+	}
+}
+
+// monitor returns the lines that MONITOR will show on a node, without their times.
+func (n *node) monitor() *[]string {
+	shown := new([]string)
+	n.cluster.monitor = feed.NewMonitor(feed.MonitorOptions{Show: func(line []byte, _ bool) {
+		_, text, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
+		*shown = append(*shown, strings.NewReplacer(`"`, "", " 127.0.0.1:5000", "").Replace(text))
+	}})
+	n.cluster.monitor.Follow(true, false)
+	return shown
+}
+
+// A node with a full disk reports what it forwards as if it had run it. Its peer reports only the calls of scripts.
+func TestForwardedRequestsAreReportedAtTheirOrigin(t *testing.T) {
+	full := newKeyspace(t, func(o *command.Options) { o.DiskFull = func() bool { return true } })
+	peer, plain := newKeyspace(t), newKeyspace(t)
+	full.cluster.forwarded = func(_, _, commands string) (string, error) {
+		s := peer.session()
+		s.RemoteAddr, s.Forwarded = command.PeerAddress, true
+		var batch [][][]byte
+		for rest := []byte(commands); len(rest) > 0; {
+			var n int
+			n, rest, _ = command.Header(rest)
+			batch = append(batch, make([][]byte, n))
+			for i := range n {
+				batch[len(batch)-1][i], rest, _ = command.BulkOf(rest)
+			}
+		}
+		return peer.serve(s, batch), nil
+	}
+	atFull, atPeer, want := full.monitor(), peer.monitor(), plain.monitor()
+	counters := func(n *node) map[string]bool { return countersOf(n.run(n.session(), "info commandstats errorstats")) }
+	for _, n := range []*node{full, plain} {
+		n.run(n.session(), "mset a x b 1", "multi", "incr a", "select 2", "eval return 0", "incr b", "exec",
+			"eval return 1 a")
+	}
+	if !slices.Equal(*atFull, *want) || len(*atPeer) > 0 {
+		t.Errorf("the origin shows %q, and its peer %q; want %q", *atFull, *atPeer, *want)
+	}
+	if got, want, other := counters(full), counters(plain), counters(peer); !maps.Equal(got, want) || len(other) > 0 {
+		t.Errorf("the origin counts %v, and its peer %v; want %v", got, other, want)
+	}
+	*atFull, *atPeer = nil, nil
+	full.run(full.session(), `eval 'redis.call("del", "a")' 1 a`)
+	if len(*atFull) != 1 || !slices.Equal(*atPeer, []string{"[0 lua] del a"}) {
+		t.Errorf("the origin shows %q, and its peer %q", *atFull, *atPeer)
+	}
+}
