@@ -33,7 +33,7 @@ func BenchmarkServe(b *testing.B) {
 		for _, depth := range []int{1, 16, 128} {
 			b.Run(fmt.Sprintf("%s/depth=%d", c.name, depth), func(b *testing.B) {
 				n := newNode(b)
-				n.Cluster = &instantCluster{fakeCluster{monitor: n.cluster.monitor}}
+				n.Cluster = &instantCluster{fakeCluster{store: n.cluster.store, monitor: n.cluster.monitor}}
 				s := n.session()
 				var batch [][][]byte
 				for range depth {
