@@ -57,7 +57,6 @@ const (
 // block runs a blocking command.
 func (p *pipeline) block() flow {
 	spec := p.request.Spec()
-	p.flushStatsBefore()
 	replyStart := len(p.s.Out.Buf)
 	w, ok := spec.Block.Read(&p.request)
 	if ok && w.Last-w.First >= command.MaxWaitKeys {
