@@ -89,7 +89,7 @@ func (e *effect) listMiddle(touched []kind.TouchedItem) {
 		return
 	}
 	pivot, gone := []byte(rand.Text()), []byte(rand.Text())
-	removed := 0
+	var removed []int64                            // descending indexes
 	lastIndex, lastValue := int64(-1), []byte(nil) // what the previous iteration left at an index
 	for _, item := range slices.Backward(touched) {
 		index := kind.RankOf(e.before, object.List, item.SortKey)
@@ -102,7 +102,7 @@ func (e *effect) listMiddle(touched []kind.TouchedItem) {
 			continue
 		case item.Removed:
 			item.Value = gone
-			removed++
+			removed = append(removed, index)
 			fallthrough
 		case existed:
 			e.command("LSET", digitsOf(index), item.Value)
@@ -113,8 +113,11 @@ func (e *effect) listMiddle(touched []kind.TouchedItem) {
 		}
 		lastIndex, lastValue = index, item.Value
 	}
-	if removed > 0 {
-		e.command("LREM", digitsOf(removed), gone)
+	if n := len(removed); n > 0 {
+		if e.before.Count(object.List)-removed[n-1] < removed[0] { // the search from the tail is shorter
+			n = -n
+		}
+		e.command("LREM", digitsOf(n), gone)
 	}
 }
 
