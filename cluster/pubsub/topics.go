@@ -26,6 +26,11 @@ func (s *Service) LocalTopics(q TopicQuery) []TopicCount { return s.topics(q) }
 
 // AllTopics is like LocalTopics, summed over all nodes that respond. Pattern matches are in no order.
 func (s *Service) AllTopics(ctx context.Context, q TopicQuery) []TopicCount {
+	return s.withPeers(ctx, q, s.topics(q))
+}
+
+// withPeers adds the topics of the other nodes to all.
+func (s *Service) withPeers(ctx context.Context, q TopicQuery, all []TopicCount) []TopicCount {
 	peers := *s.peers.Load()
 	responses := make(chan []TopicCount, len(peers))
 	for _, p := range peers {
@@ -37,7 +42,6 @@ func (s *Service) AllTopics(ctx context.Context, q TopicQuery) []TopicCount {
 			responses <- topics
 		})
 	}
-	all := s.topics(q)
 	at := make(map[string]int, len(all))
 	for i, t := range all {
 		at[t.Name] = i
@@ -61,6 +65,20 @@ func (s *Service) AllTopics(ctx context.Context, q TopicQuery) []TopicCount {
 		}
 	}
 	return all
+}
+
+// AllPatterns returns the number of distinct patterns on all nodes that respond. Only other nodes' are listed.
+func (s *Service) AllPatterns(ctx context.Context) int {
+	others := s.withPeers(ctx, TopicQuery{Kind: Pattern, Pattern: "*"}, nil)
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	n := s.table.Len(Pattern)
+	for _, t := range others {
+		if s.table.Topic(Pattern, []byte(t.Name)) == nil {
+			n++
+		}
+	}
+	return n
 }
 
 func (s *Service) topics(q TopicQuery) (topics []TopicCount) {

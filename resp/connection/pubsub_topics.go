@@ -19,7 +19,7 @@ func pubsubSpec() command.Spec {
 	}
 	const active, asked = "O(N) where N is the number of active channels",
 		"O(N) where N is the number of requested channels"
-	patterns := sub("numpat", "2.8.0", "", "O(N) where N is the number of patterns",
+	patterns := sub("numpat", "2.8.0", "", "O(N) where N is the number of patterns on other nodes",
 		"Returns the number of patterns that clients are subscribed to.", countPatterns)
 	patterns.Arity = 2
 	return command.Spec{
@@ -91,5 +91,10 @@ func countSubscribers(r *command.Request) {
 
 // PUBSUB NUMPAT
 func countPatterns(r *command.Request) {
-	r.Reply.Int(int64(len(subscribedTopics(r, pubsub.TopicQuery{Kind: pubsub.Pattern, Pattern: "*"}))))
+	service := r.Handler.Cluster.Channels()
+	if r.Scope() == keyspace.Own {
+		r.Reply.Int(int64(service.Topics(pubsub.Pattern)))
+		return
+	}
+	r.Reply.Int(int64(service.AllPatterns(r.Ctx)))
 }
