@@ -1,6 +1,8 @@
 package kind
 
 import (
+	"slices"
+
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -58,6 +60,29 @@ func cellAt(o *object.Object, kind object.Kind, i int64) *object.Cell {
 		}
 	}
 	return o.Outline.Tree.At(i)
+}
+
+// countCells returns the number of cells whose names begin with a prefix, from the name prefix+rest on. In a tree it
+// takes logarithmic time.
+func countCells(o *object.Object, prefix, rest []byte) (n int64) {
+	k := o.Outline
+	if k == nil {
+		for range cellsFrom(o, prefix, rest) {
+			n++
+		}
+		return n
+	}
+	from, end := object.CellName(slices.Concat(prefix, rest)), slices.Clone(prefix)
+	for end[len(end)-1] == 0xff {
+		end = end[:len(end)-1]
+	}
+	end[len(end)-1]++
+	for _, c := range k.Changed {
+		if from <= c.Name && string(c.Name) < string(end) {
+			n += int64(min(len(c.Versions), 1) - min(len(k.Stored(c.Name)), 1))
+		}
+	}
+	return n + k.Tree.Rank(object.CellName(end)) - k.Tree.Rank(from)
 }
 
 // index is a range of a tree's cells, whose names are one byte and a sort key. Without a tree it is empty.

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// acks is what a replica had acknowledged in a group when it last removed a pending entry.
+// acks is what a replica had acknowledged in a group when it last removed a pending entry or moved the group.
 //
 // Removing a cell removes only the versions that the replica has seen, so it does not stop a concurrent delivery of
 // the same entry. A tombstone for each entry would, but could never be dropped. A group is given the entries of one
@@ -107,19 +107,31 @@ func (a *acks) voids(id StreamID, c *object.Cell) bool {
 	return true
 }
 
-// concurrentWith reports whether another replica has written the key since a: only then can pending cells be void.
-func (a *acks) concurrentWith(now causal.Context) bool {
-	return slices.ContainsFunc(now, func(e causal.Entry) bool {
-		return e.Actor != a.actor && !a.context.Covers(causal.Dot(e))
+// soleWriter reports whether a group has one acks, whose replica has made all later writes of the key.
+func soleWriter(all []acks, now causal.Context) bool {
+	return len(all) == 1 && !slices.ContainsFunc(now, func(e causal.Entry) bool {
+		return e.Actor != all[0].actor && !all[0].context.Covers(causal.Dot(e))
 	})
 }
 
-// voidEntries yields the deliveries of a group that a concurrent acknowledgement has made void. Between a change of the
-// key's coordinator and the next acknowledgement, that scans the entries below the highest acknowledged one.
-func voidEntries(o *object.Object, group []byte) iter.Seq[*Pending] {
-	return func(yield func(*Pending) bool) {
+// mayVoid reports whether a delivery can be concurrent with one of a group's acks. Each delivery writes the group's
+// cell, so acks that have seen that cell's versions have seen all deliveries.
+func mayVoid(all []acks, o cellSource, now causal.Context, group []byte) bool {
+	if len(all) == 0 || soleWriter(all, now) {
+		return false
+	}
+	c := o.Cell(groupName(group))
+	return c == nil || slices.ContainsFunc(all, func(a acks) bool {
+		return slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return !a.context.Covers(v.Dot) })
+	})
+}
+
+// voidEntries yields the deliveries of a group that a concurrent acknowledgement has made void. If there may be any,
+// which lasts until the next acknowledgement, it scans the entries below the highest acknowledged one.
+func voidEntries(o *object.Object, group []byte) iter.Seq2[StreamID, *Pending] {
+	return func(yield func(StreamID, *Pending) bool) {
 		all := acksOf(o, group)
-		if len(all) == 1 && !all[0].concurrentWith(o.Context) {
+		if !mayVoid(all, o, o.Context, group) {
 			return
 		}
 		var highest StreamID
@@ -130,28 +142,37 @@ func voidEntries(o *object.Object, group []byte) iter.Seq[*Pending] {
 		}
 		for name, c := range streamCells(o, withinGroup(pendingCells, group)) {
 			id, ok := idOf(name)
-			if highest.Before(id) || (ok && hasDelivery(c) && !isPending(all, id, c) && !yield(pendingOfCell(c))) {
+			if highest.Before(id) || (ok && hasDelivery(c) && !isPending(all, id, c) && !yield(id, pendingOfCell(c))) {
 				return
 			}
 		}
 	}
 }
 
-// nextAcks returns the acks that supersede those of a group, and removes the pending cells that those make void. That
-// walks the pending entries, once after each change of the key's coordinator.
-func nextAcks(e *object.Edit, group []byte) *acks {
-	all := acksOf(e, group)
+// nextAcks returns the acks that supersede all those of a group, and removes the void deliveries and claims.
+func nextAcks(e *object.Edit, group []byte, all []acks) *acks {
 	next := &acks{context: e.BaseContext()}
 	for i := range all {
 		next.add(all[i].marks)
 	}
-	if len(all) == 1 && !all[0].concurrentWith(next.context) {
+	if soleWriter(all, next.context) {
 		return next
 	}
-	for name, c := range streamCells(e.Object(), withinGroup(pendingCells, group)) {
-		if id, ok := idOf(name); ok && !isPending(all, id, c) {
-			e.Remove(pendingName(group, id))
-		}
+	x := pendingIndexOf(e.Object(), group, ownerIndex)
+	for id := range voidEntries(x.o, group) {
+		e.Remove(pendingName(group, id))
 	}
+	x.each(SortKeyRange{From: x.state(claimOnlyState), Below: x.state(claimOnlyState + 1)}, false, -1,
+		func(key SortKey) bool {
+			e.Remove(pendingName(group, indexedID(key)))
+			return true
+		})
 	return next
+}
+
+// renewAcks is called before a group's cell is written, so that the acks cover that write and mayVoid stays false.
+func renewAcks(e *object.Edit, group []byte) {
+	if all := acksOf(e, group); len(all) > 0 && !mayVoid(all, e, e.BaseContext(), group) {
+		nextAcks(e, group, all).put(e, group)
+	}
 }

@@ -60,8 +60,8 @@ func checkIndexes(t *rapid.T, o *object.Object) {
 		want.Owned[p.Consumer]++
 		maps.Insert(owned, owners.Entries([]byte(p.Consumer), StreamID{}))
 	}
-	if got := owners.Counts(); !reflect.DeepEqual(got, want) {
-		t.Fatalf("the counts are %v, want %v", got, want)
+	if got := owners.Counts(); !reflect.DeepEqual(got, want) || owners.Total() != want.Total {
+		t.Fatalf("the counts are %v and %d, want %v", got, owners.Total(), want)
 	}
 	if idle := maps.Collect(ClaimOrder(o, theGroup)); !reflect.DeepEqual(owned, all) || !reflect.DeepEqual(idle, all) {
 		t.Fatalf("by owner %v and by idle time %v, want %v", owned, idle, all)

@@ -50,6 +50,11 @@ func Consumers(o *object.Object, group []byte) iter.Seq2[string, *Consumer] {
 	}
 }
 
+// CountConsumers returns the number of consumers of a group.
+func CountConsumers(o *object.Object, group []byte) int64 {
+	return countCells(o, withinGroup(consumerCells, group), nil)
+}
+
 // PutConsumer creates or updates a consumer.
 func PutConsumer(e *object.Edit, group, name []byte, c Consumer) {
 	e.Put(consumerName(group, name), binary.AppendVarint(binary.AppendVarint(nil, c.Seen), c.Active))

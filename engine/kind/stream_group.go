@@ -130,12 +130,7 @@ func cellsFrom(o *object.Object, prefix, rest []byte) iter.Seq2[string, *object.
 }
 
 // CountGroups returns the number of groups.
-func CountGroups(o *object.Object) (n int) {
-	for range StreamGroups(o) {
-		n++
-	}
-	return n
-}
+func CountGroups(o *object.Object) int64 { return countCells(o, streamAttribute(groupCells), nil) }
 
 // SetGroup creates or repositions a group.
 func SetGroup(e *object.Edit, name []byte, id StreamID, read int64) {
@@ -166,6 +161,7 @@ func (g *StreamGroup) put(e *object.Edit, name []byte) {
 		g.before = laterID(g.before, g.seen[oldest].id)
 		g.seen = slices.Delete(g.seen, oldest, oldest+1)
 	}
+	renewAcks(e, name)
 	e.Put(groupName(name), g.encode())
 }
 

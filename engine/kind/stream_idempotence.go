@@ -97,9 +97,15 @@ func (m *Idempotence) Configure(e *object.Edit, o *object.Object, duration, maxS
 	m.Put(e)
 }
 
-func (m *Idempotence) expired(id StreamID, now int64) bool {
-	return id.MS <= uint64(now) && (uint64(now)-id.MS)/1000 >= m.Duration
+// firstRemembered returns the lowest entry ID whose message has not expired by now, in Unix milliseconds.
+func (m *Idempotence) firstRemembered(now int64) StreamID {
+	if m.Duration > uint64(now)/1000 {
+		return StreamID{}
+	}
+	return StreamID{MS: uint64(now) - m.Duration*1000 + 1}
 }
+
+func (m *Idempotence) expired(id StreamID, now int64) bool { return id.Before(m.firstRemembered(now)) }
 
 // Recall returns the ID of the entry that a producer has added under an IID, unless the message is forgotten by now, in
 // Unix milliseconds.
@@ -143,8 +149,12 @@ func (m *Idempotence) Restore(e *object.Edit, messages iter.Seq[Message]) {
 // Messages yields the messages that are remembered at a Unix millisecond, producer by producer and oldest first. At
 // the time 0 none has expired.
 func (m *Idempotence) Messages(o *object.Object, now int64) iter.Seq[Message] {
+	return m.messagesFrom(o, now, nil)
+}
+
+func (m *Idempotence) messagesFrom(o *object.Object, now int64, from []byte) iter.Seq[Message] {
 	return func(yield func(Message) bool) {
-		for name, c := range streamCells(o, streamAttribute(sequenceCells)) {
+		for name, c := range cellsFrom(o, streamAttribute(sequenceCells), from) {
 			listed, ok := sequencedMessage(name, c)
 			if !ok {
 				continue
@@ -156,6 +166,27 @@ func (m *Idempotence) Messages(o *object.Object, now int64) iter.Seq[Message] {
 			}
 		}
 	}
+}
+
+// Count returns the number of Messages and of their producers. It reads each producer's messages up to the first that
+// has not expired, and all messages only while one from two sides of a partition has two expiry cells.
+func (m *Idempotence) Count(o *object.Object, now int64) (producers, messages int64) {
+	expiry := streamAttribute(expiryCells)
+	if countCells(o, expiry, nil) == countCells(o, streamAttribute(messageCells), nil) {
+		messages = countCells(o, expiry, m.firstRemembered(now).appendName(nil))
+	} else {
+		for range m.Messages(o, now) {
+			messages++
+		}
+	}
+	for from, more := []byte(nil), messages > 0; more; {
+		more = false
+		for message := range m.messagesFrom(o, now, from) {
+			producers, from, more = producers+1, append(wire.AppendBytes(nil, message.Producer), 0xff), true
+			break
+		}
+	}
+	return producers, messages
 }
 
 // sweep removes some expired messages.

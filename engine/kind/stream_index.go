@@ -94,11 +94,16 @@ func (x *pendingIndex) entries(from, below SortKey) iter.Seq2[StreamID, *Pending
 			if key >= below {
 				return false
 			}
-			id, _ := idOf(string(key[len(key)-idSize:]))
+			id := indexedID(key)
 			c := x.o.Cell(pendingName(x.group, id))
 			return !isPending(all, id, c) || yield(id, pendingOfCell(c))
 		})
 	}
+}
+
+func indexedID(key SortKey) StreamID {
+	id, _ := idOf(string(key[len(key)-idSize:]))
+	return id
 }
 
 func (x *pendingIndex) state(state byte) SortKey { return x.first + SortKey([]byte{state}) }
@@ -137,6 +142,16 @@ type PendingCounts struct {
 	Owned map[string]int64
 }
 
+// Total is that of Counts, in logarithmic time.
+func (w Owners) Total() int64 {
+	x := w.index
+	n := x.rank(x.state(claimOnlyState)) - x.rank(x.first)
+	for range voidEntries(x.o, x.group) {
+		n--
+	}
+	return n
+}
+
 // Counts takes logarithmic time for each consumer that has entries.
 func (w Owners) Counts() PendingCounts {
 	x := w.index
@@ -155,7 +170,7 @@ func (w Owners) Counts() PendingCounts {
 			return false
 		})
 	}
-	for p := range voidEntries(x.o, x.group) {
+	for _, p := range voidEntries(x.o, x.group) {
 		n.Total--
 		if p.Released() {
 			n.Released--

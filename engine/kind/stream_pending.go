@@ -177,7 +177,7 @@ func putDelivery(e *object.Edit, group []byte, all []acks, marks []ackMark, p Pe
 
 // RemovePending acknowledges pending entries. That wins over concurrent deliveries and claims of them.
 func RemovePending(e *object.Edit, group []byte, ids ...StreamID) {
-	next := nextAcks(e, group)
+	next := nextAcks(e, group, acksOf(e, group))
 	for _, id := range ids {
 		name := pendingName(group, id)
 		if c := e.Cell(name); c != nil {

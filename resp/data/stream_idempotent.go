@@ -1,7 +1,6 @@
 package data
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -195,20 +194,13 @@ func idempotenceFields(o *object.Object) int {
 	return 0
 }
 
-// idempotenceInfo writes the state of a stream's producers for XINFO STREAM, in time linear in the remembered messages.
+// idempotenceInfo writes the state of a stream's producers for XINFO STREAM.
 func idempotenceInfo(c *command.Call, o *object.Object) {
 	m, used := kind.IdempotenceOf(o)
 	if !used {
 		return
 	}
-	var producers, messages int64
-	var last []byte
-	for message := range m.Messages(o, c.Access.Now()) {
-		if !bytes.Equal(message.Producer, last) {
-			producers, last = producers+1, message.Producer
-		}
-		messages++
-	}
+	producers, messages := m.Count(o, c.Access.Now())
 	infoInt(c, "idmp-duration", int64(m.Duration))
 	infoInt(c, "idmp-maxsize", int64(m.MaxSize))
 	infoInt(c, "pids-tracked", producers)

@@ -53,7 +53,7 @@ func xInfoStream(c *command.Call) {
 	case n == 3:
 		c.Reply.Map(10 + idempotenceFields(o))
 		streamHead(c, o)
-		infoInt(c, "groups", int64(kind.CountGroups(o)))
+		infoInt(c, "groups", kind.CountGroups(o))
 		firstEntry(c, "first-entry", kind.StreamEntries(o, kind.StreamID{}, kind.MaxStreamID))
 		firstEntry(c, "last-entry", kind.StreamEntriesBack(o, kind.MaxStreamID, kind.StreamID{}))
 		return
@@ -130,14 +130,10 @@ func xInfoGroups(c *command.Call) {
 	}
 	n, found := gather(c, func(add func()) {
 		for name, g := range kind.StreamGroups(o) {
-			consumers := int64(0)
-			for range kind.Consumers(o, []byte(name)) {
-				consumers++
-			}
 			c.Reply.Map(6)
 			infoString(c, "name", name)
-			infoInt(c, "consumers", consumers)
-			infoInt(c, "pending", kind.OwnersOf(o, []byte(name)).Counts().Total)
+			infoInt(c, "consumers", kind.CountConsumers(o, []byte(name)))
+			infoInt(c, "pending", kind.OwnersOf(o, []byte(name)).Total())
 			groupPosition(c, o, g)
 			add()
 		}

@@ -101,7 +101,7 @@ func (n *node) elsewhere(t *testing.T, name string, base *object.Object, change 
 		}
 	}()
 	key := object.Key{Name: name}
-	do := func(s *engine.Store, fn func(*engine.Access)) []engine.Change {
+	do := func(s *engine.Store, fn func(*engine.Access)) {
 		task := &engine.Task{Slot: key.Slot(), Func: funcOf(fn)}
 		done := make(chan struct{})
 		if !s.Do([]*engine.Task{task}, func() { close(done) }) {
@@ -110,13 +110,16 @@ func (n *node) elsewhere(t *testing.T, name string, base *object.Object, change 
 		if task.Err != nil {
 			t.Fatal(task.Err)
 		}
-		return task.Changes
 	}
 	if base != nil {
 		do(other, func(access *engine.Access) { access.Merge(key, base) })
 	}
-	changes := do(other, func(access *engine.Access) { change(access.Edit(key)) })
-	do(n.cluster.store, func(access *engine.Access) { access.Merge(key, changes[0].Object()) })
+	do(other, func(access *engine.Access) { change(access.Edit(key)) })
+	changed, err := other.Get(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	do(n.cluster.store, func(access *engine.Access) { access.Merge(key, changed) })
 }
 
 // object is what the node's store has of a key.
