@@ -1,6 +1,7 @@
 package kind
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -85,4 +86,30 @@ func (l *Lookup) read(from ElementHash) {
 		return l.last
 	})
 	l.ahead = lookupMost
+}
+
+// cursor finds cells in ascending order with a single scan, which is several times cheaper than a lookup for each.
+type cursor struct {
+	next func() (string, *object.Cell, bool)
+	stop func() // must be called
+	name string
+	at   *object.Cell // nil at the end
+}
+
+func newCursor(cells iter.Seq2[string, *object.Cell]) *cursor {
+	c := &cursor{}
+	c.next, c.stop = iter.Pull2(cells)
+	c.name, c.at, _ = c.next()
+	return c
+}
+
+// find returns a cell that is valid until the next call, or nil.
+func (c *cursor) find(name string) *object.Cell {
+	for c.at != nil && c.name < name {
+		c.name, c.at, _ = c.next()
+	}
+	if c.name != name {
+		return nil
+	}
+	return c.at
 }

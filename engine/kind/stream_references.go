@@ -1,7 +1,8 @@
 package kind
 
 import (
-	"github.com/kindredkv/kindred/engine/causal"
+	"slices"
+
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -11,6 +12,9 @@ type References struct {
 	o      *object.Object
 	names  [][]byte
 	groups []*StreamGroup
+	// The state of needs, for the groups that it has looked at.
+	acks    [][]acks
+	pending []*cursor
 }
 
 // ReferencesOf reads the groups of a stream.
@@ -25,26 +29,14 @@ func ReferencesOf(o *object.Object) *References {
 // Unread reports whether some group has yet to be given an ID. That includes an entry that arrived late, below the
 // group's last ID.
 func (r *References) Unread(id StreamID) bool {
-	if r.beyond(id) {
-		return true
-	}
 	entry, ok := EntryOf(r.o, id)
-	for _, g := range r.groups {
-		if ok && entry.writtenBy(func(actor causal.Actor) bool { return g.position(actor).Before(id) }) {
-			return true
-		}
-	}
-	return false
+	return r.beyond(id) ||
+		ok && slices.ContainsFunc(r.groups, func(g *StreamGroup) bool { return !g.hasDelivered(&entry) })
 }
 
 // beyond reports whether an ID, and so every greater one, is above the last ID of some group.
 func (r *References) beyond(id StreamID) bool {
-	for _, g := range r.groups {
-		if g.Last.Before(id) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.groups, func(g *StreamGroup) bool { return g.Last.Before(id) })
 }
 
 // Pending reports whether an ID is pending in some group other than the one named, which may be nil.
@@ -55,6 +47,27 @@ func (r *References) Pending(id StreamID, except []byte) bool {
 		}
 	}
 	return false
+}
+
+// needs reports whether an entry is Unread or Pending. Entries must come in ascending order, and stop must follow.
+func (r *References) needs(entry *StreamEntry) bool {
+	for i, g := range r.groups {
+		id := entry.cell.Name[1:]
+		if i == len(r.pending) {
+			r.acks = append(r.acks, acksOf(r.o, r.names[i]))
+			r.pending = append(r.pending, newCursor(cellsFrom(r.o, withinGroup(pendingCells, r.names[i]), []byte(id))))
+		}
+		if !g.hasDelivered(entry) || isPending(r.acks[i], entry.ID, r.pending[i].find(string(id))) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *References) stop() {
+	for _, c := range r.pending {
+		c.stop()
+	}
 }
 
 // Drop acknowledges entries in every group in which they are pending. edit is called only if there is something to do.

@@ -75,6 +75,7 @@ func (t *StreamTrim) excess(o *object.Object) int64 {
 // group needed it.
 func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
 	references, length := ReferencesOf(o), StreamLength(o)
+	defer references.stop()
 	seen, lastBlock := int64(0), false
 	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
 		removed := int64(len(ids))
@@ -91,7 +92,7 @@ func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
 		if done || careful && references.beyond(entry.ID) {
 			break
 		}
-		if !careful || !references.Unread(entry.ID) && !references.Pending(entry.ID, nil) {
+		if !careful || !references.needs(&entry) {
 			ids = append(ids, entry.ID)
 		}
 	}
