@@ -76,7 +76,7 @@ func compactCells(o *object.Object, kind object.Kind) (elementCells, bool) {
 		}
 		return o.Prefixed(kindNames[kind : kind+1]), true
 	}
-	n, limit := o.Count(kind), int64(MaxListpack)
+	n, limit := k.Count(kind).Elements, int64(MaxListpack) // as in Redis, expired fields count until they are removed
 	if kind == object.Hash {
 		limit = MaxHashListpack
 	}

@@ -3,6 +3,7 @@ package kind
 import (
 	"iter"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -18,6 +19,9 @@ const (
 // Draw yields up to n distinct random elements. As in Redis, their order need not be random. If again is set, elements
 // may repeat, and it yields exactly n.
 func Draw(r *rand.Rand, o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
+	if o.Outline != nil && o.Outline.Hidden != nil && n <= wholeDraw {
+		return drawUncounted(r, o, kind, n, again)
+	}
 	total := o.Count(kind)
 	switch {
 	case n == 0 || total == 0:
@@ -41,10 +45,25 @@ func Draw(r *rand.Rand, o *object.Object, kind object.Kind, n int64, again bool)
 	}
 }
 
+// drawUncounted is Draw for a view whose count would visit all hidden elements. It reads only enough of the others to
+// know that windows will find n. If there are fewer, it draws from a copy of them.
+func drawUncounted(r *rand.Rand, o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Element] {
+	few := &object.Object{Cells: slices.Clone(o.Cells)} // with the insertion order
+	for el := range Elements(o, kind, 0) {
+		if int64(len(few.Cells)-len(o.Cells)) == window+4*n {
+			return drawFromWindows(r, o, kind, n, again)
+		}
+		few.Cells = append(few.Cells, el.cell.Clone())
+	}
+	return Draw(r, few, kind, n, again)
+}
+
 // drawOne draws an element by its rank. It reports false unless the object hasRanks.
 func drawOne(r *rand.Rand, o *object.Object, kind object.Kind) (el Element, ok bool) {
-	if c := cellAt(o, kind, r.Int64N(o.Count(kind))); c != nil {
-		return elementOf(c)
+	if hasRanks(o) {
+		if c := cellAt(o, kind, r.Int64N(o.Count(kind))); c != nil {
+			return elementOf(c)
+		}
 	}
 	return el, false
 }

@@ -18,20 +18,24 @@ func WithoutExpiredFields(o *object.Object, now int64) *object.Object {
 	if first := NextFieldDeadline(o); first == object.NoDeadline || first > now {
 		return o
 	}
-	if k := o.Outline; k.External() {
+	k, expired := o.Outline, expiredFields
+	if k.External() {
 		if k.Hidden != nil {
 			return o
 		}
-		due := k.Tree.Rank(dueName(now+1, "")) - k.Tree.Rank(duePrefix)
-		if due > fewDue && due+int64(len(k.Changed)) < o.Count(object.Hash) {
+		due, fields := k.Tree.Rank(dueName(now+1, ""))-k.Tree.Rank(duePrefix), o.Count(object.Hash)
+		if due > fewDue && due*lookupSteps > fields {
+			expired = scanExpiredFields
+		}
+		if due > fewDue && due+int64(len(k.Changed)) < fields {
 			return o.Hiding(&object.Hidden{
 				Kind:  object.Hash,
 				Has:   func(c *object.Cell) bool { return hasExpired(o, c, now) },
-				Count: sync.OnceValue(func() int64 { return int64(len(expiredFields(o, now))) }),
+				Count: sync.OnceValue(func() int64 { return int64(len(expired(o, now))) }),
 			})
 		}
 	}
-	return o.Without(expiredFields(o, now))
+	return o.Without(expired(o, now))
 }
 
 // hasExpired reports whether the cell of a field, which may be nil, has a deadline up to now.
@@ -55,4 +59,16 @@ func expiredFields(o *object.Object, now int64) (names []object.CellName) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// scanExpiredFields is expiredFields by a scan of all fields and deadlines, which are in the same order.
+func scanExpiredFields(o *object.Object, now int64) (names []object.CellName) {
+	deadlines := newCursor(cellsFrom(o, []byte(deadlineName(nil)[:attributeAt]), nil))
+	defer deadlines.stop()
+	for name, c := range cellsFrom(o, []byte{byte(object.Hash)}, nil) {
+		if at := deadlineOfField(c, deadlines.find(name)); at != object.NoDeadline && at <= now {
+			names = append(names, c.Name)
+		}
+	}
+	return names
 }

@@ -115,14 +115,20 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 		if cursor == 0 && kind.Compact(o, k, visit) {
 			return
 		}
-		for el := range kind.Elements(o, k, kind.ElementHash(cursor)) {
+		all := o // expired fields count toward the limit, which bounds the work of a call
+		if o.Outline != nil && o.Outline.Hidden != nil && k == object.Hash {
+			all = o.Hiding(nil)
+		}
+		for el := range kind.Elements(all, k, kind.ElementHash(cursor)) {
 			s.limit--
 			if s.limit < 0 && uint64(el.Hash) != next && o.Outline.External() {
 				next = uint64(el.Hash)
 				return
 			}
 			next = uint64(el.Hash)
-			visit(el)
+			if all == o || kind.HasField(o, []byte(el.Name)) {
+				visit(el)
+			}
 		}
 		next = 0
 	})

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -198,4 +199,35 @@ func TestCommandsOnOneFieldDoNotVisitTheExpiredOnes(t *testing.T) {
 		}
 	}
 	n.expect(t, s, "kindred.expire h", "2", "kindred.expire h", "0", "hlen h", "2501")
+}
+
+func TestScansAndDrawsDoNotVisitAllExpiredFields(t *testing.T) {
+	n, s := withExpiredFields(t, 0, manyCells/2)
+	for _, line := range []string{"hscan h 0 count 1", "hrandfield h", "hrandfield h 5", "hrandfield h -5"} {
+		n.expectCheap(t, s, line, "")
+	}
+}
+
+func TestFewFieldsAmongManyExpiredOnes(t *testing.T) {
+	n, s, pass := clocked(t, 0)
+	n.run(s, "hset h a 1 b 2 c 3", repeated(fmt.Sprint("hsetex h ex 1 fields ", manyCells), "%d v", manyCells))
+	pass(time.Second)
+	n.expectCheap(t, s, "hscan h 0 count 1", "")
+	scanned := []any{}
+	for cursor := any(0); cursor != "0"; {
+		page := n.reply(t, s, batchOf(fmt.Sprint("hscan h ", cursor, " count 1000 novalues"))).([]any)
+		cursor, scanned = page[0], append(scanned, page[1].([]any)...)
+	}
+	for i, fields := range []any{
+		scanned, n.reply(t, s, batchOf("hrandfield h 4")), n.reply(t, s, batchOf("hrandfield h -200")),
+	} {
+		names := strings.Fields(strings.Trim(fmt.Sprint(fields), "[]"))
+		slices.Sort(names)
+		if len(names) != []int{3, 3, 200}[i] || fmt.Sprint(slices.Compact(names)) != "[a b c]" {
+			t.Errorf("%v", fields)
+		}
+	}
+	if allocations := testing.AllocsPerRun(2, func() { n.expect(t, s, "hlen h", "3") }); allocations > manyCells/10 {
+		t.Errorf("HLEN allocates %v times", allocations)
+	}
 }
