@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,23 @@ func TestWatchIgnoresTheRemovalOfWhatHadExpired(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestWatchRemovesMoreFieldsThanOneMessageHolds(t *testing.T) {
+	const n = 5000
+	var pairs, fields strings.Builder
+	for i := range n {
+		fmt.Fprintf(&pairs, " f%d v", i)
+		fmt.Fprintf(&fields, " f%d", i)
+	}
+	withTrio(t, func(c trio) {
+		c.repeat(0, 0, fmt.Sprintf("hset k stays v%s;hpexpire k 100 fields %d%s", &pairs, n, &fields))
+		time.Sleep(200 * time.Millisecond)              // fake time, less than expired fields are kept
+		sweep := func() { time.Sleep(3 * time.Second) } // fake time
+		if got := c.execAfter(0, "other", sweep); got != "OK" {
+			c.t.Errorf("the reply is %s", got)
+		}
+	})
 }
 
 func TestWatchRemovesNothingWhileExpiryIsSuspended(t *testing.T) {

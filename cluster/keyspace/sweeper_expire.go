@@ -138,8 +138,8 @@ func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.Ex
 
 // ExpireNow removes what has expired of some keys ahead of the next pass, unless expiry is suspended. It blocks.
 func (w *Sweeper) ExpireNow(keys []object.Key) {
-	if w.mayExpire() {
-		w.removeExpired(keys, w.keyspace.execute)
+	for unfinished := true; unfinished && w.mayExpire(); {
+		unfinished = w.removeExpired(keys, w.keyspace.execute)
 	}
 }
 
