@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -120,7 +121,7 @@ func (c *certificates) watch(ctx context.Context) {
 	}
 }
 
-// reload reads the files again if they have changed. It retries after a failure, which a chmod may have cured.
+// reload reads the files again if they have changed. It retries after a failure.
 func (c *certificates) reload() {
 	before := c.current.Load()
 	files := fingerprint(&before.from)
@@ -135,17 +136,21 @@ func (c *certificates) reload() {
 	}
 }
 
-// fingerprint returns the names, sizes and modification times of the files, to detect changes.
+// fingerprint returns the names and content hashes of the readable files, to detect changes. Sizes and modification
+// times would not do: they can be equal for two certificates.
 func fingerprint(t *config.TLS) string {
 	names := []string{t.CertFile, t.KeyFile, t.CACertFile}
-	if t.CACertDir != "" {
-		inside, _ := filepath.Glob(filepath.Join(t.CACertDir, "*"))
-		names = append(names, inside...)
+	inside, _ := os.ReadDir(t.CACertDir) // read reports the error
+	for _, e := range inside {
+		names = append(names, filepath.Join(t.CACertDir, e.Name()))
 	}
 	var b strings.Builder
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil {
-			fmt.Fprintf(&b, "%s %d %d\n", name, info.Size(), info.ModTime().UnixNano())
+		if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+			continue // a pipe can be read only once
+		}
+		if content, err := os.ReadFile(name); err == nil {
+			fmt.Fprintf(&b, "%s %x\n", name, sha256.Sum256(content))
 		}
 	}
 	return b.String()

@@ -77,7 +77,7 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		writeCertificate(t, dir, "the third")
 		expect("the third")
 
-		// Like a chmod, this repair changes neither size nor modification time.
+		// A repair that changes neither size nor modification time.
 		writeCertificate(t, dir, "the fourth")
 		key, err := os.ReadFile(of.KeyFile)
 		if err != nil {
@@ -94,6 +94,32 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		replaceKey(key)
 		expect("the fourth")
 	})
+}
+
+// The files of a Nix store or a reproducible image all have the same modification time.
+func TestCertificatesOfEqualSizeAndTime(t *testing.T) {
+	c := &certificates{log: slog.New(slog.DiscardHandler)}
+	dir := t.TempDir()
+	for _, name := range []string{"one", "two"} {
+		of := writeCertificate(t, dir, name)
+		for _, file := range []string{of.CertFile, of.KeyFile} {
+			text, err := os.ReadFile(file)
+			padded := append(text, bytes.Repeat([]byte("\n"), 8192-len(text))...)
+			err = errors.Join(err, os.WriteFile(file, padded, 0o600), os.Chtimes(file, time.Time{}, time.Unix(1, 0)))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if c.current.Load() == nil {
+			if err := c.read(&of); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.reload()
+		if got := nameOf(t, c.Clients()); got != name {
+			t.Errorf("clients are served by %s, want %s", got, name)
+		}
+	}
 }
 
 // Nodes present the configured certificate, and verify peers according to tls-cluster.
