@@ -34,6 +34,14 @@ func (c *Config) HTTPPort() int { return c.derive(c.Ports.HTTP, httpOffset) }
 // ClusterPort is the port for Redis Cluster clients, Port+1000 unless given; 0: none.
 func (c *Config) ClusterPort() int { return c.derive(c.Ports.Cluster, clusterOffset) }
 
+// resolve returns p with its Derived ports derived from the client port of c.
+func (c *Config) resolve(p Ports) Ports {
+	return Ports{
+		Peer: c.derive(p.Peer, peerOffset), Gossip: c.derive(p.Gossip, gossipOffset),
+		HTTP: c.derive(p.HTTP, httpOffset), Cluster: c.derive(p.Cluster, clusterOffset),
+	}
+}
+
 func (c *Config) derive(port, offset int) int {
 	if port == Derived {
 		return c.BasePort() + offset

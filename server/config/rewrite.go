@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/resp/acl"
@@ -61,10 +62,17 @@ func rewriteFile(path string, c *Config, users []*acl.User) error {
 // rewritten returns the text of a file in dir, minimally changed to yield c.
 //
 // A directive with a wrong value or an invalid line is written at its first line, and its other lines are removed. Any
-// that is still wrong (it had no line, or a later include overrides it) is appended.
+// that is still wrong (it had no line, or a later include overrides it) is appended. If its lines add up and
+// an included file has some, an empty value first resets those.
 func rewritten(text, dir string, c *Config) string {
-	stale := staleIn(text, dir, c)
+	stale, gathered := staleIn(text, dir, c), gatheredByIncludes(text, dir)
 	var b strings.Builder
+	write := func(d *Directive) {
+		if gathered[d] && d.text(c) != "" {
+			b.WriteString(joinWords([]string{d.Name, ""}) + "\n")
+		}
+		b.WriteString(d.line(c) + "\n")
+	}
 	written := make(map[*Directive]bool)
 	for line := range strings.Lines(text) {
 		d := directiveOf(line)
@@ -73,7 +81,7 @@ func rewritten(text, dir string, c *Config) string {
 			b.WriteString(line)
 		case !written[d]:
 			written[d] = true
-			b.WriteString(d.line(c) + "\n")
+			write(d)
 		}
 	}
 	stale = staleIn(b.String(), dir, c)
@@ -88,7 +96,7 @@ func rewritten(text, dir string, c *Config) string {
 	}
 	for i := range table {
 		if d := &table[i]; stale[d] {
-			b.WriteString(d.line(c) + "\n")
+			write(d)
 		}
 	}
 	return b.String()
@@ -98,6 +106,7 @@ func rewritten(text, dir string, c *Config) string {
 func staleIn(text, dir string, c *Config) map[*Directive]bool {
 	l := loader{config: Default()}
 	l.apply(statements("", dir, text))
+	l.config.Ports = c.resolve(l.config.Ports) // they follow the client port of c, which the file is about to have
 	stale := make(map[*Directive]bool)
 	for i := range table {
 		if d := &table[i]; d.text(c) != d.text(&l.config) {
@@ -110,6 +119,13 @@ func staleIn(text, dir string, c *Config) map[*Directive]bool {
 		}
 	}
 	return stale
+}
+
+// gatheredByIncludes marks the accumulating directives that have lines in the files that text includes.
+func gatheredByIncludes(text, dir string) map[*Directive]bool {
+	l := loader{config: Default()}
+	l.apply(slices.DeleteFunc(statements("", dir, text), func(s statement) bool { return s.name != "include" }))
+	return l.gathered
 }
 
 // directiveOf returns the row that a line of a file is about; nil for comments and lines that are not values.

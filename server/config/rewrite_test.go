@@ -68,6 +68,28 @@ zone a
 	}
 }
 
+func TestRewriteAddsOnlyWhatIsNeeded(t *testing.T) {
+	const header = "\n" + generated + "\n"
+	for _, tt := range []struct{ text, included, flags, want string }{
+		{"", "", "--port 7000", header + "port 7000\n"},
+		{"", "", "--port 7000 --peer-port 16379", header + "peer-port 16379\nport 7000\n"},
+		{"peer-port 17000\n", "", "--port 7000", "peer-port 17000\n" + header + "port 7000\n"},
+		{"", "hz 5", "--serial-keys b*", header + "serial-keys b*\n"},
+		{"", "serial-keys a*", "--serial-keys b*", header + "serial-keys \"\"\nserial-keys b*\n"},
+		{"serial-keys c*\n", "serial-keys a*", "--serial-keys b*", "serial-keys \"\"\nserial-keys b*\n"},
+	} {
+		const include = "include part.conf\n"
+		file := filepath.Join(write(t, "k.conf", include+tt.text, "part.conf", tt.included), "k.conf")
+		loaded, err := Load(append([]string{file}, strings.Fields(tt.flags)...), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := rewritten(include+tt.text, filepath.Dir(file), &loaded.Config); got != include+tt.want {
+			t.Errorf("%q with %q and %s is rewritten to %q", tt.text, tt.included, tt.flags, got)
+		}
+	}
+}
+
 func TestRewriteErrors(t *testing.T) {
 	if err := NewLive(Default(), "").Rewrite(); err != ErrNoFile {
 		t.Errorf("without a file: %v", err)
@@ -108,10 +130,14 @@ func TestRewriteFollowsLinks(t *testing.T) {
 	}
 }
 
-// TestRewrittenGivesTheConfiguration changes random directives over random lines, faulty ones and duplicates too: what
-// is written gives the configuration, and comments stay.
+// TestRewrittenGivesTheConfiguration changes random directives over random lines, faulty ones, duplicates and includes
+// too: what is written gives the configuration, comments stay, and a second rewrite changes nothing.
 func TestRewrittenGivesTheConfiguration(t *testing.T) {
+	dir := write(t, "a.conf", "serial-keys a*\nsave 3 4\ntimeout 7\nport 7100\nhttp-port 80\n",
+		"b.conf", "serial-keys ''\nserial-keys b*\nclient-output-buffer-limit normal 7 8 9\ninclude a.conf\n")
 	line := rapid.SampledFrom([]string{
+		"include " + quoteWord(filepath.Join(dir, "a.conf")), "include " + quoteWord(filepath.Join(dir, "b.conf")),
+		"serial-keys c*", "serial-keys ''", "port 7000",
 		"# comment", "", "maxmemory 1gb", "maxmemory 1gb", "timeout 3", "timeout x", "save 1 2", "save \"\"",
 		"slave-priority 4", "hz 5",
 		"client-output-buffer-limit pubsub 1 2 3",
@@ -122,10 +148,14 @@ func TestRewrittenGivesTheConfiguration(t *testing.T) {
 		{"hz", "10"}, {"requirepass", "\x00 'é\"#"},
 		{"client-output-buffer-limit", "normal 4 5 6"}, {"latency-tracking-info-percentiles",
 			""}, {"hedge-delay", "1.5ms"}, {"proc-title-template", "a b"},
+		{"serial-keys", "a*"}, {"serial-keys", "a* d*"}, {"serial-keys", `it's"`},
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(line, 0, 12).Draw(t, "lines"), "\n")
-		l := NewLive(Default(), "")
+		c := Default()
+		c.Port = rapid.SampledFrom([]int{c.Port, 7000}).Draw(t, "port")
+		c.Ports.Peer = rapid.SampledFrom([]int{Derived, 16379, 17000}).Draw(t, "peer-port")
+		l := NewLive(c, "")
 		for _, p := range rapid.SliceOfN(pair, 0, 6).Draw(t, "changes") {
 			if err := l.Set(p...); err != nil {
 				t.Fatal(err)
