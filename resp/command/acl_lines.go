@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
@@ -62,6 +63,7 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 			}
 		}
 		h.dropPresumed()
+		h.warnOfIgnoredPassword()
 		h.warnOfUnlisted(users, shared)
 		return nil
 	})
@@ -78,6 +80,16 @@ func (h *Handler) replacesRequirePass(u *acl.User) bool {
 	a := &h.Accounts
 	return u.Name == acl.Default && !u.NoPass() && !a.baseShared.Load() && h.Settings().RequirePass == "" &&
 		a.withPassword(u, "").Text() == a.Commands.NewDefault().Text()
+}
+
+// warnOfIgnoredPassword logs a requirepass that is not in effect. Applying it would be unsafe: a deliberate return to
+// an earlier password looks the same as a start with an outdated file.
+func (h *Handler) warnOfIgnoredPassword() {
+	password := h.Settings().RequirePass
+	if password != "" && !slices.Contains(h.DefaultUser().Passwords(), acl.HashPassword(password)) {
+		h.Logger.Warn("ignoring requirepass: the cluster's default user does not have this password; " +
+			"CONFIG SET requirepass sets it on all nodes")
+	}
 }
 
 // warnOfUnlisted names the users that came from a file, and that this node's files omit. Redis would drop them.

@@ -85,14 +85,28 @@ func (h *Handler) DeleteUsers(by *frontend.Session, names []string) (int, error)
 	return len(changes), err
 }
 
-// ReplaceUsers replaces all users of the cluster with those read from a file.
+// ReplaceUsers replaces all users of the cluster with those read from a file. The default user stays as it is unless
+// the file has it: without shared rules each node would use its own requirepass, which may be revoked or empty.
 func (h *Handler) ReplaceUsers(by *frontend.Session, users []*acl.User) error {
-	return h.changeUsers(by, func(shared *metadata.Register) error {
+	return h.changeUsers(by, func(shared *metadata.Register) (err error) {
 		var changes []metadata.Change
+		listed := map[string]bool{}
 		for _, u := range users {
-			changes = append(changes, setUser(u))
+			changes, listed[userPrefix+u.Name] = append(changes, setUser(u)), true
 		}
-		if err := shared.Replace(userPrefix, changes...); err != nil {
+		if base := userPrefix + acl.Default; listed[base] {
+			err = shared.Replace(userPrefix, changes...)
+		} else { // Replace would also delete rules of the default user that this node has yet to receive
+			for old := range shared.All(userPrefix) {
+				if old.Name == base {
+					h.Logger.Warn("the aclfile has no line for the default user, which keeps its password and rules")
+				} else if !listed[old.Name] {
+					changes = append(changes, metadata.Change{Name: old.Name, Deleted: true})
+				}
+			}
+			err = shared.Apply(changes...)
+		}
+		if err != nil {
 			return err
 		}
 		return MarkFileUsers(shared, users)

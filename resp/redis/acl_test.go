@@ -2,6 +2,7 @@ package redis
 
 import (
 	"fmt"
+	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
@@ -137,6 +138,84 @@ func TestRewrittenPasswordStaysRevoked(t *testing.T) {
 	if err := a.ConfiguredUsers(nil); err != nil || !b.DefaultUser().AcceptsPassword([]byte("new")) {
 		t.Errorf("a restart has changed the password; error %v", err)
 	}
+}
+
+// ACL LOAD changes the default user only if the file has a line for it, whichever node loads the file.
+func TestLoadKeepsTheDefaultUser(t *testing.T) {
+	for _, atStart := range []string{"", "old"} {
+		a, b, _ := twoNodes(t)
+		a.settings.RequirePass, b.settings.RequirePass = "new", atStart
+		if err := a.SetPassword(&command.Request{Session: a.session()}, "new"); err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range []struct {
+			at                    *node
+			file, password, users string
+		}{
+			{a, "user one on", "new", "default one"},
+			{b, "user two on", "new", "default two"},
+			{b, "user default on >line +@all", "line", "default"},
+			{a, "", "line", "default"},
+		} {
+			users, err := a.Accounts.Commands.ParseFile("f", step.file, false)
+			if err == nil {
+				err = step.at.ReplaceUsers(nil, users)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, n := range []*node{a, b} {
+				var names []string
+				for _, u := range n.Users() {
+					names = append(names, u.Name)
+				}
+				if strings.Join(names, " ") != step.users ||
+					!slices.Equal(n.DefaultUser().Passwords(), []string{acl.HashPassword(step.password)}) {
+					t.Errorf("requirepass %q, after %q: %v", atStart, step.file, command.UserLines(n.Users()))
+				}
+			}
+		}
+	}
+}
+
+// A node that has missed a change of the password does not undo it with ACL LOAD.
+func TestLoadOnAnOutdatedNodeKeepsThePassword(t *testing.T) {
+	a, _, ours := twoNodes(t)
+	b, _, theirs := twoNodes(t)
+	if err := a.SetPassword(&command.Request{Session: a.session()}, "new"); err != nil {
+		t.Fatal(err)
+	}
+	for range 3 { // so that its stamps are the later ones
+		if err := b.ReplaceUsers(nil, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := ours.Subset("user/").Import(theirs.Subset("user/").Export()); err != nil || a.Open() {
+		t.Errorf("open %v, error %v", a.Open(), err)
+	}
+}
+
+func TestIgnoredRequirepassIsLogged(t *testing.T) {
+	n, _, _ := twoNodes(t)
+	var log strings.Builder
+	n.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	start := func(password string, ignored bool) {
+		t.Helper()
+		log.Reset()
+		n.settings.RequirePass = password
+		err := n.ConfiguredUsers(nil)
+		if err != nil || strings.Contains(log.String(), "ignoring requirepass") != ignored {
+			t.Errorf("a start with %q logs %q; error %v", password, log.String(), err)
+		}
+	}
+	start("A", false)
+	n.run(n.session(), "auth A", "acl setuser default -flushall")
+	start("A", false)
+	start("B", false)
+	start("A", true)
+	start("", false)
+	n.run(n.session(), "auth B", "acl setuser default nopass")
+	start("B", true)
 }
 
 func TestPresumedDefaultUserKeepsRequirepass(t *testing.T) {
