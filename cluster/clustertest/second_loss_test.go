@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,13 +32,7 @@ func TestAcceptLossAfterASecondLoss(t *testing.T) {
 				t.Fatalf("%d keys are still refused", n)
 			}
 		}
-		for _, i := range []int{0, 1} {
-			c.Crash(i)
-			c.Empty(i)
-		}
-		c.Start(0)
-		c.Start(1)
-		time.Sleep(10 * time.Second) // fake time, until both are rebuilt
+		c.loseStores(0, 1)
 		acceptLoss()
 
 		c.Crash(1)
@@ -48,5 +43,69 @@ func TestAcceptLossAfterASecondLoss(t *testing.T) {
 		s.rest()
 		time.Sleep(10 * time.Second) // fake time, until it is rebuilt
 		acceptLoss()
+	})
+}
+
+// loseStores restarts nodes with empty stores, and waits until they are rebuilt.
+func (c *clients) loseStores(nodes ...int) {
+	for _, i := range nodes {
+		c.Crash(i)
+		c.Empty(i)
+	}
+	for _, i := range nodes {
+		c.Start(i)
+	}
+	time.Sleep(10 * time.Second) // fake time, until all are rebuilt
+}
+
+// closedKeys reads 300 keys at a node, and returns those whose slots are closed.
+func (c *clients) closedKeys(node int) (closed []string) {
+	for i := range 300 {
+		if strings.Contains(c.do(node, []string{"GET", itoa(i)})[0], "ACCEPT-LOSS") {
+			closed = append(closed, itoa(i))
+		}
+	}
+	return closed
+}
+
+// Ring changes put the slots that a second loss has closed in groups with slots that were reopened after the first.
+func TestRingChangesReopenNoSlot(t *testing.T) {
+	withSerialKeys(t, 4, func(t *testing.T, c *clients) {
+		s := &script{t: t, c: c}
+		c.loseStores(0, 1)
+		if err := c.Nodes[1].AcceptLoss(); err != nil {
+			t.Fatal(err)
+		}
+		if closed := c.closedKeys(1); len(closed) > 0 {
+			t.Fatalf("%d keys are still refused", len(closed))
+		}
+		c.loseStores(2, 3)
+		lost := c.closedKeys(1)
+		if len(lost) == 0 {
+			t.Fatal("no slot is closed")
+		}
+		wantClosed := func(after string) {
+			s.rest()
+			closed := c.closedKeys(1)
+			open := slices.DeleteFunc(slices.Clone(lost), func(key string) bool { return slices.Contains(closed, key) })
+			if len(open) > 0 {
+				t.Errorf("after %s, %d of %d lost keys are not refused: %v", after, len(open), len(lost), open)
+			}
+		}
+		s.change(1, rebalance.Change{Kind: rebalance.Leave, Node: string(c.Nodes[0].ID)})
+		s.left(0)
+		wantClosed("a leave")
+		for range 2 {
+			i := c.Reserve()
+			c.Start(i)
+			c.Await("the join", func() bool { return !c.Nodes[i].Joining() })
+			wantClosed("a join")
+		}
+		if err := c.Nodes[1].AcceptLoss(); err != nil {
+			t.Fatal(err)
+		}
+		if closed := c.closedKeys(1); len(closed) > 0 {
+			t.Errorf("%d keys are still refused", len(closed))
+		}
 	})
 }

@@ -11,16 +11,21 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-func (s *Service) copyFrom(id ring.NodeID, slots *engine.SlotSet) error {
+// fetchRows returns a peer's rows of some slots. It blocks.
+func (s *Service) fetchRows(id ring.NodeID, slots []object.Slot) ([]row, error) {
 	if s.Peers.SpeaksOnlyBelow(string(id), s.versionFor(kindCopy)) {
-		return nil // it has never voted
+		return nil, nil // it has never voted
 	}
-	payload := appendList(nil, slices.Collect(slots.All()), appendSlot)
+	payload := appendList(nil, slots, appendSlot)
 	r := await(func(done func(response)) { s.call(s.view.Load(), id, kindCopy, payload, done) })
 	if r.status != statusOK {
-		return peers.ErrNotYet
+		return nil, peers.ErrNotYet
 	}
-	rows, err := decode(r.payload, readRows)
+	return decode(r.payload, readRows)
+}
+
+func (s *Service) copyFrom(id ring.NodeID, slots *engine.SlotSet) error {
+	rows, err := s.fetchRows(id, slices.Collect(slots.All()))
 	if err != nil || mutant.Breaks("bootstrap-without-registers") {
 		return err
 	}

@@ -6,12 +6,17 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A slot that has lost a majority of its stores may have lost acknowledged writes, so it is closed until an operator
 // accepts that. The upper bits of a ballot's counter are its epoch, and no acceptor grants a ballot of an odd epoch.
 // Closing and reopening thus only raise promises, which is always safe, and a bootstrap copies them like any other.
+//
+// Ring changes carry ballots from slot to slot, and a ballot of a later epoch reopens a slot. So a slot is closed above
+// the promises of the whole cluster, and only RING ACCEPT-LOSS begins a later epoch.
 
 const epochShift = 40
 
@@ -29,21 +34,50 @@ func (b ballot) reopened() ballot {
 	return b
 }
 
-// CloseSlots closes slots, if the cluster uses serial keys. A bootstrap calls it before the store counts again.
+// CloseSlots closes slots, if the cluster uses serial keys. A bootstrap calls it before the store counts again, and
+// repeats that after an error.
 func (s *Service) CloseSlots(slots []object.Slot) error {
 	if len(slots) == 0 || (len(s.view.Load().patterns) == 0 && len(s.registers.rows()) == 0) {
 		return nil
 	}
+	elsewhere, err := s.promisesOfPeers()
+	if err != nil {
+		return err
+	}
 	s.Logger.Error("a majority of the stores was lost: serial keys are refused until RING ACCEPT-LOSS",
 		"slots", len(slots))
-	err := s.registers.update(func() {
+	err = s.registers.update(func() {
+		closed := promiseOf(slices.AppendSeq(elsewhere, s.registers.all))
+		if !closed.closed() {
+			closed = closed.nextEpoch()
+		}
 		for _, r := range s.registers.isolate(slices.Collect(setOf(slots).All())) {
-			if !r.promised.closed() {
-				s.registers.set(r, register{r.promised.nextEpoch(), r.accepted})
-			}
+			s.registers.set(r, register{closed, r.accepted})
 		}
 	})
 	return cmp.Or(err, s.Store.Sync())
+}
+
+// promisesOfPeers returns the rows of all other nodes, without their entries. All must respond, except for those that
+// are permanently gone or have yet to bootstrap.
+func (s *Service) promisesOfPeers() (all []*row, err error) {
+	v, slots := s.view.Load(), make([]object.Slot, object.Slots)
+	for i := range slots {
+		slots[i] = object.Slot(i)
+	}
+	for _, id := range v.nodes {
+		if id == s.Self || mutant.Breaks("closes-below-others") {
+			continue
+		}
+		rows, err := s.fetchRows(id, slots)
+		if err != nil && !s.Peers.IsBootstrapping(id) && !slices.Contains(peers.GoneOf(v.table), id) {
+			return nil, fmt.Errorf("read the promises of node %s: %w", id, err)
+		}
+		for _, r := range rows {
+			all = append(all, &row{register: register{promised: r.promised}})
+		}
+	}
+	return all, nil
 }
 
 // AcceptLoss reopens the closed slots on all nodes. It may be repeated after an error.

@@ -1,6 +1,7 @@
 package serial
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"strings"
@@ -44,6 +45,8 @@ func TestScenarios(t *testing.T) {
 		"a leader keeps no entry from the future":          clockJumps,
 		"a closed slot waits for the operator":             closedSlot,
 		"slots of different epochs reopen together":        closedBesideReopened,
+		"a ballot of another slot reopens none":            closedBesideLaterBallot,
+		"closing waits for the promises of all nodes":      closingWaits,
 		"a tombstone stays while an entry names it":        entryHoldsTombstone,
 		"a minority acknowledges nothing":                  minorityRefuses,
 	} {
@@ -327,6 +330,27 @@ func closedBesideReopened(s script) {
 	accept()
 	for node := range 3 {
 		s.wantReply(node, step{get, neighbour, ""}, "")
+	}
+}
+
+// closedBesideLaterBallot has a slot that was reopened after an earlier loss, at nodes that do not close the next one.
+func closedBesideLaterBallot(s script) {
+	s.wantReply(0, setA, "")
+	if err := cmp.Or(s.service(0).CloseSlots([]object.Slot{neighbour.Slot()}), s.service(3).AcceptLoss(),
+		s.service(1).CloseSlots(slotA), s.service(2).CloseSlots(slotA)); err != nil {
+		s.t.Fatal(err)
+	}
+	s.try(0, s.command(0, getA)) // ends its earlier term
+	for node := range 3 {
+		s.want(node, s.command(node, getA), statusClosed)
+	}
+}
+
+func closingWaits(s script) {
+	s.wantReply(0, setA, "")
+	s.isolate(4)
+	if err := s.service(1).CloseSlots(slotA); err == nil {
+		s.t.Error("a slot was closed although a node that may have a later epoch has not responded")
 	}
 }
 
