@@ -72,6 +72,20 @@ func TestWideTransactionsTakeTheirTurnOnBusySlots(t *testing.T) {
 	})
 }
 
+// Whenever the MULTI gets its turn at a gate, so do INCRs, and it has to wait for their round of votes.
+func TestWideOrderedTransactionKeepsItsTurn(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		c.slowLinks(8 * roundTrip)
+		const slots = 6
+		for i := range slots {
+			for _, line := range []string{"mset {#}@ v other#-@ v", "incr {#}n@"} {
+				defer c.steadyLoad(t, []int{0, 1, 2}, strings.ReplaceAll(line, "#", itoa(i)))()
+			}
+		}
+		c.wantPrompt(t, repeatParts("multi;<incr {#}wide;>exec", slots), 1000)
+	})
+}
+
 // The batch log always has an entry with other keys of the slot.
 func TestBatchLogHoldsBackNoTombstonesOfOtherKeys(t *testing.T) {
 	withLayout(t, "five", tolerantLayouts["five"], func(c *comparison) {

@@ -53,7 +53,7 @@ type pending struct {
 	call     *transport.Request // nil if the request is local
 
 	entered   bool   // the request has entered the coordinator's gate
-	waited    bool   // it has since found its slots blocked
+	stalled   bool   // see term.stalls
 	refreshed bool   // it has had its round of reads
 	unchecked bool   // it relies on request.read, which is yet to be compared
 	counted   bool   // it is counted in Options.InFlight

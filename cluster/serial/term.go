@@ -249,7 +249,7 @@ func (t *term) step() {
 
 // take starts the queued requests whose slots are free, in order. Without a batch, it starts only those that need none.
 func (t *term) take(b *batch) {
-	var awaited object.SlotSet
+	var awaited, stalled object.SlotSet
 	now, queue := time.Now(), t.queue
 	t.queue = queue[:0]
 	for _, p := range queue {
@@ -261,13 +261,16 @@ func (t *term) take(b *batch) {
 			t.fail(statusNotDone, p)
 		case waits && p.op == opTryLock, p.separable() && (alone || (waits && b != nil && !b.full())):
 			t.fail(statusConflict, p)
-		case p.waited && p.entered && t.s.Gate.Delays(t.s.side(), p.slots): // that write goes first
+		case p.stalled && p.entered && t.s.Gate.Delays(t.s.side(), p.slots): // that write goes first
 			t.s.leaveGate(p.slots)
-			p.waited = false
+			p.stalled = false
 			t.awaitGate(p)
 		case !starts:
 			addAll(&awaited, p.slots)
-			p.waited = waits
+			p.stalled = waits && t.stalls(p, &stalled)
+			if p.stalled {
+				addAll(&stalled, p.slots)
+			}
 			t.queue = append(t.queue, p)
 		case t.missesRead(p):
 			t.refresh(p)
@@ -294,6 +297,14 @@ func (t *term) mustWait(p *pending, awaited *object.SlotSet) bool {
 			return !p.locksSlots() || held.txn != p.txn // otherwise the grant was lost
 		}
 		return t.blocked.Has(slot) || (awaited.Has(slot) && !overtakes) || (t.changing.Has(slot) && !sharesBatch)
+	})
+}
+
+// stalls reports whether a waiting request may wait for more than a round of votes. stalled has the slots of such
+// requests before it. Only they give up their turn at the gate: on a busy slot, each turn begins with a round.
+func (t *term) stalls(p *pending, stalled *object.SlotSet) bool {
+	return t.awaitsOther(p) || slices.ContainsFunc(p.slots, func(slot object.Slot) bool {
+		return t.locks[slot] != nil || t.blocked.Has(slot) || stalled.Has(slot)
 	})
 }
 

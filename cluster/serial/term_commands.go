@@ -76,7 +76,7 @@ func (t *term) runAlone(p *pending) {
 		p.call.KeepAlive()
 	}
 	run := t.newRun()
-	p.waited = false
+	p.stalled = false
 	resetOutcomes(p.commands)
 	run.add(p, t.state.recall(p.id, p.commands))
 	p.recalled, p.lock = len(run.commands) < len(p.commands), t.newLock(requestID{}, p.slots)
