@@ -32,7 +32,7 @@ func TestMutants(t *testing.T) {
 			"lost-store-same-view", "ignores-origin-read", "counts-early-read", "separates-retry",
 			"abandons-within-epoch", "acknowledges-abandoned", "gate-times-out", "intent-blocks-after-vote",
 			"joins-after-read", "waits-out-of-order", "bootstrap-without-registers", "split-drops-entry",
-			"closes-below-others",
+			"closes-below-others", "found-keys-not-read", "rerun-not-validated", "declared-key-not-validated",
 		}},
 		{"Rule$", "--- FAIL", []string{"accept-goes-back", "newest-by-number", "empty-store-votes"}},
 	} {

@@ -15,6 +15,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // RunTxn runs a transaction with at least one key. It calls done once, later, from another goroutine.
@@ -206,7 +207,8 @@ func (a *attempt) assignKeys() {
 		for _, key := range txn.Keys {
 			if a.keys[key] == nil {
 				p := a.partOf[key.Slot()]
-				a.keys[key], p.keys, p.read = p, append(p.keys, key), false
+				a.keys[key], p.keys = p, append(p.keys, key)
+				p.read = p.read && mutant.Breaks("found-keys-not-read")
 			}
 		}
 	}
@@ -254,7 +256,7 @@ func (a *attempt) Run(access *engine.Access) {
 	for key := range a.allKeys {
 		a.events = a.s.removeExpired(a.events, access, key)
 	}
-	if grown {
+	if grown && (!a.added || !mutant.Breaks("rerun-not-validated")) {
 		a.inputs = a.readInputs(access, first)
 	}
 }

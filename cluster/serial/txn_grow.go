@@ -101,6 +101,9 @@ func (a *attempt) readInputs(access *engine.Access, atFirstPrimary bool) (inputs
 		if o := access.Before(key); o != nil && !mutant.Breaks("found-keys-not-validated") {
 			in.context = o.Context.Digest()
 		}
+		if len(inputs) == 0 && mutant.Breaks("declared-key-not-validated") {
+			in = input{}
+		}
 		inputs = append(inputs, in)
 	}
 	return inputs
