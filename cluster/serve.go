@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -90,7 +91,7 @@ func mayWait(kind uint8) bool {
 // isTransient reports whether an error is temporary and expected, and so not worth logging.
 func isTransient(err error) bool {
 	return errors.Is(err, peers.ErrNotYet) || errors.Is(err, peers.ErrBootstrapping) ||
-		errors.Is(err, antientropy.ErrNotShared)
+		errors.Is(err, antientropy.ErrNotShared) || errors.Is(err, keyspace.ErrBehind)
 }
 
 // ServeBatch serves the requests of a peer. It is the transport's handler.

@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,6 +67,25 @@ func TestFlushFailsIfItCannotWaitForTheWritesOfALostLeader(t *testing.T) {
 				t.Errorf("with a delay of %d ms, EXISTS replies %s", delay, got)
 			}
 		})
+	}
+}
+
+func TestSearchFailsIfItCannotWaitForTheWritesOfALostLeader(t *testing.T) {
+	wanted := map[string]string{"scan 0": "0 k", "keys *": "k", "dbsize": "(integer) 1", "randomkey": "k"}
+	for read, want := range wanted {
+		for _, delay := range []time.Duration{200, 300, 400} {
+			for _, place := range []int{1, 2} {
+				withSerialKeys(t, 3, func(t *testing.T, c *clients) {
+					nodes := c.preferred("k")
+					c.repeat(nodes[2], 0, "set k v")
+					c.Crash(nodes[0])
+					c.slowLinks(delay * time.Millisecond)
+					if got, _ := c.repeat(nodes[place], 0, read); got != want && !strings.Contains(got, "NOQUORUM") {
+						t.Errorf("with a delay of %d ms, %s at %d replies %q", delay, read, place, got)
+					}
+				})
+			}
+		}
 	}
 }
 

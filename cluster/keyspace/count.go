@@ -96,7 +96,9 @@ func (k *Keyspace) serveCount(hints bool, payload []byte) (out []byte, err error
 		defer cancel()
 		k.awaitReplicas(ctx)
 	}
-	k.serial.CatchUp(set)
+	if !k.serial.CatchUp(set) {
+		return nil, ErrBehind
+	}
 	total := totalOf(set)
 	for _, db := range dbs {
 		c := total.Counts(db)

@@ -17,6 +17,10 @@ import (
 // A keyspace operation sends each node a request for the slots that the sender believes it coordinates. The request
 // names the slots, so nodes that disagree on who is up neither miss a slot nor count one twice.
 
+// ErrBehind means that a store was not searched, because it may miss acknowledged writes. Peers recognize it by its
+// text.
+var ErrBehind = fmt.Errorf("%w: a store has yet to apply serial writes", coordinator.ErrNoQuorum)
+
 // gather sends a read to each target, possibly including this node, and collects the responses. body follows the slot
 // set in the payload. It returns the targets that have responded, since other primaries replace an unresponsive one.
 func (k *Keyspace) gather(
@@ -70,7 +74,11 @@ func (k *Keyspace) scatter(requested targets, kind uint8, body []byte) <-chan re
 		}
 		k.peers.Call(string(to.id), kind, payload, k.peers.Settings().Timeout, func(r transport.Reply) {
 			err := r.Err
-			if err == nil && r.Status != coordinator.StatusOK {
+			switch {
+			case err != nil || r.Status == coordinator.StatusOK:
+			case string(r.Payload) == ErrBehind.Error():
+				err = ErrBehind
+			default:
 				err = errors.New(string(r.Payload))
 			}
 			responses <- response{to, r.Payload, err}

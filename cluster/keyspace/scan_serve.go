@@ -56,7 +56,9 @@ func (k *Keyspace) searchReplicas(set *engine.SlotSet, from engine.Cursor, p *pa
 			return err
 		}
 		set = set.Without(current)
-		k.serial.CatchUp(set)
+		if !k.serial.CatchUp(set) {
+			return ErrBehind
+		}
 	}
 	return search(set)
 }

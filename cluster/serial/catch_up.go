@@ -15,7 +15,7 @@ import (
 func (s *Service) unappliedKeys(v *view, slots *object.SlotSet) iter.Seq2[object.Slot, object.Key] {
 	return func(yield func(object.Slot, object.Key) bool) {
 		for r := range s.registers.busy {
-			if len(v.patterns) == 0 || len(r.unapplied()) == 0 || !s.hasMajority(v.groupOf(r.slots[0])) {
+			if len(v.patterns) == 0 || len(r.unapplied()) == 0 || s.cutOff(v.groupOf(r.slots[0])) {
 				continue
 			}
 			for key := range r.unapplied() {
