@@ -85,17 +85,17 @@ func backupDrain(r *command.Request) {
 	}
 }
 
-// BACKUP HOLD milliseconds → {moment, quiet, time, databases}
+// BACKUP HOLD milliseconds → {moment, quiet, time, databases, behind}
 //
-// moment is the snapshot's id. quiet is 0 if writes were still in flight. databases has one byte per stored database:
-// the number by which clients know it.
+// moment is the snapshot's id. databases has one byte per stored database: the number by which clients know it. behind
+// is 1 if the snapshot may miss acknowledged serial writes. quiet is 0 then, or if writes were still in flight.
 func backupHold(r *command.Request) {
 	ms, ok := r.Int(2)
 	if !ok {
 		return
 	}
 	quiet := awaitQuiet(r, ms)
-	quiet = r.Handler.Cluster.CatchUp() && quiet
+	behind := !r.Handler.Cluster.CatchUp()
 	at, h := r.Handler.Now(), r.Handler
 	m, err := h.Snapshots.Hold(func() *object.SlotSet { return replicated(h) })
 	if err != nil {
@@ -107,15 +107,17 @@ func backupHold(r *command.Request) {
 		names[i] = r.Databases.Shown(uint8(i))
 	}
 	w := r.Reply
-	w.Map(4)
+	w.Map(5)
 	w.BulkString("moment")
 	w.Int(int64(m.ID))
 	w.BulkString("quiet")
-	w.Bool(quiet)
+	w.Bool(quiet && !behind)
 	w.BulkString("time")
 	w.Int(at.UnixMilli())
 	w.BulkString("databases")
 	w.Bulk(names)
+	w.BulkString("behind")
+	w.Bool(behind)
 }
 
 // BACKUP HELD moment → hashes of the snapshot's contents, in the encoding of package backup

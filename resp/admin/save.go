@@ -148,7 +148,10 @@ func endSave(s *command.Saves, now time.Time, changes uint64, err error) {
 	}
 }
 
-var errStopping = errors.New("the node stops")
+var (
+	errStopping = errors.New("the node stops")
+	errBehind   = errors.New("this node has yet to apply serial writes that may be acknowledged: try again")
+)
 
 // saveWriter fails when a file should not be continued, which may be within a large key.
 type saveWriter struct {
@@ -169,7 +172,9 @@ func (w saveWriter) Write(b []byte) (int, error) {
 
 // dump writes a snapshot of the store as an RDB file.
 func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []string) error {
-	h.Cluster.CatchUp()
+	if !h.Cluster.CatchUp() {
+		return errBehind
+	}
 	began, databases := h.Now(), h.Cluster.Databases()
 	now := began.UnixMilli()
 	f := rdb.NewFile(saveWriter{h, stop, w}, began)

@@ -39,6 +39,8 @@ type fakeCluster struct {
 	status  cluster.Status
 	// async finishes batches on another goroutine.
 	async bool
+	// behind makes CatchUp fail.
+	behind bool
 	// tasksOnly keeps commands from running in place.
 	tasksOnly bool
 	// earlier makes the coordinator one that knows no internal commands.
@@ -387,7 +389,7 @@ func (c *fakeCluster) WaitReplicas(context.Context, cluster.Writes, int) int { r
 
 func (c *fakeCluster) Quiet() bool { return true }
 
-func (c *fakeCluster) CatchUp() bool { return true }
+func (c *fakeCluster) CatchUp() bool { return !c.behind }
 
 func (c *fakeCluster) Forward(node, user string, commands []byte, _ time.Duration) ([]byte, error) {
 	if c.forwarded == nil {

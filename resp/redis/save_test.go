@@ -125,7 +125,9 @@ func TestSaves(t *testing.T) {
 	dumps.begin, dumps.fails = nil, errors.New("no room")
 	expect("save", "-ERR no room\r\n")
 	expect("info persistence", "rdb_last_bgsave_status:err\r\n")
-	dumps.fails = nil
+	dumps.fails, n.cluster.behind = nil, true
+	expect("save", "-ERR this node has yet to apply")
+	n.cluster.behind = false
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	dumps.stop = stopped

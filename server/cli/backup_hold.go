@@ -28,6 +28,7 @@ type holdReply struct {
 	Quiet     bool   `redis:"quiet"`
 	Time      int64  `redis:"time"`
 	Databases []byte `redis:"databases"`
+	Behind    bool   `redis:"behind"`
 }
 
 // clusterSnapshot is the set of node snapshots that make up one backup.
@@ -48,6 +49,7 @@ const (
 
 var (
 	errNotDrained = errors.New("writes did not drain while clients were paused: allow more time with --pause")
+	errBehind     = errors.New("a node has yet to apply serial writes that may be acknowledged: try again")
 	errDiskHangs  = errors.New("the disk hangs")
 )
 
@@ -75,13 +77,7 @@ func (c *BackupCommand) hold(members []member, w int) (*clusterSnapshot, error) 
 func (s *Server) holdOnce(members []member, pause time.Duration) (_ *clusterSnapshot, stuck []member, _ error) {
 	out := &clusterSnapshot{}
 	conns, errs, wasPaused := s.connectAll(members)
-	defer func() {
-		for _, c := range conns {
-			if c != nil {
-				c.close()
-			}
-		}
-	}()
+	defer closeEach(conns)
 	// Pauses merge, so somebody else's must be neither widened nor ended. This one is then left to expire.
 	mode, ownsPause := "ALL", pause > 0
 	if wasPaused {
@@ -134,6 +130,9 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (_ *clusterSnap
 	if notDrained && err == nil {
 		err = errNotDrained
 	}
+	if err == nil && slices.ContainsFunc(replies, func(r holdReply) bool { return r.Behind }) {
+		err = errBehind // only without a pause, which ignores Quiet
+	}
 	lists := make([][]backup.Held, len(members))
 	if err == nil {
 		err = onEach(func(i int) error {
@@ -174,6 +173,14 @@ func (s *Server) connectAll(members []member) (conns []*client, errs []error, an
 		return nil
 	})
 	return conns, errs, slices.Contains(paused, true)
+}
+
+func closeEach(conns []*client) {
+	for _, c := range conns {
+		if c != nil {
+			c.close()
+		}
+	}
 }
 
 // pauseAndDrain pauses a node's clients, and reports whether it still has writes in flight after half of the pause. No

@@ -157,6 +157,18 @@ func TestBackupRetriesWithoutAFailedNode(t *testing.T) {
 	}
 }
 
+func TestBackupWithoutAPauseRefusesAStoreThatIsBehind(t *testing.T) {
+	t.Parallel()
+	n, field := serve(t, ""), "behind\r\n:"
+	server := proxy(t, n, func(in, out net.Conn) {
+		go forward(in, out, func(replies []byte) []byte {
+			return []byte(strings.Replace(string(replies), field+"0", field+"1", 1))
+		})
+		forward(out, in, func(request []byte) []byte { return request })
+	})
+	wantText(t, run(t, nil, "backup", t.TempDir(), "--pause", "0", "-s", server).err, "has yet to apply")
+}
+
 func TestBackupIgnoresTheStateOfACutOffNode(t *testing.T) {
 	t.Parallel()
 	nodes, cut := withFault(t, cutOff)
