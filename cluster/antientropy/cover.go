@@ -38,7 +38,8 @@ var errRestarted = fmt.Errorf("%w: it has restarted", errPeerGone)
 
 // send sends this node's objects of the differing keys to the peer, a page at a time.
 func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Difference) error {
-	return r.sendPages(ctx, peer, kindCover, found, func(int, *object.Object) bool { return true })
+	_, err := r.sendPages(ctx, peer, kindCover, found, func(int, *object.Object) bool { return true })
+	return err
 }
 
 // hold makes a peer sync and confirm that it is a primary of the slots in the given ring version. It returns the epoch

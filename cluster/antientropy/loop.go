@@ -23,6 +23,7 @@ type job struct {
 	productive bool            // enough keys were repaired, relative to those compared
 	failure    error           // the first of repairs, after which only deletes are repaired
 	skipped    *engine.SlotSet // slots with skipped buckets
+	refused    uint64          // keys that either node has refused for clock drift
 }
 
 // exchangeLoop runs one exchange at a time. Manual repairs come first, then touched slots, then periodic exchanges.

@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
@@ -75,6 +76,9 @@ var unproductiveDutyCycle = throttle.DutyCycle{RestRatio: 20, MaxRest: retryMax}
 func (p *peer) succeed(j *job) {
 	p.resetBackoff()
 	p.lastError, p.waiting = "", time.Time{}
+	if j.refused > 0 { // no reason to back off: other keys are repaired, and these fail until their time has come
+		p.lastError = fmt.Sprintf("keys not repaired because their time is beyond max-clock-drift: %d", j.refused)
+	}
 	if j.thorough {
 		p.skippedAt = time.Time{}
 	}

@@ -3,6 +3,7 @@ package antientropy
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -85,7 +86,7 @@ func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) er
 		if err != nil {
 			return err
 		}
-		switch rest, err := r.repairSome(ctx, j.peer, still); {
+		switch rest, err := r.repairSome(ctx, j, still); {
 		case err == nil:
 			found = found[n-len(rest):]
 			copy(found, rest)
@@ -103,11 +104,11 @@ func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) er
 //  1. The peer's objects are fetched for the keys that are unchanged on both nodes.
 //  2. They are merged locally.
 //  3. The result is sent to the peer if it is missing any of it.
-func (r *Repairer) repairSome(ctx context.Context, peer ring.NodeID, keys []Difference) (rest []Difference, err error) {
-	if keys, err = r.catchUp(ctx, peer, keys); err != nil || len(keys) == 0 {
+func (r *Repairer) repairSome(ctx context.Context, j *job, keys []Difference) (rest []Difference, err error) {
+	if keys, err = r.catchUp(ctx, j.peer, keys); err != nil || len(keys) == 0 {
 		return nil, err
 	}
-	done, err := r.syncKeys(ctx, peer, keys)
+	done, err := r.syncKeys(ctx, j, keys)
 	return keys[done:], err
 }
 
@@ -166,12 +167,12 @@ func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Differe
 
 // syncKeys fetches and merges the peer's objects, and sends what the peer is missing. It returns the number of leading
 // keys that it has processed, which is at least one.
-func (r *Repairer) syncKeys(ctx context.Context, peer ring.NodeID, keys []Difference) (done int, err error) {
+func (r *Repairer) syncKeys(ctx context.Context, j *job, keys []Difference) (done int, err error) {
 	var request []byte
 	for _, d := range keys {
 		request = appendItem(request, d.Key, d.Theirs)
 	}
-	response, err := r.call(ctx, peer, kindObjects, request)
+	response, err := r.call(ctx, j.peer, kindObjects, request)
 	if err != nil {
 		return 0, err
 	}
@@ -179,7 +180,7 @@ func (r *Repairer) syncKeys(ctx context.Context, peer ring.NodeID, keys []Differ
 	if err != nil {
 		return 0, err
 	}
-	items, err := r.mergeResponse(ctx, peer, keys, theirs)
+	items, err := r.mergeResponse(ctx, j.peer, keys, theirs)
 	if err != nil {
 		return 0, err
 	}
@@ -188,7 +189,9 @@ func (r *Repairer) syncKeys(ctx context.Context, peer ring.NodeID, keys []Differ
 			r.stats.pulled.Add(1)
 		}
 	}
-	return len(theirs), r.sendMissing(ctx, peer, keys[:len(theirs)], theirs)
+	refused, err := r.sendMissing(ctx, j.peer, keys[:len(theirs)], theirs)
+	j.refused += countRefused(items) + refused
+	return len(theirs), err
 }
 
 // mergeResponse merges the objects in a peer's response, and fetches those that were too large for it. It returns the
@@ -233,22 +236,35 @@ func (r *Repairer) merge(peer ring.NodeID, items []*PageItem) error {
 	return nil
 }
 
-// sendMissing sends the objects that the peer does not cover.
-func (r *Repairer) sendMissing(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) error {
+// countRefused returns how many objects merge has skipped.
+func countRefused(items []*PageItem) (n uint64) {
+	for _, i := range items {
+		if i.Err != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// sendMissing is sendPages for the objects that the peer does not cover.
+func (r *Repairer) sendMissing(
+	ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject,
+) (refused uint64, err error) {
 	return r.sendPages(ctx, peer, kindMerge, keys, func(i int, own *object.Object) bool {
 		return theirs[i].state != objectMoved && !covers(theirs[i].object, own)
 	})
 }
 
 // sendPages sends this node's objects of some keys, if they are wanted or too large to tell. Nothing waits between the
-// reading and the sending of a page, because reaping relies on the age of messages.
+// reading and the sending of a page, because reaping relies on the age of messages. It returns how many objects the
+// peer has refused for clock drift.
 func (r *Repairer) sendPages(
 	ctx context.Context, peer ring.NodeID, kind uint8, keys []Difference, wanted func(i int, own *object.Object) bool,
-) error {
+) (refused uint64, err error) {
 	var large []object.Key
 	for i := 0; i < len(keys); {
 		if err := r.limiter.Wait(ctx); err != nil {
-			return err
+			return 0, err
 		}
 		page, added := NewPage(0), uint64(0)
 		for ; i < len(keys); i++ {
@@ -258,7 +274,7 @@ func (r *Repairer) sendPages(
 				continue
 			}
 			if err != nil {
-				return err
+				return 0, err
 			}
 			if own == nil || !wanted(i, own) {
 				continue
@@ -271,17 +287,20 @@ func (r *Repairer) sendPages(
 		if added == 0 {
 			continue
 		}
-		if _, err := r.call(ctx, peer, kind, page.Bytes()); err != nil {
-			return err
+		response, err := r.call(ctx, peer, kind, page.Bytes())
+		if err != nil {
+			return 0, err
 		}
+		n, _ := binary.Uvarint(response) // 0 if it is empty, as for kindCover and from older nodes
+		refused += n
 		r.stats.pushed.Add(added)
 	}
 	for _, key := range large {
 		if err := r.push(ctx, peer, key); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	return nil
+	return refused, nil
 }
 
 // push makes a peer fetch an object that is too large for a message, and charges it to the throttle.

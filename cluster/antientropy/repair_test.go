@@ -409,6 +409,36 @@ func TestOneRefusedObjectStopsNothing(t *testing.T) {
 	})
 }
 
+func TestManualRepairReportsKeysFromTheFuture(t *testing.T) {
+	for ahead, name := range []string{"sent", "fetched"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newHarness(t, 2, false)
+			a := w.nodes[0]
+			w.nodes[ahead].setClock(func() time.Time { return time.Now().Add(time.Hour) })
+			w.nodes[ahead].set("ahead", "v")
+			w.nodes[ahead].merge("old", versionOf(9, 9, "v"))
+			repair := func() (RunState, string) {
+				if err := a.Start(true, 0, object.Slots-1); err != nil {
+					t.Fatal(err)
+				}
+				a.work(t.Context(), a.startedRun())
+				run, _ := a.LastRun()
+				return run, a.Stats().Peers[0].LastError
+			}
+			if run, why := repair(); run.PeersFailed != 1 || run.PeersDone != 0 || !strings.Contains(why, "drift") {
+				t.Errorf("%s: %+v, %q", name, run, why)
+			}
+			if got := w.nodes[1-ahead].value("old"); got != "v" {
+				t.Errorf("%s: the other key is %s", name, got)
+			}
+			time.Sleep(time.Hour) // fake time
+			if run, why := repair(); run.PeersDone != 1 || why != "" || !w.alike() {
+				t.Errorf("%s, an hour later: %+v, %q", name, run, why)
+			}
+		})
+	}
+}
+
 func TestFetchingWaitsForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, room, done := newHarness(t, 2, false), make(chan struct{}), make(chan error, 2)

@@ -27,7 +27,8 @@ type RunState struct {
 	First, Last object.Slot
 	// Started is when the repair was requested. Finished is zero while it runs.
 	Started, Finished time.Time
-	// Peers is the number of peers to compare with. PeersDone and PeersFailed count the outcomes.
+	// Peers is the number of peers to compare with. PeersDone and PeersFailed count the outcomes. An exchange
+	// that has left keys unrepaired for clock drift counts as failed.
 	Peers, PeersDone, PeersFailed int
 	// Slots is the number of trees to verify, and SlotsDone the number verified.
 	Slots, SlotsDone int
@@ -88,7 +89,7 @@ func (r *Repairer) work(ctx context.Context, w *run) {
 			err = r.do(ctx, j)
 		}
 		r.progress(func() {
-			if err == nil {
+			if err == nil && j.refused == 0 {
 				w.state.PeersDone++
 			} else {
 				w.state.PeersFailed++

@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -30,7 +31,7 @@ func (r *Repairer) Serve(from ring.NodeID, kind uint8, payload []byte, age time.
 		if kind == kindCover {
 			return nil, r.serveCover(payload, set)
 		}
-		return nil, r.serveMerge(from, payload, set)
+		return r.serveMerge(from, payload, set)
 	case kindHold:
 		return r.serveHold(payload, set)
 	case kindHints:
@@ -77,14 +78,17 @@ func (r *Repairer) serveObjects(payload []byte, set *engine.SlotSet, all bool) (
 	return out, nil
 }
 
-// serveMerge merges the objects that a peer has sent.
-func (r *Repairer) serveMerge(from ring.NodeID, payload []byte, set *engine.SlotSet) error {
+// serveMerge merges the objects that a peer has sent, and responds with the number that it has refused.
+func (r *Repairer) serveMerge(from ring.NodeID, payload []byte, set *engine.SlotSet) ([]byte, error) {
 	items, err := decodeMerge(payload, set)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.stats.received.Add(uint64(len(items)))
-	return r.merge(from, items)
+	if err := r.merge(from, items); err != nil {
+		return nil, err
+	}
+	return binary.AppendUvarint(nil, countRefused(items)), nil
 }
 
 // decodeMerge decodes a page of objects, which must all be in slots of set.
