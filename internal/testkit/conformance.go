@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 )
 
 // ConformanceVariable is the environment variable with the path of the conformance cases.
@@ -26,21 +27,23 @@ type ConformanceCase struct {
 	Skipped    bool   // by the suite itself
 }
 
-// LoadConformance reads the cases from the file that ConformanceVariable names.
-func LoadConformance() ([]ConformanceCase, error) {
+// LoadConformance reads the cases from the file that ConformanceVariable names. It skips the test if there is none.
+func LoadConformance(t testing.TB) (cases []ConformanceCase) {
+	t.Helper()
 	path := os.Getenv(ConformanceVariable)
+	if path == "" {
+		t.Skipf("the conformance cases are not part of the repository: set %s to their file", ConformanceVariable)
+	}
 	data, err := os.ReadFile(path)
+	if err == nil {
+		numbers := json.NewDecoder(bytes.NewReader(data))
+		numbers.UseNumber() // a float64 would be printed in another form
+		err = numbers.Decode(&cases)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("the conformance cases are not here (set %s to their file): %w",
-			ConformanceVariable, err)
+		t.Fatalf("the conformance cases in %s: %v", path, err)
 	}
-	var cases []ConformanceCase
-	numbers := json.NewDecoder(bytes.NewReader(data))
-	numbers.UseNumber() // a float64 would be printed in another form
-	if err := numbers.Decode(&cases); err != nil {
-		return nil, fmt.Errorf("the conformance cases in %s: %w", path, err)
-	}
-	return cases, nil
+	return cases
 }
 
 // For reports whether the case applies to a server in cluster mode, or to a standalone one.

@@ -13,10 +13,7 @@ import (
 // TestConformance runs the cases against a node without a network. The tests of the binary run them against three
 // processes.
 func TestConformance(t *testing.T) {
-	cases, err := testkit.LoadConformance()
-	if err != nil {
-		t.Skip(err) // the cases are not part of the repository; the error says how to supply them
-	}
+	cases := testkit.LoadConformance(t)
 	for _, persona := range []frontend.Persona{frontend.Single, frontend.Cluster} {
 		ran := 0
 		for i := range cases {

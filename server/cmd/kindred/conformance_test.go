@@ -12,10 +12,7 @@ import (
 // TestConformance runs the cases against one node and three, by both personas.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	cases, err := testkit.LoadConformance()
-	if err != nil {
-		t.Skip(err)
-	}
+	cases := testkit.LoadConformance(t)
 	for _, on := range []struct {
 		name    string
 		address func(*testing.T) string
