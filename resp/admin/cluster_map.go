@@ -59,7 +59,7 @@ func divertedMap(h *command.Handler, s cluster.Status, nodes []string) cluster.S
 	for i, n := range others {
 		first, end := i*object.Slots/len(others), (i+1)*object.Slots/len(others)
 		n.Slots = []cluster.SlotRange{{First: object.Slot(first), Last: object.Slot(end - 1)}}
-		n.Alive = true // some clients ignore the slots of a failed node
+		n.Alive = n.Alive || nodes != nil // some clients ignore the slots of a failed node
 	}
 	return s
 }
@@ -104,17 +104,26 @@ func slotRanges(s *cluster.Status) []rangeOf {
 	return out
 }
 
+// redirections is where a diverted node sends cluster clients.
+type redirections struct {
+	ranges []rangeOf
+	// cutOff is this node, unless it has left. It redirects only the slots of which it is the first primary, because
+	// the others may be cut off too, and would send the client back.
+	cutOff string
+}
+
 // moved returns the redirection of a command on keys, or "". Most clients refresh their map for no other error.
-func moved(h *command.Handler, s *frontend.Session, ranges []rangeOf, spec *command.Spec, args [][]byte) string {
+func (to *redirections) moved(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte) string {
 	first, _, _ := spec.Keys(args)
 	if first == 0 || (spec.Flags&(command.WriteFlag|command.ReadOnly) == 0 && !spec.IsScript) {
 		return ""
 	}
 	slot := object.SlotOf(args[first])
-	i := sort.Search(len(ranges), func(i int) bool { return ranges[i].Last >= slot })
-	if i == len(ranges) {
+	primaries, _ := h.Cluster.Preference(slot)
+	i := sort.Search(len(to.ranges), func(i int) bool { return to.ranges[i].Last >= slot })
+	if i == len(to.ranges) || (to.cutOff != "" && slices.Index(primaries, to.cutOff) != 0) {
 		return ""
 	}
-	e := endpointOf(h, ranges[i].node, s)
+	e := endpointOf(h, to.ranges[i].node, s)
 	return fmt.Sprintf("MOVED %d %s:%d", slot, e.preferred(h.Settings().EndpointType), e.port)
 }

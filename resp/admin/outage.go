@@ -17,7 +17,7 @@ func DivertClients(
 	ctx context.Context, h *command.Handler, updates func() <-chan struct{}, configured <-chan struct{},
 ) {
 	var detector outageDetector
-	for {
+	for dismissed := false; ; {
 		changed := updates()
 		status, settings := h.Cluster.Status(), h.Settings()
 		v := detector.observe(sample{
@@ -34,6 +34,10 @@ func DivertClients(
 		if hasLeft(&status) && v.wait == 0 { // nothing reaches subscribers and blocked clients here
 			h.Clients.Kill(frontend.Filter{Type: frontend.SubscribedClient}, nil)
 			h.Clients.Kill(frontend.Filter{Flags: "b"}, nil)
+			if !dismissed && usedAsSentinel(h) { // the master changed while this node was leaving, and still served
+				closeClients(h, nil)
+			}
+			dismissed = true
 		}
 		var due <-chan time.Time
 		if v.wait > 0 {
@@ -73,13 +77,16 @@ func diversion(h *command.Handler, status cluster.Status, v decision) *command.D
 		return d
 	}
 	routes := divertedMap(h, status, d.Nodes)
-	ranges := slotRanges(&routes)
+	to := redirections{ranges: slotRanges(&routes)}
+	if !left {
+		to.cutOff = status.Nodes[status.Self].ID
+	}
 	d.Refusal = func(s *frontend.Session, spec *command.Spec, args [][]byte, quorum ring.Quorum) string {
 		switch {
 		case left && (spec.Pushes || spec.Publishes()):
 			return command.ErrorText(cluster.ErrRemoved)
 		case s.Persona == frontend.Cluster && len(d.Nodes) > 0 && !reachesEnough(h, &status, quorum):
-			return moved(h, s, ranges, spec, args)
+			return to.moved(h, s, spec, args)
 		}
 		return ""
 	}

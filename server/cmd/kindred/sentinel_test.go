@@ -127,6 +127,16 @@ func TestAMasterThatIsCutOffSendsItsClientsAway(t *testing.T) {
 }
 
 // A stopping node has closed its ports, so clients are sent elsewhere while it waits for one that does not read.
+func TestAMasterThatHasLeftSendsItsClientsAway(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t, "sentinel-master-name shop\n")
+	awaitMaster(t, masterAt(nodes[0]), nodes...)
+	application := nodes[0].client()
+	application.want("OK", "SET", "k", "v")
+	nodes[1].cli(0, "leave", nodes[0].id(), "-w")
+	application.wantClosed()
+}
+
 func TestAStoppingNodeIsNoLongerTheMaster(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t, "sentinel-master-name shop\nshutdown-timeout 3600\n")
