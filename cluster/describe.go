@@ -125,6 +125,9 @@ func (n *Node) Serving() error {
 	if n.peers.IsRemoved(n.peers.Self) {
 		return peers.ErrRemoved
 	}
+	if err := n.peers.Mismatch(); err != nil {
+		return err
+	}
 	if n.peers.NeedsBootstrap() && !n.peers.Joining() {
 		return peers.ErrBootstrapping
 	}

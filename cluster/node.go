@@ -288,7 +288,9 @@ func (n *Node) build(o *Options) (err error) {
 func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Handler, o.Transport.Waits = n, mayWait
 	o.Transport.ProbeKind, o.Transport.Offline = coordinator.KindProbe, n.outliers.Hung
-	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
+	mismatched := func(id string) bool { return n.peers.Started() && n.peers.Members.Mismatched(ring.NodeID(id)) }
+	o.Transport.Mismatched = mismatched
+	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) || mismatched(id) }
 	if o.Transport.Running == nil {
 		o.Transport.Running = func(id string) bool {
 			return n.peers.Started() && n.peers.Members.Alive(ring.NodeID(id))

@@ -21,6 +21,7 @@ type known struct {
 	databases Databases
 	encoded   []byte // the records and databases as last saved; immutable
 	sum       uint64 // hash of encoded
+	mismatch  bool   // see Mismatch
 }
 
 // Saved returns the records that an earlier run has saved.
@@ -90,7 +91,8 @@ func (s Records) mayChooseShare(r *Record) bool {
 
 // save persists k and then publishes it, even if persisting fails. Callers other than Start hold m.changes.
 func (m *Membership) save(k *known) error {
-	k.encoded = encode(k.cluster, k.records.List(), k.databases)
+	records := k.records.List()
+	k.encoded, k.mismatch = encode(k.cluster, records, k.databases), Mismatch(&k.own, records) != nil
 	k.sum = xxh3.Hash(k.encoded)
 	err := m.options.Storage.Save(k.encoded)
 	m.mu.Lock()
@@ -227,7 +229,8 @@ func (k *known) refute(updates []Record) *Record {
 // refuses reports whether a record cannot be part of this cluster, and if so logs the reason.
 func (m *Membership) refuses(r *Record) bool {
 	own := &m.known.own
-	if r.Replicas != own.Replicas || r.Vnodes != own.Vnodes {
+	if !r.sameRing(own) {
+		m.noteStranger(r.ID)
 		reason := fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d",
 			r.ID, r.Replicas, r.Vnodes, own.Replicas, own.Vnodes)
 		m.refusals.refused(foreignNode{r.Host, reason})

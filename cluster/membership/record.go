@@ -82,6 +82,10 @@ type Flags struct {
 	Lossy bool `json:"lossy,omitempty"`
 }
 
+// OnDisk reports whether the node is known to have a disk. InMemory is the oldest flag, so any other flag shows that it
+// has not been dropped.
+func (r *Record) OnDisk() bool { return !r.InMemory && r.Flags != Flags{} }
+
 // PeerAddress is where other nodes connect for data.
 func (r *Record) PeerAddress() string { return net.JoinHostPort(r.Host, strconv.Itoa(int(r.PeerPort))) }
 

@@ -91,7 +91,7 @@ func (p *Peers) FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) (f
 		if bootstrapping[id] || slices.Contains(tried, id) {
 			continue
 		}
-		up, silence := true, time.Duration(0)
+		up, silence := p.mismatch.Load() == nil, time.Duration(0)
 		if id != p.Self {
 			up, silence = p.Reach(string(id))
 		}

@@ -44,6 +44,10 @@ func (o *ConfigWarner) Check(records []membership.Record) {
 	if own == nil || own.State == ring.Removed {
 		return
 	}
+	if err := membership.Mismatch(own, records); err != nil && o.first("ring") {
+		o.Logger.Error("this node refuses commands and counts as down. Restart it with its previous replicas and "+
+			"vnodes, or all other nodes with the new ones", "reason", err)
+	}
 	for i := range records {
 		r := &records[i]
 		if r.ID == o.Self || r.State == ring.Removed || r.Gone() {
@@ -55,6 +59,11 @@ func (o *ConfigWarner) Check(records []membership.Record) {
 		if own.InMemory && !o.HasSeeds && o.first("join") {
 			o.Logger.Warn("this in-memory node has no join, so after a restart it would found a separate cluster. " +
 				"Add other members to its join before it restarts")
+		}
+		if mixed := (own.InMemory && r.OnDisk()) || (own.OnDisk() && r.InMemory); mixed && o.first("dir") {
+			o.Logger.Warn("the cluster has nodes in memory and nodes on disk. A key that an in-memory node evicts is "+
+				"deleted on disk too: give all nodes a dir, or set maxmemory-policy noeviction",
+				"in_memory", own.InMemory, "other", r.ID)
 		}
 		if r.Databases != own.Databases && r.Databases != 0 && own.Databases != 0 && o.first("databases") {
 			o.Logger.Warn("another node has another number of databases, so its clients cannot select the same ones. "+

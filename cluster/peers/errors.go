@@ -18,8 +18,20 @@ func (noClusterError) Unwrap() error { return coordinator.ErrClusterDown }
 var ErrRemoved error = noClusterError(
 	"this node is no member any more: it has left the cluster, or was removed from it")
 
+// Mismatch returns the ErrClusterDown of a node whose replicas or vnodes differ from a member's, and otherwise nil.
+// Such a node has no peers and coordinates nothing.
+func (p *Peers) Mismatch() error {
+	if err := p.mismatch.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
 // Down returns the error for commands that no node can coordinate.
 func (p *Peers) Down() error {
+	if err := p.Mismatch(); err != nil {
+		return err
+	}
 	switch started := p.started.Load(); {
 	case started && p.IsRemoved(p.Self):
 		return ErrRemoved

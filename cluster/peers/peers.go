@@ -56,6 +56,8 @@ type Peers struct {
 	needsBootstrap atomic.Bool // the store does not have all the data it should
 	journaled      atomic.Bool // see SetJournaled
 	standalone     atomic.Bool // no other node is known
+	// mismatch is for Mismatch.
+	mismatch atomic.Pointer[noClusterError]
 	// missedSwap is for MissedSwap.
 	missedSwap atomic.Pointer[time.Time]
 	// allV20 caches AllSpeakV20. It is updated when a peer connects or disconnects.

@@ -32,6 +32,7 @@ func (p *Peers) applyRecords(records []membership.Record) {
 	var remote []transport.Peer
 	removed, bootstrapping := map[ring.NodeID]bool{}, map[ring.NodeID]bool{}
 	vnodes, replicas := 1, 1
+	var mismatch error
 	for i := range records {
 		r := &records[i]
 		members = append(members, r.Node())
@@ -41,6 +42,7 @@ func (p *Peers) applyRecords(records []membership.Record) {
 		}
 		if r.ID == p.Self {
 			vnodes, replicas = int(r.Vnodes), int(r.Replicas)
+			mismatch = membership.Mismatch(r, records)
 		} else if r.State != ring.Removed {
 			remote = append(remote, transport.Peer{ID: string(r.ID), Address: r.PeerAddress()})
 		}
@@ -52,6 +54,12 @@ func (p *Peers) applyRecords(records []membership.Record) {
 	}
 	p.removed.Store(&removed)
 	p.standalone.Store(len(remote) == 0)
+	if mismatch != nil {
+		remote = nil
+		p.mismatch.Store(new(noClusterError(mismatch.Error())))
+	} else {
+		p.mismatch.Store(nil)
+	}
 	p.applyBacklog()
 	if p.started.Load() && p.storeIsStandalone(records) {
 		p.options.Store.SetStandalone(true)

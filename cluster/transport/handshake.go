@@ -84,6 +84,7 @@ type handshaker struct {
 	walls         *wallClocks
 	clusterID     func() uint64
 	isCompatible  func(uint64) bool
+	mismatched    func(id string) bool // may be nil
 	process       uint64
 	port          uint16 // where this node accepts peers
 	lowestVersion uint8  // the lowest protocol version accepted from peers
@@ -98,7 +99,7 @@ func (t *Transport) handshaker() handshaker {
 	return handshaker{
 		id: o.ID, cluster: o.Cluster, secret: o.Secret, timeout: o.HandshakeTimeout, walls: t.walls,
 		clusterID: o.ClusterID, isCompatible: o.IsCompatible, process: t.process, port: portOf(t.listener.Addr()),
-		duplicate: t.duplicate, lowestVersion: t.lowestVersion(),
+		duplicate: t.duplicate, lowestVersion: t.lowestVersion(), mismatched: o.Mismatched,
 	}
 }
 
@@ -245,6 +246,8 @@ func (h handshaker) checkHello(m hello) reason {
 		return reasonSelf
 	case !h.isCompatible(m.clusterID):
 		return reasonClusterID
+	case h.mismatched != nil && h.mismatched(m.from):
+		return reasonRing
 	}
 	return 0
 }

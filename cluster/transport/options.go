@@ -80,6 +80,9 @@ type Options struct {
 	// them. Default: any node is compatible.
 	ClusterID    func() uint64
 	IsCompatible func(clusterID uint64) bool
+	// Mismatched, if set, reports whether to refuse a dialer because it computes another ring. It is called after
+	// IsCompatible. Unlike Refuses, it fails the handshake, so the dialer never counts this node as up.
+	Mismatched func(id string) bool
 
 	// MaxMessage is the maximum message size in bytes, including the header. Default 1 GiB: two concurrent 500 MB
 	// values.

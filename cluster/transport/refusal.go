@@ -25,6 +25,7 @@ const (
 	reasonClock
 	reasonClusterID
 	reasonDuplicate
+	reasonRing // earlier versions log it as unknown
 )
 
 func (r reason) String() string {
@@ -36,6 +37,8 @@ func (r reason) String() string {
 		return "the cluster names differ"
 	case reasonClusterID:
 		return "the clusters were created separately"
+	case reasonRing:
+		return "replicas or vnodes are not equal on all nodes"
 	case reasonNode:
 		return "the node at that address has another id"
 	case reasonSecret:
