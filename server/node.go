@@ -147,8 +147,8 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		MemoryFull: n.full, DiskFull: n.store.DiskNearlyFull, Evicting: n.needsBackpressure,
 		Usage: &n.usage, Renames: c.Renames,
 		Process: n.process(c, loaded.File), Store: n.storeFacts, Compact: n.store.Compact, Logger: log,
-		Certificate: n.certificates.validity,
-		Now:         n.store.Now, Ready: func() error { return n.ready(true) },
+		Certificate: n.certificates.validity, HiddenKeys: n.hiddenKeys,
+		Now: n.store.Now, Ready: func() error { return n.ready(true) },
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
 	n.clients = frontend.NewServer(frontend.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,
@@ -188,6 +188,7 @@ func (n *Node) prepareToServe(stop context.Context, c *config.Config) error {
 	n.keepAnnouncing()
 	n.startReplication(c)
 	n.reconcileShare(c)
+	n.warnOfHiddenKeys()
 	n.live.Guard(n.check)
 	return nil
 }

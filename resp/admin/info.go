@@ -486,4 +486,5 @@ func infoKindred(w *infoWriter) {
 	w.field("handoff_leftover_slots", ring.Leftover)
 	writeStore(w)
 	writeCertificate(w)
+	writeHiddenKeys(w)
 }

@@ -24,3 +24,13 @@ func writeCertificate(w *infoWriter) {
 	w.field("tls_valid_from", from)
 	w.field("tls_valid_until", until)
 }
+
+// writeHiddenKeys writes the fields of INFO kindred about keys in databases that cannot be selected.
+func writeHiddenKeys(w *infoWriter) {
+	keys, databases := int64(0), 0
+	if w.h.HiddenKeys != nil {
+		keys, databases = w.h.HiddenKeys()
+	}
+	w.field("hidden_keys", keys)
+	w.field("databases_needed", databases)
+}

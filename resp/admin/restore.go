@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,8 +55,9 @@ func backupWrite(r *command.Request) {
 			r.Fail("ERR " + backup.ErrMalformed.Error())
 			return
 		}
-		if int(record.Key.DB) >= r.Settings().Databases {
-			r.Fail(command.ErrDatabase)
+		if db, have := int(record.Key.DB), r.Settings().Databases; db >= have {
+			r.Fail(fmt.Sprintf("%s: the backup has keys in database %d, and databases is %d. "+
+				"Restart all nodes with databases %d or more", command.ErrDatabase, db, have, db+1))
 			return
 		}
 		c := r.Command(importCommand(&record, keep)...)

@@ -267,6 +267,9 @@ type Options struct {
 	DiskFull func() bool
 	// Certificate, if set, returns the validity of the node's TLS certificate in Unix seconds, or zeros if it has none.
 	Certificate func() (from, until int64)
+	// HiddenKeys, if set, returns the number of the node's keys beyond Settings.Databases, and the number of databases
+	// that all its keys need.
+	HiddenKeys func() (keys int64, databases int)
 	// Evicting, if set, reports whether DenyOOM commands should wait briefly for eviction to catch up. It must be
 	// cheap.
 	Evicting func() bool

@@ -82,6 +82,9 @@ func (p *nodeFacts) query(node *client, root fs.FS) (err error) {
 	for name, value := range more {
 		p.info[name] = value
 	}
+	if p.config, err = node.directives(); err != nil {
+		return err
+	}
 	if p.hints, err = node.hints(); err != nil && !unknown(err) {
 		return err
 	}

@@ -21,6 +21,7 @@ type checkup struct {
 type nodeFacts struct {
 	member
 	info    map[string]string
+	config  map[string]string // nil if CONFIG GET is refused
 	hints   []hint
 	regions regionStatus
 	err     error
@@ -53,7 +54,8 @@ var checks = []struct {
 	run  func(*checkup) []finding
 }{
 	{"quorum", checkQuorum}, {"serial keys", checkSerial}, {"nodes", checkNodes}, {"copies", checkCopies},
-	{"versions", checkVersions}, {"zones", checkZones},
+	{"versions", checkVersions}, {"directives", checkDirectives}, {"stores", checkStores},
+	{"databases", checkDatabases}, {"zones", checkZones},
 	{"clocks", checkClocks}, {"disk", checkDisk}, {"memory", checkMemory}, {"huge pages", checkHugePages},
 	{"clients", checkClients}, {"certificates", checkCertificates},
 	{"descriptors", checkDescriptors}, {"hints", checkHints}, {"tombstones", checkTombstones}, {"repair", checkRepair},

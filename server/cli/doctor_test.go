@@ -38,6 +38,14 @@ func TestDoctor(t *testing.T) {
 			}
 		}
 	}
+	inMemory := func(pairs ...string) func(*checkup) {
+		return func(c *checkup) {
+			for _, p := range c.nodes {
+				p.info["aof_enabled"], p.info["maxmemory"] = "0", "100000000"
+			}
+			set(pairs...)(c)
+		}
+	}
 	for _, test := range []struct {
 		check, what, do string
 		harm            func(*checkup)
@@ -53,6 +61,13 @@ func TestDoctor(t *testing.T) {
 		{"copies", "2 nodes, and replicas is 3",
 			"--join", func(c *checkup) { c.nodes = c.nodes[:2]; c.nodes[0].Zone, c.nodes[1].Zone = "", "" }},
 		{"versions", "1.0, 1.1", "one node at a time", func(c *checkup) { c.nodes[2].Version = "1.1" }},
+		{"directives", `conflict-reply differs between nodes: "error" on cccccccc; "newest" on aaaaaaaa`, "same value",
+			func(c *checkup) {
+				c.nodes[0].config = map[string]string{"conflict-reply": "newest", "port": "1", "max-siblings": "9"}
+				c.nodes[2].config = map[string]string{"conflict-reply": "error", "port": "2"}
+			}},
+		{"stores", "deleted there too", "with a dir", set("aof_enabled", "0", "maxmemory", "100000000")},
+		{"databases", "2 keys in databases", "databases 10 or more", set("hidden_keys", "2", "databases_needed", "10")},
 		{"zones", "1 node without a zone", "stage zone", func(c *checkup) { c.nodes[1].Zone = "" }},
 		{"zones", "2 zones for 3 replicas", "3 zones", func(c *checkup) { c.nodes[1].Zone = "za" }},
 		{"zones", "weight 4, the smallest 1", "smallest zone", func(c *checkup) { c.nodes[1].Weight = 4 }},
@@ -65,9 +80,9 @@ func TestDoctor(t *testing.T) {
 		{"memory", "swapped out", "more memory", func(c *checkup) { c.nodes[1].swapped = 1 << 30 }},
 		{"memory", "end it first", "CONFIG SET maxmemory 6000000000", set("maxmemory", "7900000000")},
 		{"memory", "of 7.5GB available", "maxmemory", set("used_memory", "7900000000")},
-		{"memory", "without a limit", "maxmemory-policy", set("aof_enabled", "0")},
+		{"memory", "without a limit", "maxmemory-policy", inMemory("maxmemory", "0")},
 		{"memory", "about to be refused", "maxmemory-policy",
-			set("aof_enabled", "0", "maxmemory", "1000000", "maxmemory_policy", "noeviction")},
+			inMemory("maxmemory", "1000000", "maxmemory_policy", "noeviction")},
 		{"huge pages", "stalls programs", "defer+madvise", func(c *checkup) { c.defrag = "always" }},
 		{"huge pages", "barely used", "max_ptes_none", func(c *checkup) { c.hugePages = "always" }},
 		{"clients", "9000 of 10000", "maxclients 20000", set("connected_clients", "9000")},

@@ -144,6 +144,8 @@ func (c *HealthCommand) overRESP() (*healthResult, error) {
 	switch readiness := cmp.Or(info["readiness"], "ok"); { // older nodes do not report it
 	case result.State != "member":
 		result.Reason = "the node is " + result.State + ", " + result.Reason
+	case isMismatch(readiness):
+		result.Reason = readiness + ", " + result.Reason
 	case info["restart_settling"] == "1":
 		result.Reason = "a node is taking its slots back after a restart, " + result.Reason
 	case without > 0, c.All && alive < members:
