@@ -34,7 +34,9 @@ type stopper struct {
 
 	once sync.Once
 	done chan struct{} // closed when the node has stopped
-	err  error         // set before that
+	// These two are set before that.
+	err       error
+	abandoned bool // commands were still running
 }
 
 // stopRequest holds the parameters of a shutdown.
@@ -182,6 +184,8 @@ func (n *Node) stop(hurry context.Context, o stopRequest) error {
 	}
 	err := n.Stop(limit)
 	switch {
+	case err == nil && n.stopper.abandoned:
+		n.log.Warn("stopped while commands were running: the store is synced, but not closed")
 	case err == nil:
 		n.log.Info("stopped cleanly")
 	case o.Force:
@@ -248,7 +252,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.running.Wait()
 	errs = append(errs, n.cluster.Close())
 	if cut != nil && !n.awaitCommands() {
-		n.log.Warn("commands are still running: the store is synced, but not closed")
+		n.stopper.abandoned = true
 		errs = append(errs, n.store.Sync())
 		go func() { _ = n.closeStore() }() // unless the process ends first
 		return errors.Join(errs...)

@@ -343,6 +343,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 				ID: n.ID, Store: n.Store.Node(), Host: n.Host, Port: clientPort, PeerPort: peerPort,
 				GossipPort: gossipPort, SerialKeys: membership.PatternsOf(c.config.SerialKeys),
 				Weight: 1, State: n.state, Replicas: uint16(c.config.Replicas), Vnodes: 16,
+				Started: time.Now().UnixMilli(),
 			},
 			Cluster: "test", Secret: []byte("secret"), Join: seeds, Transport: g,
 			Storage: metaStore{n.Store, n.state == ring.Joining}, Logger: log,

@@ -10,8 +10,8 @@ import (
 )
 
 // ClusterID distinguishes clusters that have the same name. It is generated when a cluster is founded, sent with all
-// gossip, and persisted by every node that joins. A node has id 0 while it is joining, or if its records come from a
-// version without ids; it adopts the first id that it sees.
+// gossip, and persisted by every node that joins. A node has id 0 while it is joining, and adopts the first id that it
+// sees.
 //
 // An odd id marks a cluster founded by a standalone node, one without seeds. Its data is independent, so it never
 // merges with another cluster. Nodes that have each other as seeds may found several clusters, in a race or a
@@ -24,6 +24,13 @@ func newClusterID(standalone bool) ClusterID {
 		return id | 1
 	}
 	return max(id, 2)
+}
+
+// derivedClusterID returns the id of a cluster from a version without ids. Its members get the same one as they are
+// upgraded, and so never refuse each other.
+func derivedClusterID(records Records) ClusterID {
+	first := records.List()[0]
+	return max(ClusterID(xxh3.HashString(fmt.Sprint(first.ID, " ", first.Store)))&^1, 2)
 }
 
 func (c ClusterID) foundedStandalone() bool { return c&1 != 0 }

@@ -255,10 +255,19 @@ func TestSeedsReturnEmpty(t *testing.T) {
 			nodes := append(found(t, w, []int{1, 2, 3}, 1, 2), start(t, w, 4, joins(3)))
 			awaitTogether(t, nodes)
 			before := awaitClusterID(t, nodes)
+			rebuilt := func(r Record) Record { r.Generation, r.Started = 1, 1; return r }
+			if err := errors.Join(nodes[0].Set(id(1), rebuilt), nodes[1].Set(id(2), rebuilt)); err != nil {
+				t.Fatal(err)
+			}
+			awaitTogether(t, nodes)
 			stop(nodes[:2]...)
 			w.partition([]string{host(1), host(2)}, []string{host(3), host(4)})
 			for i := range 2 {
-				nodes[i] = start(t, w, i+1, func(o *Options) { joins(1, 2)(o); o.Self.Store += 100 })
+				nodes[i] = start(t, w, i+1, func(o *Options) {
+					joins(1, 2)(o)
+					o.Self.Store, o.Self.Started = o.Self.Store+100, 2
+					o.Events.Superseded = func() { t.Error("the lost store supersedes the new one") }
+				})
 			}
 			defer stop(nodes...)
 			anew := foundWith(t, nodes[:2])
@@ -319,6 +328,9 @@ func TestRecordsWithoutClusterID(t *testing.T) {
 			nodes[i] = start(t, w, i+1, func(o *Options) { o.Storage = n.disk })
 		}
 		defer stop(nodes...)
+		if first := nodes[0].clusterID(); first == 0 || nodes[2].clusterID() != first {
+			t.Errorf("the nodes start as %v and %v, and would refuse each other", first, nodes[2].clusterID())
+		}
 		awaitTogether(t, nodes)
 		if got := awaitClusterID(t, nodes); got.foundedStandalone() {
 			t.Errorf("the cluster is %v", got)

@@ -55,6 +55,12 @@ func (m *Membership) load() error {
 	restarted := k.encoded != nil
 	self := m.options.Self
 	before, ok := k.records[self.ID]
+	if self.Created = self.Started; before.Store == self.Store {
+		self.Created = before.Created
+	}
+	if k.cluster == 0 && before.State == ring.Member && len(k.records) > 1 {
+		k.cluster = derivedClusterID(k.records)
+	}
 	if ok {
 		configured := self
 		self.adopt(&before)
@@ -137,7 +143,7 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 		next.records = maps.Clone(next.records)
 		next.records.Merge(updates)
 	}
-	if next.cluster == 0 && next.own.State == ring.Member { // it just founded the cluster, or predates cluster ids
+	if next.cluster == 0 && next.own.State == ring.Member { // it has just founded the cluster, or joined one without an id
 		next.cluster = newClusterID(false)
 	}
 	idChanged := next.cluster != m.known.cluster

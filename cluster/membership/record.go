@@ -78,6 +78,8 @@ type Flags struct {
 	Process uint64 `json:"process,omitempty"`
 	// Generation counts the stores of the node that have bootstrapped every acknowledged write of the one before.
 	Generation uint64 `json:"generation,omitempty"`
+	// Created is the Started of the first process that used the node's store, or 0 if that is unknown.
+	Created int64 `json:"created,omitempty"`
 	// Lossy means that the node's store may lack acknowledged writes, because too many stores were lost at once.
 	Lossy bool `json:"lossy,omitempty"`
 }
@@ -181,9 +183,11 @@ func (r *Record) adopt(o *Record) {
 var ErrSuperseded = errors.New("this node has run on another store since it last used this one")
 
 // supersededBy reports whether o shows that the node of r has since bootstrapped another store. Tombstones have then
-// been reaped without r's, which would bring deleted keys back.
+// been reaped without r's, which would bring deleted keys back. A store that has founded a cluster anew has a lower
+// generation than the lost one, but is younger.
 func (r *Record) supersededBy(o Record) bool {
-	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && !r.Incomplete && o.State != ring.Removed
+	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && o.Started > r.Created &&
+		!r.Incomplete && o.State != ring.Removed
 }
 
 // newer reports whether r replaces o. Two rules take precedence over versions. Removal is final. Joining loses to

@@ -34,7 +34,8 @@ type bootstrapState struct {
 	// blank is the set of slots that were empty on this node and have not been streamed yet. It is computed lazily.
 	blank     *engine.SlotSet
 	fetched   bool
-	handedOff bool // the new owners cover this node's data
+	handedOff bool   // the new owners cover this node's data
+	blocked   string // why a rebuild last could not finish
 }
 
 func newBootstrapState(id uint64) *bootstrapState {

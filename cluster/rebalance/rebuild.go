@@ -114,7 +114,12 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 	if down > 0 && !b.peers.HasOthers(b.peers.Ring(), 1+down+incomplete) {
 		return false
 	}
-	return b.closeSlots(f.majorityLost(table, b.peers.Self)) == nil
+	err := b.closeSlots(f.majorityLost(table, b.peers.Self))
+	if err != nil && err.Error() != f.blocked {
+		f.blocked = err.Error()
+		b.logger.Warn("this node is not filled until all other members are up or removed", "reason", err)
+	}
+	return err == nil
 }
 
 // majorityLost returns the slots of a node that it has rebuilt without a majority of their primaries, itself included.
