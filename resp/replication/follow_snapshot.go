@@ -110,7 +110,12 @@ func (f *sourceFollower) removeStale(ctx context.Context, stale *sweep) error {
 		return nil
 	}
 	stale.allowed = f.s.mayReplace
-	return stale.sweep(ctx)
+	err := stale.sweep(ctx)
+	if stale.removed > 0 {
+		f.s.o.Logger.Warn("a full resynchronization has deleted keys that the followed Redis does not have",
+			"address", f.progress().Address, "deleted", stale.removed, "received", len(stale.seen))
+	}
+	return err
 }
 
 // snapshotHead returns the line before the RDB file, without its $, and the file's offset.

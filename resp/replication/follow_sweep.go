@@ -26,6 +26,7 @@ type sweep struct {
 	seen  []uint64
 	// allowed is asked before keys are removed; nil allows it.
 	allowed func() error
+	removed int
 }
 
 func hashOfKey(db int, key []byte) uint64 { return xxh3.HashSeed(key, uint64(db)) }
@@ -76,6 +77,7 @@ func (w *sweep) remove(db int, names []string) error {
 		}
 	}
 	errs, err := w.conn.Run(gone)
+	w.removed += len(gone)
 	if i := slices.IndexFunc(errs, func(errText string) bool { return errText != "" }); i >= 0 {
 		return errors.New(errs[i])
 	}

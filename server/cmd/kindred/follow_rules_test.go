@@ -54,6 +54,17 @@ func TestFollowReplacesExpiredKeys(t *testing.T) {
 	to.want("[new]", "LRANGE", "list", "0", "-1")
 }
 
+func TestFollowWarnsOfKeysThatASnapshotDeletes(t *testing.T) {
+	t.Parallel()
+	first, second := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
+	first.client().all("MSET a 1 b 2 c 3")
+	second.client().all("SET a 1")
+	n := serve(t, t.TempDir())
+	n.cli(0, "follow", first.url(), "--wait")
+	n.cli(0, "follow", second.url(), "--replace", "--wait")
+	wantText(t, n.log.String(), `level=WARN msg="a full resynchronization has deleted keys`, "deleted=2 received=1")
+}
+
 func TestFollowFlushesHashesWithExpiredFields(t *testing.T) {
 	t.Parallel()
 	from, nodes := source(t, testkit.Redis8, t.TempDir(), "--enable-debug-command", "local"), moveCluster(t)
