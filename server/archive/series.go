@@ -17,10 +17,10 @@ func (m *Manifest) Origin() Origin {
 	return Origin{m.Cluster, m.ClusterID, slices.Concat(m.Nodes, m.Members)}
 }
 
-// same reports whether two origins are the same cluster. The name is not enough, since most clusters have the default
+// Same reports whether two origins are the same cluster. The name is not enough, since most clusters have the default
 // one. Nor are node ids, since a cluster can be started from copies of another's directories, and in-memory nodes
 // keep their ids when all restart empty.
-func (o Origin) same(other Origin) bool {
+func (o Origin) Same(other Origin) bool {
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
 	if differ(o.Cluster, other.Cluster) || differ(o.ID, other.ID) {
 		return false
@@ -42,7 +42,7 @@ func Group(all []*Manifest) []Series {
 		var joined Series
 		var others []Series
 		for _, s := range groups {
-			if s.Latest().Origin().same(m.Origin()) || slices.Contains(m.Adopts, s.Latest().Name) {
+			if s.Latest().Origin().Same(m.Origin()) || slices.Contains(m.Adopts, s.Latest().Name) {
 				joined = append(joined, s...)
 			} else {
 				others = append(others, s)
@@ -57,7 +57,7 @@ func Group(all []*Manifest) []Series {
 // Find returns the series of a cluster, nil if there is none.
 func Find(groups []Series, o Origin) Series {
 	for _, s := range slices.Backward(groups) {
-		if s.Latest().Origin().same(o) {
+		if s.Latest().Origin().Same(o) {
 			return s
 		}
 	}

@@ -155,7 +155,8 @@ func (c *BackupCommand) write(
 	}
 	defer node.close()
 	node.warnIfUnfit()
-	m, last, err := c.newManifest(before, originOf(node))
+	c.pin(node.client, node.members)
+	m, last, err := c.newManifest(before, *c.origin)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -67,7 +67,7 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	if err = cmp.Or(err, a.reconnect()); err != nil {
 		return err
 	}
-	if _, _, err := c.newManifest(before, originOf(a.node)); err != nil {
+	if _, _, err := c.newManifest(before, *a.origin); err != nil {
 		return errors.Join(err, a.stop())
 	}
 	for ctx.Err() == nil {
@@ -86,10 +86,14 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	return errors.Join(a.read(ctx), a.flush(ctx), a.stop())
 }
 
-// reconnect connects to the fittest node, and turns the journal on.
+// reconnect connects to the fittest node of the same cluster, and turns the journal on.
 func (a *archiver) reconnect() error {
+	a.given.origin = a.origin
 	a.Server = a.given
 	node, err := a.fittest(a.members)
+	if errors.Is(err, errOtherCluster) {
+		return fmt.Errorf("%w. If it replaces the one that was backed up, start again and add --adopt once", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -102,8 +106,14 @@ func (a *archiver) reconnect() error {
 		node.close()
 		return err
 	}
-	a.node, a.members, a.checked = node, node.members, time.Now()
+	a.node = node
+	a.noteMembers(node.members)
 	return nil
+}
+
+func (a *archiver) noteMembers(members []member) {
+	a.pin(a.node.client, members)
+	a.members, a.checked = members, time.Now()
 }
 
 func (a *archiver) disconnect() {
@@ -114,7 +124,7 @@ func (a *archiver) disconnect() {
 // leaveUnfit reconnects if the node is unfit, and reports whether that led to another node.
 func (a *archiver) leaveUnfit() (moved bool, err error) {
 	if node, err := assess(a.node.client); err == nil && node.fitness == nodeFit {
-		a.members, a.checked = node.members, time.Now()
+		a.noteMembers(node.members)
 		return false, nil
 	}
 	id := a.node.id

@@ -164,6 +164,8 @@ func (s *Server) connectAll(members []member) (conns []*client, errs []error, an
 		info, err := c.info("clients", "kindred")
 		if diskHangs(info) {
 			err = errDiskHangs
+		} else if id := info["node_id"]; id != "" && id != members[i].ID { // it would count twice
+			err = fmt.Errorf("node %s has taken its address", short(id))
 		}
 		if err != nil && isNoConnection(err) { // a refusal is an answer
 			c.close()

@@ -10,18 +10,22 @@ import (
 )
 
 // originOf identifies the cluster of a node. Its name stays unknown to a user who may not run CONFIG GET.
-func originOf(node *candidate) archive.Origin {
-	var o archive.Origin
+func originOf(node *client, members []member) archive.Origin {
+	o := archive.Origin{Members: memberIDs(members)}
 	if config, err := redis.StringMap(node.do("CONFIG", "GET", "cluster-name")); err == nil {
 		o.Cluster = config["cluster-name"]
 	}
 	if info, err := node.info("kindred"); err == nil {
 		o.ID = info["cluster_id"]
 	}
-	for _, m := range node.members {
-		o.Members = append(o.Members, m.ID)
-	}
 	return o
+}
+
+func memberIDs(members []member) (ids []string) {
+	for _, m := range members {
+		ids = append(ids, m.ID)
+	}
+	return ids
 }
 
 // newManifest starts the manifest of a cluster's next backup, and returns the previous one, if any. It rejects a

@@ -218,6 +218,7 @@ func (c *ChangesCommand) Run(out io.Writer) error {
 		if err != nil {
 			return err
 		}
+		c.pin(node.client, node.members)
 		result, err := c.changes(node.client)
 		node.close()
 		switch {

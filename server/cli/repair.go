@@ -31,6 +31,7 @@ func (n *nodes) each(run func(i int, c *client) error, prepare func(count int)) 
 		return nil, nil, err
 	}
 	defer first.close()
+	n.pin(first, members)
 	if !n.All {
 		for i := range members {
 			if members[i].Self {

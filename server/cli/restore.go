@@ -85,7 +85,8 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	}
 	defer node.close()
 	node.warnIfUnfit()
-	m, err := c.pick(ctx, from, all, originOf(node))
+	c.pin(node.client, node.members)
+	m, err := c.pick(ctx, from, all, *c.origin)
 	if err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func retryable(err error) bool {
 	if replyError(err) != "" {
 		return lacksQuorum(err)
 	}
-	return errors.As(err, new(refusal)) || errors.As(err, new(nodeError))
+	return errors.As(err, new(refusal)) || (errors.As(err, new(nodeError)) && !errors.Is(err, errOtherCluster))
 }
 
 func (w *restoreWriter) connectAny() (err error) {

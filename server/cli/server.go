@@ -12,12 +12,16 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/kindredkv/kindred/server/archive"
 )
 
 // Server holds the flags that select the contact node and how to connect to it.
 type Server struct {
 	Server string `short:"s" default:"127.0.0.1:6379" env:"KINDRED_SERVER" placeholder:"HOST:PORT" help:"The node to contact (${default}); the host or the port alone is enough."`
 	ClientFlags
+
+	origin *archive.Origin // see pin
 }
 
 // connect completes the contact node's address and connects to it.

@@ -99,25 +99,16 @@ func TestExtraBackupsKeepTheHistory(t *testing.T) {
 // The address of a proxy or a service outlasts those that the nodes announce.
 func TestContinuousBackupReturnsToItsAddress(t *testing.T) {
 	t.Parallel()
-	first, second, folder := serve(t, ""), serve(t, ""), t.TempDir()
-	var replaced atomic.Bool
-	server := proxy(t, second, func(in, out net.Conn) {
-		if !replaced.Load() {
-			_ = out.Close()
-			var err error
-			if out, err = net.Dial("tcp", first.address(0)); err != nil {
-				_ = in.Close()
-				return
-			}
-		}
-		go forward(in, out, func(replies []byte) []byte { return replies })
-		forward(out, in, func(request []byte) []byte { return request })
-	})
-	archiver := startArchiver(first, folder, "-s", server)
+	dir, folder := t.TempDir(), t.TempDir()
+	first := serve(t, dir)
+	var target atomic.Pointer[node]
+	target.Store(first)
+	archiver := startArchiver(first, folder, "-s", movable(t, &target, func(string) {}))
 	await(t, "a backup", func() bool { return archiver.logged(": copied ") })
 	first.kill()
 	await(t, "it has tried all addresses", func() bool { return strings.Count(archiver.log.String(), "retrying") > 2 })
-	replaced.Store(true)
+	second := serve(t, dir)
+	target.Store(second)
 	c := second.client()
 	await(t, "it reads the new node", func() bool { return strings.Contains(c.do("CLIENT", "LIST"), "cmd=backup") })
 }
