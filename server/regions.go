@@ -31,6 +31,7 @@ func (n *Node) regionSettings(c *config.Config) region.Settings {
 		Listen:    nodeListener(c, n.host, c.RegionPort()),
 		Advertise: cmp.Or(c.Region.Advertise, net.JoinHostPort(n.advertised, port)),
 	}
+	s.Cluster = c.ClusterName
 	for _, secret := range []config.Secret{c.Region.Secret, c.Region.OtherSecret} {
 		if secret != "" {
 			s.Secrets = append(s.Secrets, string(secret))

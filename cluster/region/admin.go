@@ -65,7 +65,7 @@ func (s *Service) list(prefixes ...string) (all []metadata.Setting) {
 }
 
 // Add links the empty cluster at an address, and returns its name. After a failure it can be repeated. For a region
-// that is linked already, it updates the addresses.
+// that is linked already, it updates the addresses, and accepts this cluster's name if that has changed.
 func (s *Service) Add(ctx context.Context, address string) (name string, err error) {
 	own, err := s.inspect()
 	if err != nil {
@@ -91,7 +91,8 @@ func (s *Service) Add(ctx context.Context, address string) (name string, err err
 		first := member{id: rand.Text(), name: own.Name, addresses: own.Addresses}
 		changes = append(first.settings(), setting(selfSetting, first.id))
 	}
-	if len(own.Others) == 0 { // its last link may have ended while it was loading or leaving
+	if len(own.Others) == 0 { // its last link may have ended while it was loading or leaving, or under another name
+		changes = append(changes, s.ownCluster())
 		for _, old := range s.list(loadingSetting, leavingSetting) {
 			changes = append(changes, metadata.Change{Name: old.Name, Deleted: true})
 		}
@@ -117,7 +118,8 @@ func (s *Service) relink(ctx context.Context, c *candidate) error {
 	if m, ok := find(s.topology.Load().removed, c.ID); ok {
 		return fmt.Errorf("%w, and can join again only with empty data directories", removedError(m))
 	}
-	if err := s.o.Register.Apply(setting(addressesSetting+c.ID, strings.Join(c.Addresses, " "))); err != nil {
+	addresses := setting(addressesSetting+c.ID, strings.Join(c.Addresses, " "))
+	if err := s.o.Register.Apply(addresses, s.ownCluster()); err != nil {
 		return err
 	}
 	return s.pullSettings(ctx, member{id: c.ID, addresses: c.Addresses}, 0)
@@ -169,7 +171,8 @@ func (s *Service) join(r *request) error {
 	if err := s.shared.Import(r.Body); err != nil {
 		return err
 	}
-	return s.o.Register.Apply(append(r.Changes, setting(selfSetting, r.Node), setting(loadingSetting, 1))...)
+	own := []metadata.Change{setting(selfSetting, r.Node), setting(loadingSetting, 1), s.ownCluster()}
+	return s.o.Register.Apply(append(r.Changes, own...)...)
 }
 
 // Remove makes a region refuse writes, and leave once the others have its earlier ones. With force it is removed at

@@ -26,6 +26,9 @@ func (s *Service) streamAll(ctx context.Context, to member, requests []request, 
 	if current, ok := t.other(to.id); ok {
 		to = current
 	}
+	if err := s.checkSender(t, to, requests[0].Method); err != nil {
+		return fmt.Errorf("%w: %w", errNotSent, err)
+	}
 	c, err := s.connect(ctx, to, route)
 	if err != nil {
 		return err

@@ -125,13 +125,17 @@ func (s *source) follow(ctx context.Context) error {
 // checkRestored detects that one of the two regions has lost writes that it had on all its disks. It could bring back
 // keys whose tombstones have been reaped since.
 func (s *source) checkRestored(m *response) error {
-	const restored = "region %s was restored from an old copy: remove it, and add it again empty"
-	switch p := s.current(); {
-	case mutant.Breaks("region-accepts-restored"):
+	if mutant.Breaks("region-accepts-restored") {
+		return nil
+	}
+	p := s.current()
+	restored := p.Complete.Mark.Time < m.Remembered
+	s.update(func() { s.link.Restored = restored })
+	switch {
 	case m.Saved < p.Remembered:
-		return fmt.Errorf(restored, s.name)
-	case p.Complete.Mark.Time < m.Remembered:
-		return fmt.Errorf(restored, s.t.self.name)
+		return fmt.Errorf(restoredText, s.name)
+	case restored:
+		return fmt.Errorf(restoredText, s.t.self.name)
 	}
 	return nil
 }

@@ -42,6 +42,11 @@ func (s *Service) runGateway() error {
 		return p.failure()
 	}
 	g := &gateway{Service: s, t: s.topology.Load(), scanning: make(chan struct{}, 1)}
+	if name := s.ownCluster(); g.t.cluster == "" && len(name.Value) > 0 {
+		if err := s.o.Register.Apply(name); err != nil {
+			return err
+		}
+	}
 	g.runs = map[ring.NodeID]causal.Time{}
 	for id, a := range p.answers {
 		g.runs[id] = a.Journal.Start

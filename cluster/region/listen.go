@@ -171,7 +171,7 @@ func (s *Service) admitRegion(r *request) error {
 	if t.self.removed != 0 {
 		return removedError(t.self)
 	}
-	return nil
+	return s.checkIdentity(t)
 }
 
 func (s *Service) dispatch(ctx context.Context, r *request, send func(*response) error) error {

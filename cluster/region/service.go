@@ -30,6 +30,8 @@ import (
 type Settings struct {
 	// Name is the region's name. Without it the node accepts no links.
 	Name string
+	// Cluster is the cluster-name.
+	Cluster string
 	// Secrets authenticate links. A node proves the first, and accepts any.
 	Secrets []string
 	// Listen is where the node accepts links, and Advertise is the address that other regions dial.

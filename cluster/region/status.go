@@ -29,6 +29,8 @@ const (
 type Link struct {
 	// Cause says why State is not StateStreaming, or else why tombstones are held back.
 	State, Cause string
+	// Restored means that this region has lost writes that it had confirmed to the other, or is a copy.
+	Restored bool `json:",omitzero"`
 	// TheirState is the state of the other region, as it was last reported.
 	TheirState string
 	// Percent is the progress of a scan, and TheirPercent that of one in reverse.

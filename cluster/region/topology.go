@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// SettingsPrefix begins the names of this package's settings in the cluster's register. Backups leave them out.
+// SettingsPrefix begins the names of this package's settings in the cluster's register.
 const SettingsPrefix = "region"
 
 // Each fact has a setting of its own, so that concurrent changes in different regions do not overwrite each other.
@@ -31,6 +31,7 @@ const (
 	selfSetting     = "region-local/self/"     // this region's id
 	loadingSetting  = "region-local/loading/"  // it has yet to receive the others' data
 	archivedSetting = "region-local/archived/" // a continuous backup reads the journals
+	clusterSetting  = "region-local/cluster/"  // the cluster-name under which it was linked
 )
 
 // The prefixes of the settings that clients change.
@@ -74,6 +75,12 @@ type Rule struct {
 	Placement Placement
 }
 
+// RuleOf returns the rule that a setting holds, if it holds one. Backups leave out this package's other settings.
+func RuleOf(name string, value []byte) (Rule, bool) {
+	pattern, ok := strings.CutPrefix(name, placeSetting)
+	return Rule{pattern, Placement(value)}, ok
+}
+
 // rules are sorted by precedence: the longest pattern first.
 type rules []Rule
 
@@ -98,6 +105,7 @@ func (all rules) of(name string) Placement {
 type topology struct {
 	self              member
 	others, removed   []member // oldest first
+	cluster           string   // empty if an earlier release has linked it, until a gateway has started
 	rules             rules
 	resync            causal.Time
 	loading, archived bool
@@ -113,11 +121,11 @@ func parseTopology(settings []metadata.Setting) *topology {
 			t.digest = xxh3.HashSeed(s.Value, xxh3.HashStringSeed(s.Name, t.digest))
 		}
 	}
-	t.resync, t.self.id = parseTime(values[resyncSetting]), values[selfSetting]
+	t.resync, t.self.id, t.cluster = parseTime(values[resyncSetting]), values[selfSetting], values[clusterSetting]
 	t.loading, t.archived = values[loadingSetting] != "", values[archivedSetting] != ""
 	for _, s := range settings {
-		if pattern, ok := strings.CutPrefix(s.Name, placeSetting); ok {
-			t.rules = t.rules.with(Rule{pattern, Placement(s.Value)})
+		if rule, ok := RuleOf(s.Name, s.Value); ok {
+			t.rules = t.rules.with(rule)
 		}
 		if id, ok := strings.CutPrefix(s.Name, memberSetting); ok && t.self.id != "" {
 			added, name, _ := strings.Cut(string(s.Value), " ")

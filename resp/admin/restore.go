@@ -109,14 +109,17 @@ func importCommand(record *backup.Record, keep bool) [][]byte {
 	return args
 }
 
-// BACKUP SETTINGS [name value …] → [name, value …], or OK
+// BACKUP SETTINGS → [name, value …]
+// BACKUP SETTINGS name value [name value …] → OK, or [pattern, placement …]
+//
+// The placement rules of linked regions stay as they are, because a rule moves no data. The reply lists those that
+// were left out.
 func backupSettings(r *command.Request) {
 	shared := r.Handler.Accounts.Shared
 	if len(r.Args) == 2 {
 		var out []string
 		for _, s := range shared.List("") {
-			if !strings.HasPrefix(s.Name, "restore/") && !strings.HasPrefix(s.Name, command.FollowPrefix) &&
-				!strings.HasPrefix(s.Name, region.SettingsPrefix) {
+			if isBackedUp(s) {
 				out = append(out, s.Name, string(s.Value))
 			}
 		}
@@ -129,14 +132,32 @@ func backupSettings(r *command.Request) {
 	}
 	// Settings are restored last, because they may change the password of the restoring user.
 	changes := []metadata.Change{{Name: command.RestoreProgress, Deleted: true}}
+	var leftOut []string
 	for i := 2; i < len(r.Args); i += 2 {
-		changes = append(changes, metadata.Change{Name: string(r.Args[i]), Value: append([]byte{}, r.Args[i+1]...)})
+		c := metadata.Change{Name: string(r.Args[i]), Value: append([]byte{}, r.Args[i+1]...)}
+		if rule, ok := region.RuleOf(c.Name, c.Value); !ok || !r.Handler.Cluster.Regions().Linked() {
+			changes = append(changes, c)
+		} else if current, _ := shared.Get(c.Name); !slices.Equal(current, c.Value) {
+			leftOut = append(leftOut, rule.Pattern, string(rule.Placement))
+		}
 	}
-	if err := shared.Apply(changes...); err != nil {
+	switch err := shared.Apply(changes...); {
+	case err != nil:
 		r.Fail("ERR " + err.Error())
-		return
+	case len(leftOut) > 0:
+		command.WriteStrings(r, leftOut)
+	default:
+		r.OK()
 	}
-	r.OK()
+}
+
+// isBackedUp is false for the settings that tie a cluster to a restore, a followed Redis or other regions.
+func isBackedUp(s metadata.Setting) bool {
+	if _, ok := region.RuleOf(s.Name, s.Value); ok {
+		return true
+	}
+	return !strings.HasPrefix(s.Name, "restore/") && !strings.HasPrefix(s.Name, command.FollowPrefix) &&
+		!strings.HasPrefix(s.Name, region.SettingsPrefix)
 }
 
 // BACKUP PROGRESS [text] → the text, empty for none, or OK

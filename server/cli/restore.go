@@ -41,6 +41,8 @@ type restoreResult struct {
 	Written  int64  `json:"written"`
 	Kept     int64  `json:"kept"`
 	Settings int    `json:"settings"`
+	// RulesLeftOut are the placement rules that linked regions have not taken.
+	RulesLeftOut []regionRule `json:"rules_left_out,omitempty"`
 	// Continuous means that Time may be later than the backup.
 	Continuous bool `json:"continuous,omitempty"`
 	// Incomplete is that of the backup.
@@ -114,6 +116,12 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 func (a *restoreResult) write(out io.Writer) error {
 	_, err := fmt.Fprintf(out, "%s: %s written, %d kept, %s restored\n",
 		a.Backup, plural(int(a.Written), "key"), a.Kept, plural(a.Settings, "shared setting"))
+	for _, rule := range a.RulesLeftOut {
+		if err == nil {
+			_, err = fmt.Fprintf(out, "Not restored, because regions are linked: kindred region place %q %s\n",
+				string(rule.Pattern), plain(rule.Placement))
+		}
+	}
 	if err == nil && a.Resumed {
 		_, err = fmt.Fprintln(out, "An interrupted restore was resumed. Its keys are not counted.")
 	}
@@ -341,8 +349,15 @@ func (r *restorer) restoreSettings() error {
 	for _, s := range r.manifest.Settings {
 		args = append(args, s.Name, s.Value)
 	}
-	r.result.Settings = len(r.manifest.Settings)
-	return r.onFittest(func(c *client) (any, error) { return c.doSlow("BACKUP", args...) })
+	return r.onFittest(func(c *client) (any, error) {
+		reply, err := c.doSlow("BACKUP", args...)
+		leftOut, _ := redis.Strings(reply, err) // none if it is OK
+		for i := 0; i+1 < len(leftOut); i += 2 {
+			r.result.RulesLeftOut = append(r.result.RulesLeftOut, regionRule{binaryText(leftOut[i]), leftOut[i+1]})
+		}
+		r.result.Settings = len(r.manifest.Settings) - len(r.result.RulesLeftOut)
+		return reply, err
+	})
 }
 
 // onFittest runs a request on the fittest node, and again if that node is lost. Workers must hold mu.
