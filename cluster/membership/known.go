@@ -143,7 +143,7 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 		next.records = maps.Clone(next.records)
 		next.records.Merge(updates)
 	}
-	if next.cluster == 0 && next.own.State == ring.Member { // it has just founded the cluster, or joined one without an id
+	if next.cluster == 0 && next.own.State == ring.Member { // it has founded the cluster, or joined one without an id
 		next.cluster = newClusterID(false)
 	}
 	idChanged := next.cluster != m.known.cluster
