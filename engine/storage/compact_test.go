@@ -22,6 +22,7 @@ func TestCompactionsFreeTheSpaceOfDeletedKeys(t *testing.T) {
 		value := make([]byte, size)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(value[1:])
 		put := func(from, to int, value []byte) {
+			synctest.Wait() // a sample that is due at this instant would see only some of the writes
 			for i := from; i < to; i++ {
 				key, b := Objects.Key(object.Key{Name: fmt.Sprint(i)}), db.NewBatch()
 				b.Put(&key, value, 0, 0)
