@@ -84,7 +84,7 @@ func (d *delegate) check(n *memberlist.Node) (related bool, err error) {
 	}
 	self := &d.m.options.Self
 	if h.Protocol != protocol || h.Replicas != self.Replicas || h.Vnodes != self.Vnodes {
-		d.m.noteStranger(ring.NodeID(n.Name))
+		d.m.noteMismatch(ring.NodeID(n.Name))
 		return false, d.refuse(n, fmt.Sprintf("it has protocol %d, replicas %d, vnodes %d; here they are %d, %d, %d",
 			h.Protocol, h.Replicas, h.Vnodes, protocol, self.Replicas, self.Vnodes))
 	}

@@ -236,7 +236,7 @@ func (k *known) refute(updates []Record) *Record {
 func (m *Membership) refuses(r *Record) bool {
 	own := &m.known.own
 	if !r.sameRing(own) {
-		m.noteStranger(r.ID)
+		m.noteMismatch(r.ID)
 		reason := fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d",
 			r.ID, r.Replicas, r.Vnodes, own.Replicas, own.Vnodes)
 		m.refusals.refused(foreignNode{r.Host, reason})

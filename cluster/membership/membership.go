@@ -25,22 +25,22 @@ type Membership struct {
 	changes sync.Mutex
 	closed  bool // rejects updates, because memberlist's shutdown does not wait for packets in progress
 
-	mu        sync.Mutex // guards the next six fields; never held during I/O. Holders of changes may also read known
-	known     known
-	alive     map[ring.NodeID]memberlist.Node // copies, because memberlist mutates its own
-	joined    bool
-	reached   map[string]bool      // addresses that have responded
-	settled   bool                 // cached result of missing: no node needs dialing
-	strangers map[ring.NodeID]bool // see noteStranger
+	mu         sync.Mutex // guards the next six fields; never held during I/O. Holders of changes may also read known
+	known      known
+	alive      map[ring.NodeID]memberlist.Node // copies, because memberlist mutates its own
+	joined     bool
+	reached    map[string]bool      // addresses that have responded
+	settled    bool                 // cached result of missing: no node needs dialing
+	mismatched map[ring.NodeID]bool // see noteMismatch
 
-	inbox       inbox
-	created     chan struct{} // closed once list is set; memberlist calls the delegate before that
-	idChanged   chan struct{} // signals that the metadata must be advertised again
-	contact     chan struct{} // signals the first contact with another node to redial
-	strangerMet chan struct{} // signals an addition to strangers
-	stop        context.CancelFunc
-	stopped     <-chan struct{} // closed by stop
-	running     sync.WaitGroup
+	inbox         inbox
+	created       chan struct{} // closed once list is set; memberlist calls the delegate before that
+	idChanged     chan struct{} // signals that the metadata must be advertised again
+	contact       chan struct{} // signals the first contact with another node to redial
+	mismatchFound chan struct{} // signals an addition to mismatched
+	stop          context.CancelFunc
+	stopped       <-chan struct{} // closed by stop
+	running       sync.WaitGroup
 
 	seedsDialed atomic.Bool // every seed has been dialed once
 	listed      atomic.Bool // a seed has resolved to this node
@@ -64,7 +64,7 @@ func Start(o Options) (*Membership, error) {
 		options: o, refusals: newRefusalLog(o.Logger), alive: map[ring.NodeID]memberlist.Node{},
 		reached: map[string]bool{}, inbox: inbox{ready: make(chan struct{}, 1)}, created: make(chan struct{}),
 		idChanged: make(chan struct{}, 1), contact: make(chan struct{}, 1),
-		strangers: map[ring.NodeID]bool{}, strangerMet: make(chan struct{}, 1),
+		mismatched: map[ring.NodeID]bool{}, mismatchFound: make(chan struct{}, 1),
 	}
 	if err := m.load(); err != nil {
 		return nil, err
@@ -124,14 +124,14 @@ func (m *Membership) isCreated() bool {
 	}
 }
 
-// advertise makes memberlist reload this node's metadata whenever it changes. It also reports new strangers, so that
-// their connections are closed.
+// advertise makes memberlist reload this node's metadata whenever it changes. It also reports nodes with another
+// ring, so that their connections are closed.
 func (m *Membership) advertise(ctx context.Context) {
 	for {
 		select {
 		case <-m.idChanged:
 			_ = m.list.UpdateNode(time.Millisecond) // fails only if the broadcast is still in progress
-		case <-m.strangerMet:
+		case <-m.mismatchFound:
 			m.changes.Lock()
 			m.options.Events.Changed(m.Records())
 			m.changes.Unlock()

@@ -30,19 +30,19 @@ func (m *Membership) Mismatched(id ring.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, known := m.known.records[id]
-	return m.known.mismatch || (!known && m.strangers[id])
+	return m.known.mismatch || (!known && m.mismatched[id])
 }
 
-// noteStranger remembers that gossip has refused a node for its replicas or vnodes, unless it has a record here.
-func (m *Membership) noteStranger(id ring.NodeID) {
+// noteMismatch remembers that gossip has refused a node for its replicas or vnodes, unless it has a record here.
+func (m *Membership) noteMismatch(id ring.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, known := m.known.records[id]; known || m.strangers[id] || len(m.strangers) >= maxRecords {
+	if _, known := m.known.records[id]; known || m.mismatched[id] || len(m.mismatched) >= maxRecords {
 		return
 	}
-	m.strangers[id] = true
+	m.mismatched[id] = true
 	select {
-	case m.strangerMet <- struct{}{}:
+	case m.mismatchFound <- struct{}{}:
 	default:
 	}
 }

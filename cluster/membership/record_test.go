@@ -176,7 +176,7 @@ func FuzzMeta(f *testing.F) {
 		options: Options{Self: self, Logger: log},
 		known:   known{cluster: cluster, own: self}, refusals: newRefusalLog(log),
 	}
-	m.known.hello, m.strangers = m.known.encodeHello(), map[ring.NodeID]bool{}
+	m.known.hello, m.mismatched = m.known.encodeHello(), map[ring.NodeID]bool{}
 	d := &delegate{m}
 	f.Add(string(id(2)), d.NodeMeta(512))
 	f.Add("x", d.NodeMeta(512))

@@ -117,7 +117,7 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 	err := b.closeSlots(f.majorityLost(table, b.peers.Self))
 	if err != nil && err.Error() != f.blocked {
 		f.blocked = err.Error()
-		b.logger.Warn("this node is not filled until all other members are up or removed", "reason", err)
+		b.logger.Warn("the bootstrap waits until all other members are up or removed", "reason", err)
 	}
 	return err == nil
 }

@@ -243,7 +243,7 @@ func TestWildcards(t *testing.T) {
 func TestWildcardsForPeers(t *testing.T) {
 	t.Parallel()
 	if l, err := net.Listen("tcp6", "[::1]:0"); err != nil {
-		t.Skip(err)
+		t.Skipf("this machine has no IPv6 loopback: %v", err)
 	} else if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
