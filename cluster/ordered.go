@@ -99,11 +99,17 @@ func afterBoth(done func()) func() {
 	}
 }
 
-// takeUnordered returns the commands that could not be ordered, without their error.
+// takeUnordered returns the commands that could not be ordered, without their error. If any writes, none fails over: a
+// retry relies on the memory of the other replicas, which are usually failing too by now.
 func takeUnordered(batch []*Command) (unordered []*Command) {
 	for _, c := range batch {
 		if errors.Is(c.Err, coordinator.ErrUnordered) {
 			c.Err, unordered = nil, append(unordered, c)
+		}
+	}
+	if slices.ContainsFunc(unordered, func(c *Command) bool { return c.Mode&Write != 0 }) {
+		for _, c := range unordered {
+			c.Mode |= coordinator.AtMostOnce
 		}
 	}
 	return unordered

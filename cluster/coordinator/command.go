@@ -44,6 +44,8 @@ const (
 	Isolated
 	// Blind marks a part of a transaction that reads only in order to supersede what it finds, as MSET does.
 	Blind
+	// AtMostOnce marks a command that goes to a second coordinator only if it cannot have run at the first.
+	AtMostOnce
 )
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.
