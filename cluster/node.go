@@ -378,7 +378,6 @@ func (n *Node) peerUp(id string) {
 	n.guard.RequestLineage(peer) // must precede all requests for data
 	n.handover.Up(peer)
 	n.coordinator.PeerFound(id)
-	n.coordinator.SendSuperseded(peer)
 	n.coordinator.PeersChanged()
 	n.guard.Accepted(id)
 	n.databases.Announce(peer)

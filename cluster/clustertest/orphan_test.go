@@ -48,3 +48,19 @@ func TestAWriteThatFellBackIsNotRunTwice(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOrphanedSetIsRolledBackAfterALongOutage(t *testing.T) {
+	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		time.Sleep(15 * time.Second) // of fake time, until the nodes are past their startup
+		if reply := c.orphan(c.begin(nodes[2], "SET k v")); reply != "OK" {
+			t.Fatalf("SET: %s", reply)
+		}
+		c.wantWords(t, nodes[2], "DEL k", "(integer) 1")
+		time.Sleep(20 * time.Minute) // of fake time, more than a store keeps its promises
+		c.Start(nodes[0])
+		c.AwaitConnected()
+		time.Sleep(30 * time.Second) // of fake time, for repair
+		c.wantAtEach(t, "(nil)", "GET", "k")
+	})
+}

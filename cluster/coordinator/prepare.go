@@ -206,11 +206,16 @@ func (c *Coordinator) isGone(id ring.NodeID) bool {
 	if up, _ := c.Peers.Reach(string(id)); up {
 		return false
 	}
-	lost := c.replica.inDoubt.begun
-	if at, ok := c.lost.Load(string(id)); ok {
-		lost = at.(time.Time)
-	}
+	lost := c.lostAt(id)
 	return !lost.IsZero() && time.Since(lost) >= rememberEffects // a connection ends before PeerLost is called
+}
+
+// lostAt returns since when a node has been disconnected, or zero.
+func (c *Coordinator) lostAt(id ring.NodeID) time.Time {
+	if at, ok := c.lost.Load(string(id)); ok {
+		return at.(time.Time)
+	}
+	return c.replica.inDoubt.begun
 }
 
 // prepareTimeoutFactor is how many times longer than a read a prepare waits: a store that is skipped may hold the

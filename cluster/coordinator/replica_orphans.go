@@ -51,8 +51,9 @@ func (o *supersededKeys) note(key object.Key) {
 	}
 }
 
-// sendSuperseded sends a peer the keys for which it may hold a superseded change from before it was lost.
-func (rep *replica) sendSuperseded(peer ring.NodeID) {
+// sendSuperseded sends a peer the keys for which it may hold a superseded change from before it was lost, however long
+// ago that was.
+func (rep *replica) sendSuperseded(peer ring.NodeID, lost time.Time) {
 	if !rep.Peers.SpeaksV20(string(peer)) {
 		return
 	}
@@ -62,7 +63,7 @@ func (rep *replica) sendSuperseded(peer ring.NodeID) {
 	n := 0
 	var messages []message
 	for key, at := range rep.superseded.keys {
-		if time.Since(at) > rememberPromises || !slices.Contains(table.Primaries(key.Slot()), peer) {
+		if lost.Sub(at) > rememberPromises || !slices.Contains(table.Primaries(key.Slot()), peer) {
 			continue
 		}
 		m.b = wire.AppendKey(m.b, key)

@@ -149,11 +149,6 @@ func (c *Coordinator) Push(peer ring.NodeID, key object.Key, done func(error)) {
 // InDoubt reports whether the local copy of a key may be rolled back, and so must not be sent without request ids.
 func (c *Coordinator) InDoubt(key object.Key) bool { return c.replica.inDoubt.contains(key) }
 
-// SendSuperseded sends a peer the keys for which it may hold a superseded change from before it was lost.
-func (c *Coordinator) SendSuperseded(peer ring.NodeID) {
-	c.replica.sendSuperseded(peer)
-}
-
 // RollingBack reports whether this node is deciding about writes of its last run, which takes all their replicas.
 func (c *Coordinator) RollingBack() bool { return c.replica.orphans.deciding.Load() > 0 }
 
