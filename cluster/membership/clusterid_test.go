@@ -255,7 +255,7 @@ func TestSeedsReturnEmpty(t *testing.T) {
 			nodes := append(found(t, w, []int{1, 2, 3}, 1, 2), start(t, w, 4, joins(3)))
 			awaitTogether(t, nodes)
 			before := awaitClusterID(t, nodes)
-			rebuilt := func(r Record) Record { r.Generation, r.Started = 1, 1; return r }
+			rebuilt := func(r Record) Record { r.Generation = 1; return r }
 			if err := errors.Join(nodes[0].Set(id(1), rebuilt), nodes[1].Set(id(2), rebuilt)); err != nil {
 				t.Fatal(err)
 			}
@@ -265,7 +265,7 @@ func TestSeedsReturnEmpty(t *testing.T) {
 			for i := range 2 {
 				nodes[i] = start(t, w, i+1, func(o *Options) {
 					joins(1, 2)(o)
-					o.Self.Store, o.Self.Started = o.Self.Store+100, 2
+					o.Self.Store += 100
 					o.Events.Superseded = func() { t.Error("the lost store supersedes the new one") }
 				})
 			}

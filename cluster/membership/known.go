@@ -55,8 +55,8 @@ func (m *Membership) load() error {
 	restarted := k.encoded != nil
 	self := m.options.Self
 	before, ok := k.records[self.ID]
-	if self.Created = self.Started; before.Store == self.Store {
-		self.Created = before.Created
+	if before.Store == self.Store {
+		self.Origin = before.Origin
 	}
 	if k.cluster == 0 && before.State == ring.Member && len(k.records) > 1 {
 		k.cluster = derivedClusterID(k.records)

@@ -78,8 +78,8 @@ type Flags struct {
 	Process uint64 `json:"process,omitempty"`
 	// Generation counts the stores of the node that have bootstrapped every acknowledged write of the one before.
 	Generation uint64 `json:"generation,omitempty"`
-	// Created is the Started of the first process that used the node's store, or 0 if that is unknown.
-	Created int64 `json:"created,omitempty"`
+	// Origin is the first of the stores that Generation counts, or 0 if that is Store.
+	Origin causal.Node `json:"origin,omitempty"`
 	// Lossy means that the node's store may lack acknowledged writes, because too many stores were lost at once.
 	Lossy bool `json:"lossy,omitempty"`
 }
@@ -176,17 +176,24 @@ func (r *Record) adopt(o *Record) {
 	if r.Store == o.Store && o.State == ring.Member { // a founding member that still has the same store
 		r.Incomplete = r.Incomplete && o.Incomplete
 	}
-	r.Generation, r.Lossy = max(r.Generation, o.Generation), r.Lossy || (r.Store == o.Store && o.Lossy)
+	if r.origin() == o.origin() {
+		r.Generation = max(r.Generation, o.Generation)
+	} else if r.Incomplete && r.Store != o.Store {
+		r.Origin, r.Generation = o.origin(), o.Generation
+	}
+	r.Lossy = r.Lossy || (r.Store == o.Store && o.Lossy)
 }
+
+func (r *Record) origin() causal.Node { return cmp.Or(r.Origin, r.Store) }
 
 // ErrSuperseded is returned if another store has taken the place of this node's.
 var ErrSuperseded = errors.New("this node has run on another store since it last used this one")
 
 // supersededBy reports whether o shows that the node of r has since bootstrapped another store. Tombstones have then
-// been reaped without r's, which would bring deleted keys back. A store that has founded a cluster anew has a lower
-// generation than the lost one, but is younger.
+// been reaped without r's, which would bring deleted keys back. A store that has founded a cluster anew has another
+// origin, and its successors have none of r's writes.
 func (r *Record) supersededBy(o Record) bool {
-	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && o.Started > r.Created &&
+	return o.ID == r.ID && o.Store != r.Store && o.Generation > r.Generation && o.origin() == r.origin() &&
 		!r.Incomplete && o.State != ring.Removed
 }
 

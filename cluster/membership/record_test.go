@@ -218,3 +218,32 @@ func TestFlagsBreakTiesLast(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoreIsSupersededOnlyByItsSuccessors(t *testing.T) {
+	founded := func(store causal.Node) Record { return Record{ID: id(1), Store: store, State: ring.Member} }
+	rebuilt := func(store causal.Node, known ...Record) Record {
+		r := Record{ID: id(1), Store: store, Incomplete: true}
+		for i := range known {
+			r.adopt(&known[i])
+		}
+		r.Incomplete, r.Generation = false, r.Generation+1
+		return r
+	}
+	first, anew := founded(1), founded(2)
+	second := rebuilt(3, first)
+	for name, test := range map[string]struct {
+		own, other Record
+		want       bool
+	}{
+		"by the next":              {first, second, true},
+		"by a later one":           {first, rebuilt(4, second), true},
+		"by the one before":        {second, first, false},
+		"in a new cluster":         {first, rebuilt(4, anew), false},
+		"as founder by a lost one": {anew, second, false},
+		"after two origins":        {rebuilt(4, anew), rebuilt(5, second, anew), false},
+	} {
+		if got := test.own.supersededBy(test.other); got != test.want {
+			t.Errorf("%s: superseded is %t", name, got)
+		}
+	}
+}
