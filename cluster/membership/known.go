@@ -235,7 +235,7 @@ func (k *known) refute(updates []Record) *Record {
 // refuses reports whether a record cannot be part of this cluster, and if so logs the reason.
 func (m *Membership) refuses(r *Record) bool {
 	own := &m.known.own
-	if !r.sameRing(own) {
+	if r.State != ring.Removed && !r.sameRing(own) {
 		m.noteMismatch(r.ID)
 		reason := fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d",
 			r.ID, r.Replicas, r.Vnodes, own.Replicas, own.Vnodes)

@@ -85,3 +85,15 @@ func TestBroadcastsAreSavedTogether(t *testing.T) {
 		}
 	})
 }
+
+// The ring's version includes removed nodes, whose records keep the values from before a change of vnodes.
+func TestANewNodeLearnsOfRemovedNodesWithOtherVnodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, newWires(), 1, nil)
+		defer stop(n)
+		removed := record(2)
+		removed.State, removed.Vnodes = ring.Removed, 2*removed.Vnodes
+		(&delegate{n.Membership}).NotifyMsg(Encode([]Record{removed}))
+		await(t, "it has the record", func() bool { return n.record(2).State == ring.Removed })
+	})
+}
