@@ -13,8 +13,8 @@ import (
 func ownRows() []Directive {
 	rows := []Directive{
 		row("join", "", seeds(), func(c *Config) *[]Seed { return &c.Join },
-			"Seed nodes: the client addresses of members, separated by commas. One is enough. Append @ and the "+
-				"gossip port if it is not port+11000."),
+			"Seed nodes: the client addresses of members, separated by commas. One other node is enough. Append @ "+
+				"and the gossip port if it is not port+11000."),
 		portRow("peer-port", peerOffset, 1, func(p *Ports) *int { return &p.Peer },
 			"TCP port where other nodes send commands and replication."),
 		portRow("gossip-port", gossipOffset, 1, func(p *Ports) *int { return &p.Gossip },
