@@ -119,7 +119,12 @@ func TestAPopIsRolledBackOnFullDisks(t *testing.T) {
 			c.setFree(1<<20, full...)
 			for place := range 3 {
 				c.want(place, "kindred.lmpop 1 k left", "k x (integer) "+deadline)
-				c.want(place, "kindred.lpush k x "+deadline, "(integer) 1")
+				s, began := c.session(c.nodes[place]), time.Now()
+				s.Account = s.handler.InnerAccount()
+				got := s.do(t, "kindred.lpush", "k", "x", deadline)[0]
+				if rounds := int(time.Since(began) / roundTrip); got != "(integer) 1" || rounds > failoverRounds {
+					t.Errorf("the rollback at %d: %q after %d round trips", place, got, rounds)
+				}
 			}
 			c.setFree(1<<30, full...)
 			c.want(0, "lrange k 0 -1;pexpiretime k", "x (integer) "+deadline)

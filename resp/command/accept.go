@@ -52,7 +52,7 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte, choice
 
 // Accept admits a command that has no Refusal: it restores the canonical name, and records a write for Wrote.
 func (h *Handler) Accept(s *frontend.Session, spec *Spec, args [][]byte) {
-	if h.public != h.table {
+	if h.renames != nil {
 		h.Canonicalize(spec, args)
 	}
 	if !h.wrote.Load() && !spec.ChangesNothing() && s.Account != h.Accounts.inner {

@@ -50,8 +50,8 @@ func (t *Table) Renamed(r Rename) (*Table, error) {
 	return next, nil
 }
 
-// public returns the table after all renames, which must be valid. If there are any, it lacks the internal commands
-// that run others by their canonical names.
+// public returns the table after all renames, which must be valid. It lacks the commands that are NodesOnly and, if
+// there are any renames, the internal commands that run others by their canonical names.
 func (t *Table) public(renames []Rename) *Table {
 	for _, r := range renames {
 		next, err := t.Renamed(r)
@@ -61,7 +61,7 @@ func (t *Table) public(renames []Rename) *Table {
 		t = next
 	}
 	for name, spec := range t.ByName {
-		if spec.RunsOthers && len(renames) > 0 {
+		if spec.NodesOnly || (spec.RunsOthers && len(renames) > 0) {
 			t, _ = t.Renamed(Rename{From: name}) // the name exists
 		}
 	}
@@ -81,7 +81,7 @@ func (t *Table) enabledIn(public *Table) *Table {
 // Canonicalize replaces a renamed command's name in args with its canonical one, which all later stages and other nodes
 // expect.
 func (h *Handler) Canonicalize(spec *Spec, args [][]byte) {
-	if h.public == h.table {
+	if h.renames == nil {
 		return
 	}
 	if spec.Parent != nil {

@@ -84,6 +84,8 @@ type Spec struct {
 	AllowFollowerRead bool
 	// RunsOthers means that its keys are used by the commands in its arguments.
 	RunsOthers bool
+	// NodesOnly hides a command from clients and their scripts.
+	NodesOnly bool
 	// InPlace lets a command without the flag Fast run in place, because it is fast with a few small keys.
 	InPlace bool
 	// ModeOf, if set, replaces Mode and computes it from the arguments. Only their number has been validated.

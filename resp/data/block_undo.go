@@ -13,6 +13,7 @@ import (
 // What a blocking pop has taken for a client that has disconnected is put back. Both steps use internal variants of
 // ordinary commands. The pop also returns the key's deadline, which is lost with its last element. The push restores
 // that deadline, and is not refused for lack of memory or disk space, because it adds only what the pop has freed.
+// Clients therefore cannot call it.
 
 // WithUndo adds those variants to specs, which must already have their keyspace notification rules.
 func WithUndo(specs []command.Spec) []command.Spec {
@@ -25,7 +26,7 @@ func WithUndo(specs []command.Spec) []command.Spec {
 			s.Summary = "Used internally by blocking pops: pops elements, and also returns the key's deadline."
 		case "lpush", "rpush", "zadd":
 			s.Run, s.Arity, s.Flags = restoringDeadline(s.Run), s.Arity-1, command.WriteFlag
-			s.Mode, s.ModeOf, s.Element = changes, nil, 0
+			s.Mode, s.ModeOf, s.Element, s.NodesOnly = changes, nil, 0, true
 			s.Fallback = func(args [][]byte) [][]byte { return append([][]byte{name}, args[1:len(args)-1]...) }
 			s.Summary = "Used internally by blocking pops: puts back elements, and the key's deadline."
 		default:

@@ -234,11 +234,30 @@ func TestPopForDisconnectedClientLeavesTheKeyAsItWas(t *testing.T) {
 // Between the pop and its rollback the key may expire, or be created again.
 func TestRollbackOfAPopGivesItsDeadlineOnlyToAnAbsentKey(t *testing.T) {
 	n := newKeyspace(t)
-	n.expect(t, n.session(),
+	n.expect(t, n.InnerSession("test"),
 		"kindred.lpush k x 1", "0", "exists k", "0",
 		"rpush k new", "1", "kindred.lpush k x 1", "2", "lrange k 0 -1", "[x new]", "ttl k", "-1",
 		"kindred.rpush k x never", command.ErrNotInteger,
 	)
+}
+
+// The commands that roll back a pop are exempt from maxmemory.
+func TestClientsCannotRollBackAPop(t *testing.T) {
+	for _, line := range []string{"kindred.lpush k x END", "kindred.rpush k x END", "kindred.zadd k 1 x END"} {
+		line = strings.Replace(line, "END", "4000000000000", 1)
+		words := strings.Fields(line)
+		for _, lines := range [][]string{
+			{line}, {"multi", line, "exec"}, {"quorum r 1 -- " + line}, {"multi", "quorum r 1 -- " + line, "exec"},
+			{"eval 'return redis.call(unpack(ARGV))' 1 k " + line},
+			{fmt.Sprintf("kindred.exec 1 k \x01%c %s", len(words), line)},
+		} {
+			n := newKeyspace(t, func(o *command.Options) { o.MemoryFull = func() bool { return true } })
+			replies := n.run(n.session(), lines...)
+			if !strings.Contains(replies, "-ERR") || n.run(n.session(), "exists k") != ":0\r\n" {
+				t.Errorf("%q has run: %q", lines, replies)
+			}
+		}
+	}
 }
 
 func TestPopAndRollbackAtAnEarlierRelease(t *testing.T) {

@@ -94,7 +94,7 @@ func TestRenamedBehindABatch(t *testing.T) {
 func TestListingsOfRenamedCommands(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "flushall", To: ""})
 	s := n.session()
-	all := len(n.Table().Specs) - 1 // without kindred.exec
+	all := len(n.Table().Specs) - 4 // without kindred.exec, and the three commands that roll back a pop
 	if got := n.reply(t, s, batchOf("command count")); got != int64(all-1) {
 		t.Errorf("COMMAND COUNT is %v, of %d commands", got, all)
 	}

@@ -134,7 +134,7 @@ func ExecInSlot(c *command.Call) {
 	start := len(c.Reply.Buf)
 	c.Reply.Array(len(commands))
 	for _, args := range commands {
-		if spec := c.Handler.Table().Find(args); spec != nil && runsInSlot(spec, args) {
+		if spec := c.Handler.Table().Find(args); spec != nil && !spec.NodesOnly && runsInSlot(spec, args) {
 			s.Do(&c.Reply, spec, args)
 		} else if spec, eval, account := unpackScript(c.Handler, args); account != nil {
 			s.session.Account = account
