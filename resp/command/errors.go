@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Error replies.
@@ -21,6 +22,8 @@ const (
 	ErrOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 	ErrDiskFull    = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove " +
 		"keys are taken."
+	errDirectoryMissing = "MISCONF the data directory was deleted, moved or replaced: commands that may add data " +
+		"are refused."
 	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
 	// ErrWrongType is the reply to a command on a key of another type.
@@ -56,6 +59,16 @@ func ErrorText(err error) string {
 	default:
 		return "ERR " + err.Error()
 	}
+}
+
+// ErrorTextFor is ErrorText for a client of this node. The store and the cluster treat a missing data directory as a
+// nearly full disk, and nodes that forward requests recognize that text, so only clients are told the difference.
+func (h *Handler) ErrorTextFor(s *frontend.Session, err error) string {
+	text := ErrorText(err)
+	if text == ErrDiskFull && !s.Forwarded && h.DirectoryMissing != nil && h.DirectoryMissing() {
+		return errDirectoryMissing
+	}
+	return text
 }
 
 // maxQuoted bounds what an error quotes of a command, as in Redis.

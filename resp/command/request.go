@@ -94,7 +94,7 @@ func (r *Request) Int(i int) (n int64, ok bool) {
 func (r *Request) Fail(text string) { r.Reply.Error(text) }
 
 // FailErr replies with an error from the cluster.
-func (r *Request) FailErr(err error) { r.Reply.Error(ErrorText(err)) }
+func (r *Request) FailErr(err error) { r.Reply.Error(r.Handler.ErrorTextFor(r.Session, err)) }
 
 // OK replies +OK.
 func (r *Request) OK() { r.Reply.OK() }
@@ -185,7 +185,7 @@ func (r *Request) ExecuteAll(commands []*cluster.Command) bool {
 	r.Execute(commands...)
 	for _, c := range commands {
 		if Failed(c) {
-			SendReply(r.Reply, c)
+			r.SendReply(c)
 			return false
 		}
 	}
@@ -204,10 +204,13 @@ func FailureText(c *cluster.Command) string {
 func Failed(c *cluster.Command) bool { return c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-') }
 
 // SendReply appends the reply of a command that the cluster has run.
-func SendReply(w *resp.Writer, c *cluster.Command) {
+func (r *Request) SendReply(c *cluster.Command) { r.Handler.SendReply(r.Session, r.Reply, c) }
+
+// SendReply is Request.SendReply for a command without a Request.
+func (h *Handler) SendReply(s *frontend.Session, w *resp.Writer, c *cluster.Command) {
 	c.Drop() // release any further pages
 	if c.Err != nil {
-		w.Error(ErrorText(c.Err))
+		w.Error(h.ErrorTextFor(s, c.Err))
 		return
 	}
 	w.Raw(c.Reply)

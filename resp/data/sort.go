@@ -408,7 +408,7 @@ func lookedUp(r *command.Request, c *cluster.Command) (value []byte, ok bool) {
 	case c.Err == nil && bytes.HasPrefix(c.Reply, []byte("-WRONGTYPE ")):
 		return nil, true
 	case c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-'):
-		command.SendReply(r.Reply, c)
+		r.SendReply(c)
 		return nil, false
 	}
 	value, _, ok = command.BulkOf(c.Reply)

@@ -371,14 +371,14 @@ func readStreams(r *command.Request, s *streamRead) bool {
 		}
 	}
 	if i := slices.IndexFunc(commands, inDoubt); i >= 0 && !delivered { // CLUSTERDOWN would mean no effect at all
-		command.SendReply(r.Reply, commands[i])
+		r.SendReply(commands[i])
 		return true
 	}
 	for _, c := range commands {
 		// A key that has changed its type since prepareStreams must not keep a blocked client from the others.
 		retyped := len(some) > 0 && bytes.HasPrefix(c.Reply, []byte("-WRONGTYPE"))
 		if command.Failed(c) && !delivered && !retyped {
-			command.SendReply(r.Reply, c)
+			r.SendReply(c)
 			return true
 		}
 	}

@@ -75,7 +75,7 @@ func stringOf(r *command.Request, get *cluster.Command) (value []byte, ok bool) 
 			return nil, false
 		}
 	}
-	command.SendReply(r.Reply, get)
+	r.SendReply(get)
 	return nil, false
 }
 

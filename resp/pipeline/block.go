@@ -301,7 +301,7 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 		a.Outcome = blocking.Unavailable
 		return
 	case err != nil:
-		w.Error(command.ErrorText(err))
+		w.Error(b.p.h.ErrorTextFor(b.p.s, err))
 	case len(reply) > 0 && reply[0] == '-':
 		oneKey := b.spec.Block.Undo != nil && (!b.waiter.Atomic || a.Key == 0)
 		if !a.First && oneKey && bytes.HasPrefix(reply, []byte("-WRONGTYPE")) {

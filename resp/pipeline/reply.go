@@ -126,7 +126,7 @@ func (p *pipeline) sendReplies() flow {
 			continue
 		}
 		replyStart := len(out.Buf)
-		command.SendReply(out, it.command)
+		p.h.SendReply(p.s, out, it.command)
 		if len(out.Buf) > replyStart && out.Buf[replyStart] == '-' {
 			p.recorder.Failed(it.spec, out.Buf[replyStart:])
 		}

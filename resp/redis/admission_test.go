@@ -98,3 +98,21 @@ func TestNoPartialEffectsWhenFull(t *testing.T) {
 		}
 	}
 }
+
+func TestAMissingDirectoryIsNamedToClients(t *testing.T) {
+	n := newKeyspace(t, func(o *command.Options) {
+		o.DiskFull, o.DirectoryMissing = func() bool { return true }, func() bool { return true }
+	})
+	n.cluster.forwarded = func(_, _, _ string) (string, error) { return "-" + command.ErrDiskFull + "\r\n", nil }
+	for _, lines := range [][]string{
+		{"set a 1"}, {"mset a 1 b 2"}, {"multi", "set a 1", "exec"}, {"multi", "set a 1", "set b 1", "exec"},
+		{"multi", "del a", "client setname x", "set a 1", "exec"}, {`eval 'return redis.call("set", "a", 1)' 1 a`},
+	} {
+		if got := n.run(n.session(), lines...); !strings.Contains(got, "-MISCONF the data directory") {
+			t.Errorf("%q: %q", lines, got)
+		}
+	}
+	peer := n.session()
+	peer.RemoteAddr, peer.Forwarded = command.PeerAddress, true
+	n.expect(t, peer, "mset a 1 b 2", command.ErrDiskFull) // it tries another node after this text
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
@@ -29,7 +30,7 @@ func execMulti(r *command.Request) {
 	}
 	admitted, refusal := admitTransaction(r.Handler, t.Commands)
 	if refusal == "" && mayRunOutOfDisk(r.Handler, t.Commands) {
-		refusal = command.ErrDiskFull
+		refusal = r.Handler.ErrorTextFor(s, cluster.ErrNoRoom)
 	}
 	if r.Handler.LacksReplicas(s) && slices.ContainsFunc(t.Commands, r.Handler.Table().Writes) {
 		refusal = command.ErrExecNoReplicas

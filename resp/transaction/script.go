@@ -105,7 +105,7 @@ func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bo
 	}
 	// A command that the store refused has no reply, and the whole script has no effect.
 	if why := s.Access.Refused(); why != nil && len(w.Buf) == 0 {
-		w.Error(command.ErrorText(why))
+		w.Error(s.h.ErrorTextFor(s.session, why))
 	}
 	count := s.scripting.calls.of(spec)
 	count.Calls++
