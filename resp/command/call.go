@@ -36,6 +36,14 @@ type Call struct {
 	lookups      Lookups
 }
 
+// NewCall returns a Call with which the request uses keys in its transaction.
+func (r *Request) NewCall(access *engine.Access) *Call {
+	return &Call{Access: access, Handler: r.Handler, Settings: r.Settings(), Command: &cluster.Command{}, spec: r.spec}
+}
+
+// Lookups returns the call's keyspace hits and misses.
+func (c *Call) Lookups() Lookups { return c.lookups }
+
 // Rand returns the generator for a command that draws members.
 func (c *Call) Rand() *rand.Rand {
 	if c.Command != nil && c.Command.Rand != nil {

@@ -84,17 +84,25 @@ func (s *stats) countError(spec *Spec, reply []byte) {
 	if spec != nil {
 		s.Commands[spec.ID].Failed.Add(1)
 	}
-	code := reply[1:]
-	if end := bytes.IndexAny(code, " \r"); end >= 0 {
-		code = code[:end]
+	s.addErrors(ErrorCode(reply), 1)
+}
+
+// ErrorCode returns the first word of an error reply.
+func ErrorCode(reply []byte) []byte {
+	if end := bytes.IndexAny(reply, " \r"); end >= 0 {
+		return reply[1:end]
 	}
+	return reply[1:]
+}
+
+func (s *stats) addErrors(code []byte, n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.errors[string(code)]; !ok && len(s.errors) >= maxErrorCodes {
-		s.overflow++
+		s.overflow += n
 		return
 	}
-	s.errors[string(code)]++
+	s.errors[string(code)] += n
 }
 
 // Rates returns the traffic per second since the previous sample, and samples at most once a second. input and output
@@ -198,15 +206,21 @@ func (s *stats) Reset(now time.Time) {
 	s.mu.Unlock()
 }
 
-// CallCount counts the calls of a command by scripts.
+// CallCount counts the calls of a command by scripts. Without a Spec, Failed counts the errors with Code that scripts
+// have caught.
 type CallCount struct {
 	Spec                    *Spec
+	Code                    string
 	Calls, Failed, Rejected int64
 }
 
 // AddCalls records such calls. Their time is attributed to the script.
 func (s *stats) AddCalls(calls ...CallCount) {
 	for _, c := range calls {
+		if c.Spec == nil {
+			s.addErrors([]byte(c.Code), c.Failed)
+			continue
+		}
 		of := &s.Commands[c.Spec.ID]
 		of.Calls.Add(c.Calls)
 		s.Processed.Add(c.Calls)

@@ -196,7 +196,11 @@ const (
 
 // copyTo copies one key of the transaction to another, and deletes the source if moves is set.
 func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
-	o := c.Access.Object(from)
+	lookup := c.Lookup
+	if moves {
+		lookup = c.Access.Object // no keyspace hit or miss
+	}
+	o := lookup(from)
 	switch {
 	case o == nil:
 		return missing

@@ -14,7 +14,7 @@ const seenInterval = 1000
 // kindred.xreadclaim key group consumer id|> count noack min-idle-time → the same
 func xReadGroupOne(c *command.Call) {
 	key := c.Key(1)
-	o, ok := readForUpdate(c, key, object.Stream)
+	o, ok := read(c, key, object.Stream)
 	if !ok {
 		return
 	}

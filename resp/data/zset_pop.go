@@ -20,7 +20,7 @@ func popOne(c *command.Call, greatest bool) {
 		return
 	}
 	key := c.Key(1)
-	o, ok := read(c, key, object.ZSet)
+	o, ok := readForUpdate(c, key, object.ZSet)
 	if !ok {
 		return
 	}
@@ -73,7 +73,7 @@ func zMPop(c *command.Call) {
 	}
 	for i := 2; i < 2+q.keys; i++ {
 		key := c.Key(i)
-		o, ok := read(c, key, object.ZSet)
+		o, ok := readForUpdate(c, key, object.ZSet)
 		if !ok {
 			return
 		}

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"bytes"
 	"log/slog"
 	"runtime"
 
@@ -28,6 +29,7 @@ type scriptHost struct {
 	slots    command.SlotRule
 	debugged bool
 	calls    int
+	failure  []byte // the latest error reply of a command, until it is counted
 	// lacksReplicas is decided when the script starts, so that none is refused between two writes.
 	lacksReplicas bool
 }
@@ -54,14 +56,23 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 			s.RejectInScript(spec)
 		}
 		h.out.Error(refusal)
-		return h.out.Buf
-	}
-	proceed := s.CallInScript(h.out, spec, args)
-	if !proceed {
+	} else if proceed := s.CallInScript(h.out, spec, args); !proceed {
 		h.dropped = true
 		return nil
 	}
+	if bytes.HasPrefix(h.out.Buf, []byte("-")) {
+		h.countFailure(nil)
+		h.failure = append(h.failure[:0], bytes.TrimSuffix(h.out.Buf, []byte("\r\n"))...)
+	}
 	return h.out.Buf
+}
+
+// countFailure counts the latest error of a command, unless result, the reply of the script, passes it on: the client's
+// node counts that.
+func (h *scriptHost) countFailure(result []byte) {
+	if len(h.failure) > 0 && !bytes.HasPrefix(result, h.failure) {
+		transaction.Of(h.r).CaughtInScript(h.failure)
+	}
 }
 
 // checkCall returns the error for a command that the script may not call, or "" if it may.

@@ -47,6 +47,7 @@ func runScript(
 	transaction.Of(r).RunScript(&running.call, func() {
 		h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
 	})
+	running.host.countFailure(r.Reply.Buf[marker:])
 	switch {
 	case running.host.dropped:
 	case running.killed && (!started.Ended() || running.slow || started.QuotaExceeded()): // it must not run again

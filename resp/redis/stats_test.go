@@ -12,6 +12,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
@@ -134,6 +135,56 @@ func TestCommandsOfExecAreCountedByTheirReplies(t *testing.T) {
 			if !got[want] || got["cmdstat_lpop:calls=1"+ok] {
 				t.Errorf("%s: want %s, and no LPOP, in %v", other, want, slices.Sorted(maps.Keys(got)))
 			}
+		}
+	}
+}
+
+func TestCountersAreThoseOfRedis(t *testing.T) {
+	fill := []string{"flushall", "set s v", "zadd z 1 a 2 b", "xadd x 1-1 a b", "xgroup create x g 0"}
+	counted := func(info string) []string {
+		isSetup := func(line string) bool { return strings.HasPrefix(line, "cmdstat_config") }
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(countersOf(info))), isSetup)
+	}
+	redis := connectRedis(t, testkit.Redis8.Start(t))
+	for _, line := range []string{
+		`eval 'redis.pcall("incr", "s")' 0`, `eval 'redis.pcall("lpop", "s") redis.pcall("lpop", "s")' 1 s`,
+		`eval 'return redis.pcall("lpop", "s")' 1 s`, `eval 'redis.call("lpop", "s")' 1 s`,
+		`eval 'pcall(redis.call, "lpop", "s")' 1 s`, `eval 'redis.pcall("incr", "s") error("other")' 1 s`,
+		`eval 'redis.pcall("lpop", "s") redis.call("lpop", "s")' 1 s`, `eval 'redis.pcall("nope")' 0`,
+		`eval 'redis.call("nope")' 0`, `eval 'redis.pcall("get")' 0`, `eval 'redis.call("get")' 0`,
+		`eval 'redis.pcall("lpop", "s") redis.pcall("lpop", "z") redis.pcall("incr", "s")' 0`,
+		"bzpopmin z 0", "bzpopmax no z 0", "bzpopmin s 0", "bzmpop 0 2 no z min", "zmpop 2 no z min", "zpopmin z",
+		"copy s t", "copy s {s}t", "copy s z", "copy no t", "copy no {no}t", "copy s s db 1", "rename s t", "move s 1",
+		"xreadgroup group g c streams no >", "xreadgroup group no c streams x >",
+		"xreadgroup group g c streams x x > 0",
+	} {
+		n := newKeyspace(t)
+		lines := append(slices.Clone(fill), "config resetstat", line)
+		redis.doAll(batchOf(lines...))
+		n.run(n.session(), fill...)
+		n.run(n.session(), "config resetstat")
+		n.run(n.session(), line)
+		want := counted(fmt.Sprint(plain(redis.doAll(batchOf("info everything"))[0])))
+		if got := counted(n.run(n.session(), "info everything")); !slices.Equal(got, want) {
+			t.Errorf("%s:\n got %v\nwant %v", line, got, want)
+		}
+	}
+}
+
+func TestARefusedCommandAfterQuorumIsNotCalled(t *testing.T) {
+	for _, line := range []string{
+		"quorum r 9 -- get a", "quorum nonsense -- get a", "quorum r 1 -- watch a", "quorum r 1 -- flushall",
+	} {
+		n := newKeyspace(t, func(o *command.Options) { o.Renames = []command.Rename{{From: "flushall"}} })
+		n.run(n.session(), "multi", line, "exec")
+		got := slices.Sorted(maps.Keys(countersOf(n.run(n.session(), "info commandstats errorstats"))))
+		want := []string{
+			"cmdstat_exec:calls=1,rejected_calls=0,failed_calls=0",
+			"cmdstat_multi:calls=1,rejected_calls=0,failed_calls=0",
+			"cmdstat_quorum:calls=1,rejected_calls=0,failed_calls=1", "errorstat_ERR:count=1",
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %v", line, got)
 		}
 	}
 }

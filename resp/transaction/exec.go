@@ -56,7 +56,10 @@ func execMulti(r *command.Request) {
 		e.require(r.Quorum)
 	}
 	for i, args := range t.Commands {
-		e.add(args, s.Quorum, i < last) // a queued QUORUM changes the connection's
+		refusedInner := e.add(args, s.Quorum, i < last) // a queued QUORUM changes the connection's
+		if refusedInner {
+			t.Commands[i], _ = command.CutInner(args) // Recorder.RanQueued counts what is left
+		}
 	}
 	e.commitPending()
 	e.reply()
@@ -89,8 +92,8 @@ type queued struct {
 func (q queued) hasEffect() bool { return q.reply == nil && q.spec.HasEffect() }
 
 // add processes the next command. If it cannot join the pending commands, they are committed first. keysFollow says
-// that a keyed command comes later.
-func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
+// that a keyed command comes later. It reports whether the command is a QUORUM that has not run a command after it.
+func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) (refusedInner bool) {
 	h := e.r.Handler
 	spec := h.Table().Find(args)
 	own := &resp.Writer{Proto: e.r.Session.Out.Proto}
@@ -98,14 +101,14 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 	if errText := h.Authorize(e.r.Session, spec, args, acl.Multi); errText != "" {
 		own.Error("NOPERM " + errText)
 		e.pending = append(e.pending, queued{reply: own.Buf})
-		return
+		return false
 	}
 	if e.joins(spec, keysFollow) {
 		if !harmless(spec) {
 			e.require(quorum)
 		}
 		e.pending = append(e.pending, queued{spec: spec, args: args})
-		return
+		return false
 	}
 	r := e.request(spec, args, quorum, own)
 	switch {
@@ -113,12 +116,12 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 		if inner := spec.Inner(r); inner != nil {
 			errText := admitInner(h, e.r.Session, inner)
 			if errText == "" {
-				e.add(inner, r.Quorum, keysFollow)
-				return
+				return e.add(inner, r.Quorum, keysFollow)
 			}
 			own.Error(errText)
 		}
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
+		return true
 	case keysFollow && mayRunAhead(spec) && !e.failed:
 		r.RunLocal()
 		e.pending = append(e.pending, queued{spec, args, own.Buf})
@@ -129,6 +132,7 @@ func (e *execution) add(args [][]byte, quorum ring.Quorum, keysFollow bool) {
 			e.watched = watched
 		}
 	}
+	return false
 }
 
 // joins reports whether a command can join the pending commands.

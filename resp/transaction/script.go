@@ -87,7 +87,12 @@ func (s *Txn) RunScript(call *script.Call, run func()) {
 }
 
 // RejectInScript counts a command that a script may not call.
-func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec).Rejected++ }
+func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec, "").Rejected++ }
+
+// CaughtInScript counts the error reply of a command that did not become the reply of its script.
+func (s *Txn) CaughtInScript(reply []byte) {
+	s.scripting.calls.of(nil, string(command.ErrorCode(reply))).Failed++
+}
 
 // CallInScript runs a command of a script and writes its reply to w, which must be empty. It reports false if the
 // script must end.
@@ -107,7 +112,7 @@ func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bo
 	if why := s.Access.Refused(); why != nil && len(w.Buf) == 0 {
 		w.Error(s.h.ErrorTextFor(s.session, why))
 	}
-	count := s.scripting.calls.of(spec)
+	count := s.scripting.calls.of(spec, "")
 	count.Calls++
 	if bytes.HasPrefix(w.Buf, []byte("-")) {
 		count.Failed++
@@ -156,13 +161,13 @@ func (s *scripting) clear() {
 // INFO commandstats. Their time is that of the script.
 type scriptCalls []command.CallCount
 
-// of returns the counters of a command. They are valid until the next call.
-func (c *scriptCalls) of(spec *command.Spec) *command.CallCount {
+// of returns the counters of a command or an error code. They are valid until the next call.
+func (c *scriptCalls) of(spec *command.Spec, code string) *command.CallCount {
 	for i := range *c {
-		if (*c)[i].Spec == spec {
+		if (*c)[i].Spec == spec && (*c)[i].Code == code {
 			return &(*c)[i]
 		}
 	}
-	*c = append(*c, command.CallCount{Spec: spec})
+	*c = append(*c, command.CallCount{Spec: spec, Code: code})
 	return &(*c)[len(*c)-1]
 }

@@ -326,8 +326,9 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 		s.UseKey(key)
 	}
 	s.Access.NextCommand()
-	c := &command.Call{Access: s.Access, Handler: r.Handler, Settings: r.Settings(), Command: &cluster.Command{}}
+	c := r.NewCall(s.Access)
 	run(c)
+	s.lookups.Add(c.Lookups())
 	s.addEvents(c.Command.Events)
 }
 
