@@ -26,8 +26,8 @@ type process struct {
 	seams      func(*config.Config) (Seams, error)
 }
 
-// Run runs a node with the arguments of `kindred serve` until a signal or SHUTDOWN stops it. It installs the process's
-// signal handlers, and logs to logfile if set, else to stderr.
+// Run runs a node with the arguments of `kindred serve` until a signal or SHUTDOWN stops it. It logs to logfile if set,
+// else to stderr. It handles signals and tunes the garbage collector, and undoes both before it returns.
 func Run(args []string, stdin io.Reader, stderr io.Writer, version string) error {
 	return RunOn(func(*config.Config) (Seams, error) { return SystemSeams(), nil }, args, stdin, stderr, version)
 }
@@ -41,7 +41,9 @@ func RunOn(
 	if p.loaded, err = config.Load(args, stdin); err != nil {
 		return err
 	}
-	p.signals = watchSignals() // only now, since Load may wait for stdin
+	var restoreSignals func()
+	p.signals, restoreSignals = watchSignals() // only now, since Load may wait for stdin
+	defer restoreSignals()
 	c := &p.loaded.Config
 	out, err := openLog(c.LogFile, stderr)
 	if err != nil {

@@ -19,10 +19,10 @@ type signals struct {
 	hangups chan os.Signal
 }
 
-// watchSignals installs the signal handlers for the life of the process.
-func watchSignals() signals {
-	signal.Ignore(syscall.SIGPIPE)
-	hangups, ends := make(chan os.Signal, 1), make(chan os.Signal, 2)
+// watchSignals installs the signal handlers. restore removes them, and leaves those of the rest of the program.
+func watchSignals() (s signals, restore func()) {
+	pipes, hangups, ends := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan os.Signal, 2)
+	signal.Notify(pipes, syscall.SIGPIPE) // never read; signal.Ignore would cancel other handlers
 	signal.Notify(hangups, syscall.SIGHUP)
 	signal.Notify(ends, os.Interrupt, syscall.SIGTERM)
 	stop, first := context.WithCancel(context.Background())
@@ -33,5 +33,10 @@ func watchSignals() signals {
 		<-ends
 		second()
 	}()
-	return signals{stop, hurry, hangups}
+	return signals{stop, hurry, hangups}, func() {
+		signal.Stop(pipes)
+		signal.Stop(hangups)
+		signal.Stop(ends)
+		close(ends) // ends the goroutine
+	}
 }

@@ -26,6 +26,7 @@ type Manager struct {
 	wasted atomic.Int64 // unusual gaps that could not be closed
 	ctx    context.Context
 	cancel context.CancelFunc
+	tuner  tuner
 }
 
 // tick is the time between two samples.
@@ -54,8 +55,11 @@ func (m *Manager) SetLimit(limit int64) {
 	}
 }
 
-// Close stops the Manager.
-func (m *Manager) Close() { m.cancel() }
+// Close stops the Manager, and restores the settings of the collector that it has changed.
+func (m *Manager) Close() {
+	m.cancel()
+	m.tuner.restore()
+}
 
 // stats are Go runtime statistics. Sizes are in bytes.
 type stats struct {

@@ -1,8 +1,10 @@
 package heap
 
 import (
+	"cmp"
 	"os"
 	"runtime/debug"
+	"sync"
 
 	"github.com/kindredkv/kindred/internal/throttle"
 )
@@ -12,14 +14,33 @@ const limitTicks = 5
 
 // tuner has what was last passed to the runtime.
 type tuner struct {
+	mu           sync.Mutex // guards the fields below
 	limit, floor int64
 	before       stats // when they were computed
 	percent      int
+
+	// The settings that the first changes have replaced, or nil.
+	oldLimit   *int64
+	oldPercent *int
+	restored   bool // nothing may be changed any more
+}
+
+// restore undoes the tuner's changes, and prevents further ones.
+func (t *tuner) restore() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.restored = true
+	if t.oldLimit != nil {
+		debug.SetMemoryLimit(*t.oldLimit)
+	}
+	if t.oldPercent != nil {
+		debug.SetGCPercent(*t.oldPercent)
+	}
 }
 
 // tuneLoop sets the runtime's limit and pace, and reports the memory that is not data. It never waits for a collection.
 func (m *Manager) tuneLoop() {
-	var t tuner
+	t := &m.tuner
 	var rest remainder
 	for i := 0; throttle.Sleep(m.ctx, tick) == nil; i++ {
 		now := readStats()
@@ -35,10 +56,12 @@ func (m *Manager) tuneLoop() {
 }
 
 func (t *tuner) bound(limit int64, now stats) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	t.floor, t.before = now.floor(t.before, t.floor), now
-	if limit = max(LimitFor(limit, now.live), t.floor); limit != t.limit {
-		debug.SetMemoryLimit(limit)
-		t.limit = limit
+	if limit = max(LimitFor(limit, now.live), t.floor); limit != t.limit && !t.restored {
+		old := debug.SetMemoryLimit(limit)
+		t.limit, t.oldLimit = limit, cmp.Or(t.oldLimit, &old)
 	}
 }
 
@@ -77,10 +100,12 @@ func gcPercent(live, data int64) int {
 
 // pace sets the GC percentage, unless GOGC is set. That stops the world, so small changes are ignored.
 func (t *tuner) pace(live, data int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	percent := gcPercent(live, data)
-	if os.Getenv("GOGC") == "" && (percent > t.percent*5/4 || percent < t.percent*4/5) {
-		debug.SetGCPercent(percent)
-		t.percent = percent
+	if os.Getenv("GOGC") == "" && !t.restored && (percent > t.percent*5/4 || percent < t.percent*4/5) {
+		old := debug.SetGCPercent(percent)
+		t.percent, t.oldPercent = percent, cmp.Or(t.oldPercent, &old)
 	}
 }
 
