@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -63,7 +64,11 @@ func runRemote(r *command.Request, commands [][][]byte) (reply []byte, ran bool,
 
 // encodeForwarded returns the RESP that runs commands for the request's client.
 func encodeForwarded(r *command.Request, commands [][][]byte) []byte {
-	return appendCommands(appendCommands(nil, onBehalf(r)), commands...)
+	state := onBehalf(r)
+	if by := r.Handler.Author(r.Session); by != 0 {
+		state = append(state, []byte(authorOption), binary.BigEndian.AppendUint64(nil, by))
+	}
+	return appendCommands(appendCommands(nil, state), commands...)
 }
 
 // IsForwarded reports whether commands in RESP begin like those of encodeForwarded.
@@ -181,7 +186,8 @@ const behalf = "kindred.behalf"
 // The options of kindred.behalf look like watched keys whose version has another length. Earlier releases ignore those.
 const (
 	noTouchOption = "no-touch"
-	waitOption    = "wait" // the value is the session's WaitID
+	waitOption    = "wait"   // the value is the session's WaitID
+	authorOption  = "author" // the value is the session's Author, in 8 bytes
 )
 
 func behalfSpec() command.Spec {
@@ -211,6 +217,8 @@ func actOnBehalf(r *command.Request) {
 			s.Update(func() { s.NoTouch = true })
 		} else if string(keys[0]) == waitOption {
 			s.WaitID = string(keys[1])
+		} else if string(keys[0]) == authorOption && len(keys[1]) == 8 {
+			s.Author = binary.BigEndian.Uint64(keys[1])
 		}
 	}
 	s.Update(func() {
