@@ -183,8 +183,8 @@ func (n *Node) initPeers(o *Options) error {
 	n.peers = peers.New(peers.Options{
 		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, NeedsBootstrap: lacks,
 		Now: o.Now, Logger: o.Logger,
-		OnUpdate: func(records []membership.Record) {
-			oddities.Check(records)
+		OnUpdate: func(records []membership.Record, mismatch error) {
+			oddities.Check(records, mismatch)
 			if n.waiting != nil {
 				n.consensus.Update(n.peers.Ring(), records)
 				n.waiting.Kick()

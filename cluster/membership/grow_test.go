@@ -117,7 +117,7 @@ func startGrown(t *testing.T, w *wires, i int, known []Record) *grown {
 	}
 	o.Transport = w.open(o.Self.Host, gossipPort)
 	o.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
-	o.Events = Events{Up: func(ring.NodeID) {}, Down: func(ring.NodeID) {}, Changed: func(records []Record) {
+	o.Events = Events{Up: func(ring.NodeID) {}, Down: func(ring.NodeID) {}, Changed: func(records []Record, _ error) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.records = records

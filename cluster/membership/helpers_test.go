@@ -250,7 +250,7 @@ func start(t *testing.T, w *wires, i int, change func(*Options)) *node {
 			n.up[id] = alive
 		}
 	}
-	o.Events.Up, o.Events.Down, o.Events.Changed = note(true), note(false), func([]Record) {
+	o.Events.Up, o.Events.Down, o.Events.Changed = note(true), note(false), func([]Record, error) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.changes++

@@ -21,7 +21,7 @@ type known struct {
 	databases Databases
 	encoded   []byte // the records and databases as last saved; immutable
 	sum       uint64 // hash of encoded
-	mismatch  bool   // see Mismatch
+	mismatch  error  // see ringMismatch
 }
 
 // Saved returns the records that an earlier run has saved.
@@ -98,7 +98,7 @@ func (s Records) mayChooseShare(r *Record) bool {
 // save persists k and then publishes it, even if persisting fails. Callers other than Start hold m.changes.
 func (m *Membership) save(k *known) error {
 	records := k.records.List()
-	k.encoded, k.mismatch = encode(k.cluster, records, k.databases), Mismatch(&k.own, records) != nil
+	k.encoded, k.mismatch = encode(k.cluster, records, k.databases), ringMismatch(&k.own, records)
 	k.sum = xxh3.Hash(k.encoded)
 	err := m.options.Storage.Save(k.encoded)
 	m.mu.Lock()
@@ -202,7 +202,7 @@ func (m *Membership) publish(k *known, updates []Record, swapped, idChanged bool
 		m.notifyDatabases(k.databases) // before Changed, after which the node may serve clients
 	}
 	if len(updates) > 0 {
-		m.options.Events.Changed(k.records.List())
+		m.options.Events.Changed(k.records.List(), k.mismatch)
 	}
 }
 

@@ -133,7 +133,7 @@ func (m *Membership) advertise(ctx context.Context) {
 			_ = m.list.UpdateNode(time.Millisecond) // fails only if the broadcast is still in progress
 		case <-m.mismatchFound:
 			m.changes.Lock()
-			m.options.Events.Changed(m.Records())
+			m.options.Events.Changed(m.Records(), m.known.mismatch)
 			m.changes.Unlock()
 		case <-ctx.Done():
 			return
@@ -196,7 +196,7 @@ func (m *Membership) Notify() {
 	m.changes.Lock()
 	defer m.changes.Unlock()
 	m.notifyDatabases(m.Databases())
-	m.options.Events.Changed(m.Records())
+	m.options.Events.Changed(m.Records(), m.known.mismatch)
 }
 
 // Alive reports whether gossip considers the node alive.

@@ -10,9 +10,9 @@ import (
 // a node and its record, and the others therefore never see its values. The node itself has to refuse their
 // connections. It can tell from their saved records, or, if it has none, from what gossip has refused.
 
-// Mismatch returns an error if a node of the cluster has other replicas or vnodes than self. That can only begin with
-// a restart of self, and ends when all nodes have restarted with the same values.
-func Mismatch(self *Record, records []Record) error {
+// ringMismatch returns an error if a node of the cluster has other replicas or vnodes than self. That can only begin
+// with a restart of self, and ends when all nodes have restarted with the same values.
+func ringMismatch(self *Record, records []Record) error {
 	for i := range records {
 		if r := &records[i]; r.State != ring.Removed && !r.sameRing(self) {
 			return fmt.Errorf("replicas and vnodes must be equal on all nodes: this node has %d and %d, "+
@@ -24,13 +24,13 @@ func Mismatch(self *Record, records []Record) error {
 
 func (r *Record) sameRing(o *Record) bool { return r.Replicas == o.Replicas && r.Vnodes == o.Vnodes }
 
-// Mismatched reports whether differing replicas or vnodes rule out a connection with a node. During a Mismatch they
+// Mismatched reports whether differing replicas or vnodes rule out a connection with a node. During a ringMismatch they
 // rule out all, or else several such nodes would move data among themselves.
 func (m *Membership) Mismatched(id ring.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, known := m.known.records[id]
-	return m.known.mismatch || (!known && m.mismatched[id])
+	return m.known.mismatch != nil || (!known && m.mismatched[id])
 }
 
 // noteMismatch remembers that gossip has refused a node for its replicas or vnodes, unless it has a record here.

@@ -25,8 +25,8 @@ type Storage interface {
 // Events are callbacks. They must not block or call the Membership. Calls of Up and Down are serialized, and so are
 // calls of the others.
 type Events struct {
-	// Changed is called with all records when any has changed.
-	Changed func([]Record)
+	// Changed is called with all records when any has changed, and with the result of ringMismatch.
+	Changed func(records []Record, mismatch error)
 	// Databases is called with the new mapping after a swap, before Changed is called for records of the same message.
 	// It may be nil.
 	Databases func(Databases)

@@ -32,7 +32,7 @@ func (o *ConfigWarner) first(what string) bool {
 }
 
 // Check compares this node's record with the others.
-func (o *ConfigWarner) Check(records []membership.Record) {
+func (o *ConfigWarner) Check(records []membership.Record, mismatch error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var own *membership.Record
@@ -44,9 +44,9 @@ func (o *ConfigWarner) Check(records []membership.Record) {
 	if own == nil || own.State == ring.Removed {
 		return
 	}
-	if err := membership.Mismatch(own, records); err != nil && o.first("ring") {
+	if mismatch != nil && o.first("ring") {
 		o.Logger.Error("this node refuses commands and counts as down. Restart it with its previous replicas and "+
-			"vnodes, or all other nodes with the new ones", "reason", err)
+			"vnodes, or all other nodes with the new ones", "reason", mismatch)
 	}
 	for i := range records {
 		r := &records[i]

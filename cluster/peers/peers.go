@@ -31,8 +31,8 @@ type Options struct {
 	Backlog int64
 	// NeedsBootstrap is set if the store does not have all the data it should.
 	NeedsBootstrap bool
-	// OnUpdate is called with all member records when one of them changes.
-	OnUpdate func([]membership.Record)
+	// OnUpdate is called with the arguments of Changed.
+	OnUpdate func(records []membership.Record, mismatch error)
 	Now      func() time.Time
 	Logger   *slog.Logger
 }
@@ -99,7 +99,7 @@ func New(o Options, self membership.Record) *Peers {
 	p.coordinating.Store(&map[ring.NodeID]bool{})
 	p.slow.Store(&map[ring.NodeID]bool{})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.Changed([]membership.Record{self})
+	p.Changed([]membership.Record{self}, nil)
 	return p
 }
 

@@ -14,17 +14,17 @@ import (
 func (p *Peers) Ring() *ring.Table { return p.table.Load() }
 
 // Changed applies the member records. They alone determine the ring, regardless of which nodes are up.
-func (p *Peers) Changed(records []membership.Record) {
+func (p *Peers) Changed(records []membership.Record, mismatch error) {
 	if !p.storeIsStandalone(records) {
 		p.options.Store.SetStandalone(false) // before any peer is served from it
 	}
-	p.applyRecords(records)
+	p.applyRecords(records, mismatch)
 	if p.options.OnUpdate != nil {
-		p.options.OnUpdate(records)
+		p.options.OnUpdate(records, mismatch)
 	}
 }
 
-func (p *Peers) applyRecords(records []membership.Record) {
+func (p *Peers) applyRecords(records []membership.Record, mismatch error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.records = records
@@ -32,7 +32,6 @@ func (p *Peers) applyRecords(records []membership.Record) {
 	var remote []transport.Peer
 	removed, bootstrapping := map[ring.NodeID]bool{}, map[ring.NodeID]bool{}
 	vnodes, replicas := 1, 1
-	var mismatch error
 	for i := range records {
 		r := &records[i]
 		members = append(members, r.Node())
@@ -42,7 +41,6 @@ func (p *Peers) applyRecords(records []membership.Record) {
 		}
 		if r.ID == p.Self {
 			vnodes, replicas = int(r.Vnodes), int(r.Replicas)
-			mismatch = membership.Mismatch(r, records)
 		} else if r.State != ring.Removed {
 			remote = append(remote, transport.Peer{ID: string(r.ID), Address: r.PeerAddress()})
 		}
