@@ -100,7 +100,7 @@ func afterBoth(done func()) func() {
 }
 
 // takeUnordered returns the commands that could not be ordered, without their error. If any writes, none fails over: a
-// retry relies on the memory of the other replicas, which are usually failing too by now.
+// retry relies on the other replicas, which are usually failing too by now.
 func takeUnordered(batch []*Command) (unordered []*Command) {
 	for _, c := range batch {
 		if errors.Is(c.Err, coordinator.ErrUnordered) {

@@ -3,28 +3,76 @@ package clustertest
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// orphan kills the coordinator of k when only that has stored a write, which is on its way there. It returns the reply.
+// These tests cover orphaned writes in cluster/coordinator/DESIGN.md: the coordinator of k has stored a write that no
+// other node has, and the write is retried elsewhere.
+
+// onRepairedCluster runs a test on nodes with anti-entropy, which are a hop apart and past their startup.
+func onRepairedCluster(t *testing.T, nodes int, test func(*testing.T, *clients)) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.RepairRate = nodes, 8<<20
+		c := newClients(t, config)
+		defer c.Close()
+		c.slowLinks(hop)
+		time.Sleep(15 * time.Second) // of fake time
+		test(t, c)
+	})
+}
+
+// cutAll applies Cut or CutBoth to the links from a node.
+func (c *clients) cutAll(cut func(from, to string, mode memnet.Mode), node int, mode memnet.Mode) {
+	for i, other := range c.Nodes {
+		if i != node {
+			cut(c.Nodes[node].Host, other.Host, mode)
+		}
+	}
+}
+
+// isolateAfterCommit lets the coordinator of k store a write that is on its way there, and then ends its connections.
+func (c *clients) isolateAfterCommit() {
+	first := c.preferred("k")[0]
+	before := c.raw(first, "k").Context.Digest()
+	c.cutAll(c.Net.Cut, first, memnet.Silent)
+	c.awaitStep("committed", func() bool { return c.raw(first, "k").Context.Digest() != before })
+	c.cutAll(c.Net.CutBoth, first, memnet.Reset)
+}
+
+// orphan is isolateAfterCommit, and kills the coordinator. It returns the write's reply.
 func (c *clients) orphan(reply <-chan string) string {
-	nodes := c.preferred("k")
-	for _, other := range nodes[1:] {
-		c.Net.Cut(c.Nodes[nodes[0]].Host, c.Nodes[other].Host, memnet.Silent)
-	}
-	c.awaitStep("committed", func() bool { return len(c.raw(nodes[0], "k").Context) > 0 })
-	c.Kill(nodes[0], 100)
-	_ = c.Nodes[nodes[0]].Store.Close() // it has lost its disk
-	for _, other := range nodes[1:] {
-		c.Net.CutBoth(c.Nodes[nodes[0]].Host, c.Nodes[other].Host, memnet.Reset) // drops what was held back
-	}
+	first := c.preferred("k")[0]
+	c.isolateAfterCommit()
+	c.killProcess(first)
 	c.Net.HealAll()
 	return <-reply
 }
 
-// The stores that could tell the coordinator of a second attempt restart before it does.
+func (c *clients) killProcess(node int) {
+	c.Kill(node, 100)
+	_ = c.Nodes[node].Store.Close() // it has lost its disk
+}
+
+func (c *clients) restartCleanly(node int) {
+	c.Stop(node)
+	c.Start(node)
+}
+
+func (c *clients) wantDeletedAfterRepair(t *testing.T, keys ...string) {
+	t.Helper()
+	c.Net.HealAll()
+	c.AwaitConnected()
+	time.Sleep(40 * time.Second) // of fake time
+	for _, key := range keys {
+		c.wantAtEach(t, "(nil)", "GET", key)
+	}
+}
+
+// The stores that could tell the coordinator of a second attempt lose power before they have saved that.
 func TestAWriteThatFellBackIsNotRunTwice(t *testing.T) {
 	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
 		nodes := c.preferred("k")
@@ -38,7 +86,7 @@ func TestAWriteThatFellBackIsNotRunTwice(t *testing.T) {
 		c.awaitStep("fallen back", func() bool { return c.Nodes[nodes[2]].Stats().Ordered.Unordered > 0 })
 		reply := c.orphan(increment)
 		for _, other := range nodes[1:] {
-			c.Stop(other)
+			c.Crash(other)
 			c.Start(other)
 		}
 		c.Start(nodes[0])
@@ -49,18 +97,93 @@ func TestAWriteThatFellBackIsNotRunTwice(t *testing.T) {
 	})
 }
 
-func TestAnOrphanedSetIsRolledBackAfterALongOutage(t *testing.T) {
-	onOrderedCluster(t, 3, func(t *testing.T, c *clients) {
+func TestAnOrphanedWriteDoesNotUndoALaterDeletion(t *testing.T) {
+	for name, meanwhile := range map[string]func(c *clients, first, second, third int){
+		"a long outage": func(*clients, int, int, int) {
+			time.Sleep(20 * time.Minute) // of fake time, more than a store keeps its promises
+		},
+		"a start without a network": func(c *clients, first, _, _ int) {
+			c.cutAll(c.Net.CutBoth, first, memnet.Reset)
+			c.Start(first)
+			time.Sleep(5 * time.Second) // of fake time
+			c.Stop(first)
+			c.Net.HealAll()
+		},
+		"a restart of the others": func(c *clients, _, second, third int) {
+			c.restartCleanly(second)
+			c.restartCleanly(third)
+		},
+		"a late link to the second": func(c *clients, first, second, _ int) {
+			c.Net.CutBoth(c.Nodes[first].Host, c.Nodes[second].Host, memnet.Silent)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onRepairedCluster(t, 3, func(t *testing.T, c *clients) {
+				nodes := c.preferred("k")
+				if reply := c.orphan(c.begin(nodes[2], "MSET k v {k}2 v")); reply != "OK" {
+					t.Fatalf("MSET: %s", reply)
+				}
+				c.wantWords(t, nodes[2], "DEL k {k}2", "(integer) 2")
+				time.Sleep(time.Minute) // of fake time
+				meanwhile(c, nodes[0], nodes[1], nodes[2])
+				c.Start(nodes[0])
+				time.Sleep(3 * time.Second) // of fake time
+				c.wantDeletedAfterRepair(t, "k", "{k}2")
+			})
+		})
+	}
+}
+
+func TestACutOffCoordinatorDoesNotUndoALaterDeletion(t *testing.T) {
+	for name, meanwhile := range map[string]func(c *clients, first, second, third int){
+		"it is used and restarted": func(c *clients, first, _, _ int) {
+			c.do(first, []string{"INCR", "x"})
+			c.restartCleanly(first)
+		},
+		"the others forget their promises": func(c *clients, _, second, third int) {
+			c.restartCleanly(second)
+			c.restartCleanly(third)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onRepairedCluster(t, 3, func(t *testing.T, c *clients) {
+				nodes := c.preferred("k")
+				set := c.begin(nodes[2], "SET k v")
+				c.isolateAfterCommit()
+				if reply := <-set; reply != "OK" {
+					t.Fatalf("SET: %s", reply)
+				}
+				c.wantWords(t, nodes[2], "DEL k", "(integer) 1")
+				time.Sleep(20 * time.Second) // of fake time
+				meanwhile(c, nodes[0], nodes[1], nodes[2])
+				c.wantDeletedAfterRepair(t, "k")
+			})
+		})
+	}
+}
+
+// A write of k was retried, and its coordinator has acknowledged that. It later dies with another write of k.
+func TestAnEarlierRetryDoesNotRollBackPartOfATransaction(t *testing.T) {
+	onRepairedCluster(t, 3, func(t *testing.T, c *clients) {
 		nodes := c.preferred("k")
-		time.Sleep(15 * time.Second) // of fake time, until the nodes are past their startup
-		if reply := c.orphan(c.begin(nodes[2], "SET k v")); reply != "OK" {
-			t.Fatalf("SET: %s", reply)
-		}
-		c.wantWords(t, nodes[2], "DEL k", "(integer) 1")
-		time.Sleep(20 * time.Minute) // of fake time, more than a store keeps its promises
-		c.Start(nodes[0])
+		first, other := nodes[0], c.keyOn(nodes...)
+		set := c.begin(nodes[2], "SET k x")
+		c.isolateAfterCommit()
+		<-set
+		c.Net.HealAll()
 		c.AwaitConnected()
-		time.Sleep(30 * time.Second) // of fake time, for repair
-		c.wantAtEach(t, "(nil)", "GET", "k")
+		time.Sleep(time.Minute) // of fake time
+		c.wantWords(t, first, "MSET k old "+other+" old", "OK")
+		before := c.raw(first, "k").Context.Digest()
+		mset := c.begin(first, "MSET k new "+other+" new")
+		c.awaitStep("committed", func() bool { return c.raw(first, "k").Context.Digest() != before })
+		c.cutAll(c.Net.CutBoth, first, memnet.Reset)
+		<-mset
+		c.killProcess(first)
+		c.Net.HealAll()
+		c.Start(first)
+		c.AwaitConnected()
+		time.Sleep(40 * time.Second) // of fake time, for repair
+		c.wantWords(t, nodes[1], "GET k; GET "+other, "new", "new")
 	})
 }

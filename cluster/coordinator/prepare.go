@@ -140,6 +140,9 @@ func (l *prepare) sendToPeers() {
 			command := l.items[i].command
 			m.b = appendRequestID(wire.AppendKey(m.b, command.Key(command.FirstKey)), command.RequestID)
 		}
+		for _, i := range items {
+			m.b = appendFurtherKeys(m.b, l.items[i].command)
+		}
 		l.c.Peers.CallParts(string(id), KindPrepare, table.Version(), m.parts(nil), l.settings.Timeout,
 			func(reply transport.Reply) {
 				l.answered(id, items, reply, silence == 0)
@@ -149,6 +152,17 @@ func (l *prepare) sendToPeers() {
 		time.AfterFunc(max(prepareTimeoutFactor*timeout, l.settings.HedgeDelay), l.stopWaiting)
 	}
 	l.countResponse()
+}
+
+// appendFurtherKeys prepares a command for its other keys too, so that the stores list them as superseded. The
+// responses are the same as for the first key, and are not read.
+func appendFurtherKeys(b []byte, command *Command) []byte {
+	for key := range command.Keys {
+		if key != command.Key(command.FirstKey) {
+			b = appendRequestID(wire.AppendKey(b, key), command.RequestID)
+		}
+	}
+	return b
 }
 
 // maxUnanswered is how many stores a prepare may do without, usually the earlier coordinator. Under a sloppy quorum,
@@ -206,16 +220,11 @@ func (c *Coordinator) isGone(id ring.NodeID) bool {
 	if up, _ := c.Peers.Reach(string(id)); up {
 		return false
 	}
-	lost := c.lostAt(id)
-	return !lost.IsZero() && time.Since(lost) >= rememberEffects // a connection ends before PeerLost is called
-}
-
-// lostAt returns since when a node has been disconnected, or zero.
-func (c *Coordinator) lostAt(id ring.NodeID) time.Time {
+	lost := c.replica.inDoubt.begun
 	if at, ok := c.lost.Load(string(id)); ok {
-		return at.(time.Time)
+		lost = at.(time.Time)
 	}
-	return c.replica.inDoubt.begun
+	return !lost.IsZero() && time.Since(lost) >= rememberEffects // a connection ends before PeerLost is called
 }
 
 // prepareTimeoutFactor is how many times longer than a read a prepare waits: a store that is skipped may hold the

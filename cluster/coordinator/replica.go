@@ -63,6 +63,7 @@ func (rep *replica) init(o *Options, stats *Stats, running *background, isSettle
 	rep.Options, rep.stats, rep.running, rep.isSettled = o, stats, running, isSettled
 	rep.requestIDs = dedup.New(rememberEffects, rememberPromises)
 	rep.inDoubt.begun = time.Now()
+	rep.loadSuperseded()
 	rep.wholes = make(chan struct{}, wholesAtOnce)
 	rep.pulls, rep.copying = map[peerKey][]func(error){}, map[peerKey]bool{}
 	rep.works.New = func() any {
@@ -98,7 +99,7 @@ func (rep *replica) serve(from string, request *transport.Request, work *replica
 	case KindFetch:
 		err = rep.serveFetch(request)
 	case KindPrepare, KindReserve:
-		err = rep.servePrepare(request)
+		err = rep.servePrepare(ring.NodeID(from), request)
 	case KindSuperseded:
 		err = rep.serveSuperseded(request)
 	case KindProbe:

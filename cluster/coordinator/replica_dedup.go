@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -54,7 +55,7 @@ func (rep *replica) promise(keys iter.Seq[object.Key], reqID dedup.RequestID, no
 	answer, reply := rep.requestIDs.Prepare(reqID, now)
 	if (answer == dedup.Free || answer == dedup.RolledBack) && reqID.Attempt > 0 {
 		for key := range keys {
-			rep.superseded.note(key)
+			rep.noteSuperseded(key)
 		}
 	}
 	return answer, reply
@@ -63,6 +64,7 @@ func (rep *replica) promise(keys iter.Seq[object.Key], reqID dedup.RequestID, no
 // servedPrepare is one command of a prepare or reserve request.
 type servedPrepare struct {
 	engine.Task
+	from     ring.NodeID
 	key      object.Key
 	reqID    dedup.RequestID
 	rep      *replica
@@ -73,23 +75,27 @@ type servedPrepare struct {
 
 // Run prepares the command at the local store.
 func (s *servedPrepare) Run(access *engine.Access) {
-	if s.reserves {
-		s.response = s.rep.requestIDs.Reserve(s.reqID, access.Now())
-		return
+	switch rep := s.rep; {
+	case !s.reserves:
+		s.response, s.reply = rep.promise(s.Keys, s.reqID, access.Now())
+	case rep.superseded.outlivesPromise(peerKey{s.from, s.key}) && !rep.requestIDs.Holds(s.reqID):
+		s.response = dedup.Later
+	default:
+		s.response = rep.requestIDs.Reserve(s.reqID, access.Now())
 	}
-	s.response, s.reply = s.rep.promise(s.Keys, s.reqID, access.Now())
 }
 
 // Keys yields the command's first key.
 func (s *servedPrepare) Keys(yield func(object.Key) bool) { yield(s.key) }
 
 // servePrepare responds with one byte per command, followed by the recorded reply if the store holds the effect.
-func (rep *replica) servePrepare(request *transport.Request) error {
+func (rep *replica) servePrepare(from ring.NodeID, request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	var all []*servedPrepare
 	var tasks []*engine.Task
 	for r.Len() > 0 {
-		s := &servedPrepare{key: r.Key(), reqID: readRequestID(&r), rep: rep, reserves: request.Kind == KindReserve}
+		s := &servedPrepare{from: from, key: r.Key(), reqID: readRequestID(&r), rep: rep}
+		s.reserves = request.Kind == KindReserve
 		s.Slot, s.Func, s.Barrier = s.key.Slot(), s, true // the command's change of another key may be in progress
 		all, tasks = append(all, s), append(tasks, &s.Task)
 	}

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -16,125 +15,59 @@ import (
 )
 
 // A coordinator can die with a change on its disk that no other store has: an orphaned write. Another node runs the
-// next attempt, and after the restart nothing on the first node's disk shows that its change was superseded. So stores
-// remember the keys of their promises, and send them to each peer as soon as it connects.
-
-// supersededKeys holds the keys for which this store has promised to reject earlier attempts.
-type supersededKeys struct {
-	mu   sync.Mutex // guards keys
-	keys map[object.Key]time.Time
-}
-
-const (
-	// maxSuperseded bounds the set; expired keys are purged when it is full. Promises are made only for commands in
-	// flight to a node when it was lost.
-	maxSuperseded = 1 << 16
-	// supersededPerMessage is the number of keys in one message.
-	supersededPerMessage = 500
-)
-
-func (o *supersededKeys) note(key object.Key) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.keys == nil {
-		o.keys = map[object.Key]time.Time{}
-	}
-	if len(o.keys) >= maxSuperseded {
-		for k, at := range o.keys {
-			if time.Since(at) > rememberPromises {
-				delete(o.keys, k)
-			}
-		}
-	}
-	if len(o.keys) < maxSuperseded {
-		o.keys[key] = time.Now()
-	}
-}
-
-// sendSuperseded sends a peer the keys for which it may hold a superseded change from before it was lost, however long
-// ago that was.
-func (rep *replica) sendSuperseded(peer ring.NodeID, lost time.Time) {
-	if !rep.Peers.SpeaksV20(string(peer)) {
-		return
-	}
-	table := rep.Ring()
-	rep.superseded.mu.Lock()
-	var m message
-	n := 0
-	var messages []message
-	for key, at := range rep.superseded.keys {
-		if lost.Sub(at) > rememberPromises || !slices.Contains(table.Primaries(key.Slot()), peer) {
-			continue
-		}
-		m.b = wire.AppendKey(m.b, key)
-		n++
-		if n%supersededPerMessage == 0 {
-			messages = append(messages, m)
-			m = message{}
-		}
-	}
-	rep.superseded.mu.Unlock()
-	if len(m.b) > 0 {
-		messages = append(messages, m)
-	}
-	for i := range messages {
-		rep.Peers.CallParts(string(peer), KindSuperseded, 0, messages[i].parts(nil), rep.Settings().Timeout,
-			func(transport.Reply) {})
-	}
-}
+// next attempt, and after the restart nothing on the first node's disk shows that its change was superseded. The other
+// stores tell it the keys as soon as it connects: see replica_superseded.go.
 
 // serveSuperseded rolls back the changes of the listed keys that this store made before its restart and that no other
-// replica has.
+// replica has. It acknowledges the keys when no attempt from before is left that a crash could orphan.
 func (rep *replica) serveSuperseded(request *transport.Request) error {
-	r := wire.NewReader(request.Payload)
-	var open []rollback
-	for r.Len() > 0 {
-		key := object.Key(r.Key())
-		if !r.Failed() && rep.wroteBeforeRestart(key) {
-			open = append(open, rep.orphanOf(key))
-		}
+	keys, err := decodeKeys(request.Payload)
+	if err != nil {
+		return err
 	}
-	if r.Failed() {
-		return ErrMalformed
+	status, listed := StatusOK, len(keys)
+	if keys = slices.DeleteFunc(keys, rep.inDoubt.blocked); len(keys) < listed {
+		status = StatusRefused
 	}
-	if len(open) > 0 {
-		keys := make([]object.Key, len(open))
-		for i := range open {
-			keys[i] = open[i].key
-		}
-		d := rep.inDoubt.block(keys)
-		rep.running.start(func() {
-			for i := range open {
-				if err := rep.rollBack(&open[i]); err != nil && !errors.Is(err, ErrClusterDown) {
-					rep.Logger.Warn("a possibly superseded write was not rolled back", "error", err)
-				}
+	keys = slices.DeleteFunc(keys, func(key object.Key) bool { return rep.changedBeforeRestart(key) == 0 })
+	if len(keys) == 0 {
+		request.Respond(status)
+		return nil
+	}
+	d := rep.inDoubt.block(keys)
+	request.KeepAlive()
+	rep.running.start(func() {
+		for _, key := range keys {
+			r := rep.orphanOf(key)
+			if err := rep.rollBack(&r); err != nil && !errors.Is(err, ErrClusterDown) {
+				rep.Logger.Warn("a possibly superseded write was not rolled back", "error", err)
 			}
-			rep.inDoubt.end(d)
-		})
-	}
-	request.Respond(StatusOK)
+		}
+		rep.inDoubt.end(d)
+		if rep.running.closed() || rep.Store.Sync() != nil {
+			status = StatusRefused
+		}
+		request.Respond(status)
+	})
 	return nil
 }
 
-// orphanWindow is how long before a crash a store can have made changes that it did not send, including its clock's
-// reserve.
-const orphanWindow = causal.Reserve + 5*time.Second
-
-// wroteBeforeRestart reports whether this store changed a key shortly before its previous process ended. It returns
-// false if a W=1 write was made in that window: the change may have been acknowledged, and is kept.
-func (rep *replica) wroteBeforeRestart(key object.Key) bool {
+// changedBeforeRestart returns when an earlier process of this store last changed a key. It returns 0 if none has, or
+// if the change may have been acknowledged with W=1, and so is kept.
+func (rep *replica) changedBeforeRestart(key object.Key) (last causal.Time) {
 	own, err := rep.Store.Peek(key)
-	if err != nil || own == nil || rep.Settings().Quorum.W < 2 {
-		return false
+	if err != nil || rep.Settings().Quorum.W < 2 {
+		return 0
 	}
-	end := rep.Store.StartTime()
-	if rep.unreplicated.since(rep.Store, causal.TimeAt(end.Milliseconds()-orphanWindow.Milliseconds())) {
-		return false
+	for _, e := range contextOf(own) {
+		if e.Node == rep.Store.Node() && e.Time <= rep.Store.StartTime() {
+			last = max(last, e.Time)
+		}
 	}
-	return slices.ContainsFunc(own.Context, func(e causal.Entry) bool {
-		return e.Node == rep.Store.Node() && e.Time <= end &&
-			e.Time.Milliseconds() > end.Milliseconds()-orphanWindow.Milliseconds()
-	})
+	if last == 0 || rep.unreplicated.since(rep.Store, last) {
+		return 0
+	}
+	return last
 }
 
 // A coordinator with an orphaned write can also restart before the next attempt is made. The prepare then asks whether
@@ -174,10 +107,18 @@ func (l *orphans) end(key object.Key, settled bool) {
 	}
 }
 
+// orphanWindow is how long before a crash a store can have made changes that are still retried, including its clock's
+// reserve.
+const orphanWindow = causal.Reserve + 5*time.Second
+
 // mayHaveOrphan reports whether this store may have an orphaned write of a key, and starts to resolve it. After
 // rememberEffects, no command from before the restart is retried any more.
 func (rep *replica) mayHaveOrphan(key object.Key) bool {
-	if time.Since(rep.inDoubt.begun) >= rememberEffects || !rep.wroteBeforeRestart(key) {
+	if time.Since(rep.inDoubt.begun) >= rememberEffects {
+		return false
+	}
+	last := rep.changedBeforeRestart(key)
+	if last == 0 || rep.Store.StartTime().Milliseconds()-last.Milliseconds() >= orphanWindow.Milliseconds() {
 		return false
 	}
 	settled, known := rep.orphans.note(key)

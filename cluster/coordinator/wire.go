@@ -41,7 +41,7 @@ const (
 	// KindPrepare asks a replica whether it holds the effect of an earlier attempt and, if not, to promise to reject
 	// it.
 	KindPrepare uint8 = 13
-	// KindSuperseded lists keys for which the peer may hold a superseded change from before it was lost.
+	// KindSuperseded lists keys of which the peer may hold a superseded change. StatusOK acknowledges them.
 	KindSuperseded uint8 = 14
 	// KindLock acquires or releases a transaction's locks on keys that the node coordinates.
 	KindLock uint8 = 15
