@@ -398,13 +398,14 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 			return cluster.HintSettings{Rate: c.HintRate, MaxAge: c.HintMaxAge}
 		},
 		Transport: transport.Options{
-			ID: string(id), Cluster: c.ClusterName, Secret: []byte(c.Secret),
+			ID: string(id), Cluster: c.ClusterName, Secret: []byte(c.Secret), OtherSecret: []byte(c.OtherSecret),
 			Listen: nodeListener(c, bind, c.PeerPort()), Network: n.network, Logger: n.log,
 			RequestTimeout: c.RequestTimeout, MaxClockDrift: c.MaxClockDrift, Certificate: certificate,
 			Watch: n.clients.Watch,
 		},
 		Membership: membership.Options{
-			Self: self, Cluster: c.ClusterName, Secret: []byte(c.Secret), Bind: bind, Join: join, Written: written,
+			Self: self, Cluster: c.ClusterName, Secret: []byte(c.Secret), OtherSecret: []byte(c.OtherSecret),
+			Bind: bind, Join: join, Written: written,
 			Storage: storage{n.store}, Transport: n.seams.Gossip, Logger: n.log,
 		},
 	})

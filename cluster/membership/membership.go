@@ -175,13 +175,28 @@ func (m *Membership) config() (*memberlist.Config, error) {
 		c.AdvertiseAddr = ip.String()
 	}
 	c.AdvertisePort = int(o.Self.GossipPort)
-	if len(o.Secret) > 0 {
-		key := sha256.Sum256(append([]byte("kindred gossip\x00"), o.Secret...))
-		c.SecretKey = key[:]
-	}
 	d := &delegate{m}
 	c.Delegate, c.Events, c.Alive, c.Merge = d, d, d, d
-	return c, nil
+	var err error
+	c.Keyring, err = keyring(o.Secret, o.OtherSecret)
+	return c, err
+}
+
+// keyring returns a keyring that encrypts with secret and decrypts with either, or nil if there is no secret.
+func keyring(secret, other []byte) (*memberlist.Keyring, error) {
+	if len(secret) == 0 {
+		return nil, nil
+	}
+	keys := [][]byte{gossipKey(secret)}
+	if len(other) > 0 {
+		keys = append(keys, gossipKey(other))
+	}
+	return memberlist.NewKeyring(keys, keys[0])
+}
+
+func gossipKey(secret []byte) []byte {
+	key := sha256.Sum256(append([]byte("kindred gossip\x00"), secret...))
+	return key[:]
 }
 
 // Records returns all known records, including those of removed nodes, sorted by id.

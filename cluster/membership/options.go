@@ -47,6 +47,8 @@ type Options struct {
 	Cluster string
 	// Secret encrypts and authenticates gossip. Without one, nodes have peers on loopback only.
 	Secret []byte
+	// OtherSecret, if not empty, decrypts gossip too, while Secret is being changed.
+	OtherSecret []byte
 	// Bind is the address to gossip at.
 	Bind string
 	// Join lists the gossip addresses of the seeds. If it is empty, this node founds a cluster or rejoins the members

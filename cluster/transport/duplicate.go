@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"crypto/hmac"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -116,7 +115,7 @@ func (h handshaker) verifyDuplicate(err error, hello, challenge []byte) error {
 		return errHandshake
 	}
 	proof, detail := r.detail[:sha256.Size], r.detail[sha256.Size:]
-	if !hmac.Equal([]byte(proof), h.proof(duplicateLabel+detail, hello, challenge)) {
+	if !h.accepts([]byte(proof), duplicateLabel+detail, hello, challenge) {
 		return refusal{reason: reasonSecret}
 	}
 	r.detail = detail

@@ -79,7 +79,7 @@ func unreleased(version uint8) bool { return version > minVersion && version < V
 // handshaker authenticates connections on behalf of a node.
 type handshaker struct {
 	id, cluster   string
-	secret        []byte
+	secrets       secrets
 	timeout       time.Duration
 	walls         *wallClocks
 	clusterID     func() uint64
@@ -97,7 +97,7 @@ type handshaker struct {
 func (t *Transport) handshaker() handshaker {
 	o := &t.options
 	return handshaker{
-		id: o.ID, cluster: o.Cluster, secret: o.Secret, timeout: o.HandshakeTimeout, walls: t.walls,
+		id: o.ID, cluster: o.Cluster, secrets: o.secrets(), timeout: o.HandshakeTimeout, walls: t.walls,
 		clusterID: o.ClusterID, isCompatible: o.IsCompatible, process: t.process, port: portOf(t.listener.Addr()),
 		duplicate: t.duplicate, lowestVersion: t.lowestVersion(), mismatched: o.Mismatched,
 	}
@@ -113,7 +113,7 @@ func (t *Transport) lowestVersion() uint8 {
 
 // dial authenticates a connection to the node with this id. The stopwatch starts when the challenge arrives.
 func (h handshaker) dial(conn net.Conn, id string) (to acceptorInfo, clock stopwatch, err error) {
-	if len(h.secret) == 0 && !onLoopback(conn) {
+	if len(h.secrets.own) == 0 && !onLoopback(conn) {
 		return to, clock, refusal{reason: reasonLoopback}
 	}
 	conn.SetDeadline(time.Now().Add(h.timeout))
@@ -148,7 +148,7 @@ func (h handshaker) dial(conn net.Conn, id string) (to acceptorInfo, clock stopw
 	if err != nil {
 		return to, clock, h.verifyDuplicate(err, sent, received)
 	}
-	if !hmac.Equal(proof, h.proof(acceptorLabel, sent, received)) {
+	if !h.accepts(proof, acceptorLabel, sent, received) {
 		return to, clock, refusal{reason: reasonSecret}
 	}
 	if err := h.walls.check(id, challenge.wall); err != nil {
@@ -179,7 +179,7 @@ func (h handshaker) checkChallenge(sent hello, c challenge) reason {
 // accept authenticates an accepted connection and returns the dialer's identity, or on an error as much of it as is
 // known. The stopwatch starts before the challenge is sent.
 func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err error) {
-	if len(h.secret) == 0 && !onLoopback(conn) {
+	if len(h.secrets.own) == 0 && !onLoopback(conn) {
 		return from, clock, refusal{reason: reasonLoopback}
 	}
 	conn.SetDeadline(time.Now().Add(h.timeout))
@@ -218,7 +218,7 @@ func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err
 	if err != nil {
 		return from, clock, h.verifyDuplicate(err, received, sent)
 	}
-	if !hmac.Equal(proof, h.proof(dialerLabel, received, sent)) {
+	if !h.accepts(proof, dialerLabel, received, sent) {
 		return from, clock, refuse(conn, reasonSecret)
 	}
 	if err := h.walls.check(hello.from, hello.wall); err != nil {
@@ -252,10 +252,20 @@ func (h handshaker) checkHello(m hello) reason {
 	return 0
 }
 
-// proof computes the HMAC of the two handshake messages. Each part is length-prefixed, so that no two handshakes have
-// the same input.
+// proof computes this node's proof.
 func (h handshaker) proof(label string, hello, challenge []byte) []byte {
-	mac := hmac.New(sha256.New, h.secret)
+	return handshakeMAC(h.secrets.own, label, hello, challenge)
+}
+
+// accepts checks the proof of the other end.
+func (h handshaker) accepts(proof []byte, label string, hello, challenge []byte) bool {
+	return h.secrets.accepts(proof, func(secret []byte) []byte { return handshakeMAC(secret, label, hello, challenge) })
+}
+
+// handshakeMAC computes the HMAC of the two handshake messages. Each part is length-prefixed, so that no two handshakes
+// have the same input.
+func handshakeMAC(secret []byte, label string, hello, challenge []byte) []byte {
+	mac := hmac.New(sha256.New, secret)
 	for _, part := range [][]byte{[]byte(label), hello, challenge} {
 		mac.Write(binary.LittleEndian.AppendUint32(nil, uint32(len(part))))
 		mac.Write(part)

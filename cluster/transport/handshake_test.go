@@ -123,12 +123,12 @@ func handshakePair(dial func(conn net.Conn) error, accept func(conn net.Conn) er
 var (
 	anyCluster = Options{}.withDefaults()
 	testDialer = handshaker{
-		id: "a", cluster: "c", secret: []byte("s"), timeout: time.Second, clusterID: anyCluster.ClusterID,
-		lowestVersion: minVersion,
+		id: "a", cluster: "c", secrets: secrets{own: []byte("s")}, timeout: time.Second,
+		clusterID: anyCluster.ClusterID, lowestVersion: minVersion,
 	}
 	testAcceptor = handshaker{
-		id: "b", cluster: "c", secret: []byte("s"), timeout: time.Second, isCompatible: anyCluster.IsCompatible,
-		lowestVersion: minVersion,
+		id: "b", cluster: "c", secrets: secrets{own: []byte("s")}, timeout: time.Second,
+		isCompatible: anyCluster.IsCompatible, lowestVersion: minVersion,
 	}
 )
 
@@ -378,7 +378,7 @@ func (c tcpConn) RemoteAddr() net.Addr { return c.remote }
 
 func TestNoSecretMeansLoopback(t *testing.T) {
 	open := testDialer
-	open.secret = nil
+	open.secrets = secrets{}
 	for address, want := range map[string]bool{
 		"127.0.0.1:1": true, "127.8.8.8:1": true, "[::1]:1": true, "10.0.0.1:1": false, "[fe80::1]:1": false,
 	} {

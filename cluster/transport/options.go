@@ -45,6 +45,8 @@ type Options struct {
 	ID, Cluster string
 	// Secret is shared by the nodes of a cluster. Empty: peers are accepted and dialed on loopback addresses only.
 	Secret []byte
+	// OtherSecret, if not empty, is accepted from peers too, while Secret is being changed.
+	OtherSecret []byte
 	// Certificate returns this node's certificate and the roots that peers' certificates must chain to. Nil roots
 	// accept any certificate; the secret is proven in either case. Default: an anonymous certificate, and nil roots.
 	Certificate func() (own tls.Certificate, trusted *x509.CertPool)

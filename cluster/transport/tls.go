@@ -68,7 +68,7 @@ func (t *Transport) startTLS(conn net.Conn, dialed bool) (net.Conn, error) {
 	if err := conn.SetDeadline(time.Now().Add(t.options.HandshakeTimeout)); err != nil {
 		return nil, err
 	}
-	if err := s.prove(t.options.Secret, dialed); err != nil {
+	if err := s.prove(t.options.secrets(), dialed); err != nil {
 		return nil, err
 	}
 	return s, conn.SetDeadline(time.Time{})
@@ -127,21 +127,21 @@ func verify(chain []*x509.Certificate, trusted *x509.CertPool) error {
 
 // prove exchanges proofs of the secret. The dialer goes first, so that one without the secret gets nothing to test
 // guesses against.
-func (s *tlsConn) prove(secret []byte, dialed bool) error {
+func (s *tlsConn) prove(known secrets, dialed bool) error {
 	key, err := s.stream.Key(tlsExporterLabel)
 	if err != nil {
 		return err
 	}
-	proof := func(label string) []byte {
+	proof := func(secret []byte, label string) []byte {
 		mac := hmac.New(sha256.New, secret)
 		mac.Write([]byte(label))
 		mac.Write(key)
 		return mac.Sum(nil)
 	}
-	own, other := proof(tlsAcceptorLabel), proof(tlsDialerLabel)
+	ours, theirs := tlsAcceptorLabel, tlsDialerLabel
 	if dialed {
-		own, other = other, own
-		if _, err := s.Write(own); err != nil {
+		ours, theirs = theirs, ours
+		if _, err := s.Write(proof(known.own, ours)); err != nil {
 			return err
 		}
 	}
@@ -149,11 +149,11 @@ func (s *tlsConn) prove(secret []byte, dialed bool) error {
 	if _, err := io.ReadFull(s, got); err != nil {
 		return err
 	}
-	if !hmac.Equal(got, other) {
+	if !known.accepts(got, func(secret []byte) []byte { return proof(secret, theirs) }) {
 		return refusal{reason: reasonSecret}
 	}
 	if !dialed {
-		_, err = s.Write(own)
+		_, err = s.Write(proof(known.own, ours))
 	}
 	return err
 }

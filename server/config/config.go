@@ -93,6 +93,8 @@ type Config struct {
 	HintRate int64
 	// Secret authenticates peers and encrypts gossip; equal on all nodes. Empty: peers on loopback only.
 	Secret Secret
+	// OtherSecret is accepted from peers too, while Secret is being changed.
+	OtherSecret Secret
 
 	// Port is the plaintext client port; 0: TLS only.
 	Port int

@@ -35,6 +35,10 @@ func (l *loader) warn() {
 	if c.evictsNothing() {
 		l.warnings = append(l.warnings, "maxmemory-policy: "+errNoEviction.Error())
 	}
+	if l.config.OtherSecret != "" {
+		l.warnings = append(l.warnings, "other-secret is set, so whoever knows it is accepted as a node: remove it "+
+			"once all nodes have the new secret")
+	}
 	if c.ReadQuorum+c.WriteQuorum <= c.Replicas {
 		l.warnings = append(l.warnings,
 			"read-quorum + write-quorum do not exceed replicas: a read may miss the latest confirmed write")

@@ -118,6 +118,9 @@ func ownRows() []Directive {
 		hidden(row("secret", "", text[Secret]("text", nil), func(c *Config) *Secret { return &c.Secret },
 			"Shared by all nodes: authenticates them to each other and encrypts their traffic. Without it, peers "+
 				"must be on loopback. CONFIG GET returns it empty.")),
+		hidden(row("other-secret", "", text[Secret]("text", nil), func(c *Config) *Secret { return &c.OtherSecret },
+			"A second secret that is accepted from other nodes, while secret is being changed. CONFIG GET returns it "+
+				"empty.")),
 	}
 	rows = append(rows, regionRows()...)
 	for i := range rows {

@@ -97,4 +97,7 @@ func (c *Config) checkRegion(add func(directive, format string, args ...any)) {
 	if c.Region.Secret != "" && c.Region.Secret == c.Secret {
 		add("region-secret", "must differ from secret, which never leaves its region")
 	}
+	if c.OtherSecret != "" && (c.OtherSecret == c.Region.Secret || c.OtherSecret == c.Region.OtherSecret) {
+		add("other-secret", "must differ from region-secret and region-other-secret, which other regions know")
+	}
 }

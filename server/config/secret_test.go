@@ -12,8 +12,9 @@ import (
 // TestSecretsAreNotPrinted prints a configuration in every way there is.
 func TestSecretsAreNotPrinted(t *testing.T) {
 	const needle = "hunter2"
-	loaded, err := Load([]string{"--requirepass", needle, "--secret", needle, "--masterauth", needle, "--zone", "z"},
-		nil)
+	loaded, err := Load([]string{
+		"--requirepass", needle, "--secret", needle, "--other-secret", needle, "--masterauth", needle, "--zone", "z",
+	}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

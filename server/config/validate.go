@@ -38,6 +38,9 @@ func (c *Config) faults() []*Fault {
 		add("vnodes", "weight × vnodes is %d, above %d", tokens, maxTokens)
 	}
 	if c.Secret == "" {
+		if c.OtherSecret != "" {
+			add("other-secret", "needs secret")
+		}
 		for _, seed := range c.Join {
 			if seed.remote() {
 				add("join", "'%s' is not on loopback, which needs a secret", seed)

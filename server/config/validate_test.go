@@ -6,6 +6,7 @@ import (
 )
 
 func TestValidate(t *testing.T) {
+	const long = "0123456789abcdef01234567"
 	cases := []struct {
 		change func(*Config)
 		fault  string // beginning of the only one; empty: none
@@ -26,6 +27,9 @@ func TestValidate(t *testing.T) {
 		{func(c *Config) { c.Bind = nil }, "bind: "},
 		{func(c *Config) { c.Join = []Seed{{"10.0.0.1", 6379, 17379}} }, "join: '10.0.0.1:6379' is not on loopback"},
 		{func(c *Config) { c.Join, c.Secret = []Seed{{"10.0.0.1", 6379, 17379}}, "s" }, ""},
+		{func(c *Config) { c.Secret, c.OtherSecret = "s", "o" }, ""},
+		{func(c *Config) { c.OtherSecret = "o" }, "other-secret: needs secret"},
+		{func(c *Config) { c.Secret, c.OtherSecret, c.Region.Secret = "s", long, long }, "other-secret: must differ"},
 		{func(c *Config) { c.Join = []Seed{{"localhost", 6379, 17379}, {"::1", 1, 2}} }, ""},
 	}
 	for i, tc := range cases {
