@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -51,12 +52,14 @@ func (v *prober) call(ctx context.Context, address string, words ...string) (tex
 	return "", err
 }
 
+// server describes a server, unless it replicates from this cluster.
 func (v *prober) server(ctx context.Context, address string) (server, error) {
 	info, err := v.call(ctx, address, "INFO")
 	if err != nil {
 		return server{}, err
 	}
-	return serverOf(info, address)
+	found, err := serverOf(info, address)
+	return found, cmp.Or(err, v.s.checkLoop(found.replID))
 }
 
 // shards returns the masters of a server's Redis Cluster, or the server itself if it is standalone.

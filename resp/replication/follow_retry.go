@@ -19,7 +19,7 @@ func permanent(err error) bool {
 		return slices.ContainsFunc(permanentPrefixes,
 			func(text string) bool { return strings.HasPrefix(string(refused), text) })
 	}
-	causes := []error{errWritten, errUnsupported, rdb.ErrFormat, rdb.ErrChecksum, rdb.ErrNoFile}
+	causes := []error{errWritten, errLoop, errUnsupported, rdb.ErrFormat, rdb.ErrChecksum, rdb.ErrNoFile}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 

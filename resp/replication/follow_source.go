@@ -255,6 +255,9 @@ func (f *sourceFollower) handshake(ctx context.Context, m *sourceConn, address s
 	if reply, err = m.sync(from.replID, from.offset); err != nil {
 		return reply, err
 	}
+	if err := f.s.checkLoop(reply.replID); err != nil { // not that of INFO, which may have changed since
+		return reply, err
+	}
 	if reply.full {
 		return reply, f.s.mayReplace()
 	}

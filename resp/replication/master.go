@@ -92,7 +92,7 @@ func (s *Master) Sync(r *command.Request) {
 	}
 	s.countSnapshot(len(r.Args) == 3 && string(r.Args[1]) != "?")
 	snap := s.newSnapshot(&h)
-	id, offset := newID(), s.State().Offset
+	id, offset := newStreamID(s.h), s.State().Offset
 	if !h.only {
 		var err error
 		if snap.stream, err = s.open(r.Session, snap, id, offset); err != nil {
