@@ -142,9 +142,12 @@ func followWait(r *command.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, time.Duration(max(ms, 1))*time.Millisecond)
 	defer cancel()
-	if r.Handler.Follower.CaughtUp(ctx) {
+	switch caughtUp, err := r.Handler.Follower.CaughtUp(ctx); {
+	case err != nil:
+		r.Fail("ERR the offset of the Redis is unknown: " + err.Error())
+	case caughtUp:
 		r.Reply.Int(1)
-	} else {
+	default:
 		r.Reply.Int(0)
 	}
 }

@@ -12,8 +12,8 @@ type Follower interface {
 	// End stops following. Without force it waits for pending changes, and refuses if the copy stays incomplete.
 	End(ctx context.Context, force bool) error
 	// CaughtUp waits until everything that the masters have written so far is applied. It reports false if the context
-	// ends first or a master is unreachable.
-	CaughtUp(ctx context.Context) bool
+	// ends first or a master is unreachable. An error means that waiting will not help, as with a wrong password.
+	CaughtUp(ctx context.Context) (bool, error)
 	// State returns the current target, or nil, and the progress for each of its masters.
 	State() (*FollowTarget, []FollowProgress)
 }

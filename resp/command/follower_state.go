@@ -32,6 +32,8 @@ type FollowTarget struct {
 	Replace bool
 	// Redirect allows the address to replace one that is being followed, as REPLICAOF does.
 	Redirect bool `json:",omitempty"`
+	// Superseded is set if a failover has replaced the server at the address, so this attempt stays with its successor.
+	Superseded bool `json:",omitempty"`
 	// NodeTLS makes each node connect with its own certificate and CAs, as tls-replication does.
 	NodeTLS bool `json:",omitempty"`
 	// Force starts even if the source has keys of unsupported types.

@@ -126,10 +126,15 @@ func attempted(p Progress, t *Target) Progress {
 		return p
 	}
 	p.Attempt, p.Phase, p.Error = t.Attempt, command.FollowConnecting, ""
-	if p.Slots == nil {
+	if moves(&p, t) {
 		p.Address, p.Peers = t.Address(), nil
 	}
 	return p
+}
+
+// moves reports whether the target's latest attempt takes the follower of a standalone Redis to another server.
+func moves(p *Progress, t *Target) bool {
+	return p.Slots == nil && p.Address != t.Address() && !t.Superseded
 }
 
 func (s *Follower) targetID() string {

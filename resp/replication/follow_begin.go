@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
@@ -48,6 +49,9 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 	t.Replica = !first.master
 	if resumes {
 		t.ID, t.Attempt, t.Replace = current.ID, current.Attempt+1, current.Replace
+		if t.Address() == current.Address() && wasReplaced(first, all) {
+			t.Superseded, t.Replica = true, current.Replica
+		}
 		return s.o.Register.Set(targetName, encodeTarget(&t))
 	}
 	if err := s.o.Handler.ForgetRestore(); err != nil {
@@ -60,6 +64,13 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 		changes = append(changes, metadata.Change{Name: progressName + m.slots.name(), Value: encode(&p)})
 	}
 	return s.o.Register.Replace(prefix, changes...)
+}
+
+// wasReplaced reports whether the follower has left a standalone server, and could return to it only with a snapshot.
+func wasReplaced(s server, all []Progress) bool {
+	return slices.ContainsFunc(all, func(p Progress) bool {
+		return p.Slots == nil && p.Address != s.address && p.History != "" && !s.continues(p.History)
+	})
 }
 
 // follows reports whether an address is that of the target or of one of its masters.

@@ -42,7 +42,7 @@ func (s *Follower) drain(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return errBehind
 		}
-		caughtUp = s.CaughtUp(ctx)
+		caughtUp, _ = s.CaughtUp(ctx) // a master that refuses counts as unreachable
 		if !caughtUp {
 			time.Sleep(refreshEvery)
 		}

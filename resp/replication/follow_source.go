@@ -101,7 +101,7 @@ func (f *sourceFollower) retarget(t *Target) {
 	f.latest.Store(t)
 	f.change(func(p *Progress) {
 		streams := p.Phase == command.FollowStream || p.Phase == command.FollowSnapshot
-		if streams && (p.Slots != nil || p.Address == t.Address()) {
+		if streams && !moves(p, t) {
 			p.Attempt = t.Attempt
 			return
 		}

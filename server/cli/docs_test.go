@@ -23,6 +23,9 @@ func shape(t reflect.Type) string {
 	case reflect.Struct:
 		var fields []string
 		for f := range t.Fields() {
+			if !f.IsExported() && !f.Anonymous {
+				continue
+			}
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if inner := shape(f.Type); inner != "" {
 				name += ": " + inner

@@ -31,6 +31,8 @@ type FollowCommand struct {
 type followResult struct {
 	Server  string          `json:"server"`
 	Masters []followedRedis `json:"masters"`
+
+	refusal string // why a master does not tell its offset, such as a wrong password
 }
 
 // followedRedis is the replication state of one Redis master.

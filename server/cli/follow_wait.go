@@ -66,6 +66,8 @@ func (a *followResult) obstacle() string {
 	switch {
 	case slices.ContainsFunc(a.Masters, func(m followedRedis) bool { return m.Error != "" }):
 		return a.line()
+	case a.refusal != "":
+		return a.refusal
 	case slices.ContainsFunc(a.Masters, followedRedis.isBehind):
 		return ""
 	}
@@ -79,11 +81,15 @@ func (m followedRedis) isBehind() bool { return m.Phase != "stream" || m.Offset 
 func (c *FollowCommand) poll(node *client) (result *followResult, done bool, err error) {
 	done, err = redis.Bool(node.do("FOLLOW", "WAIT", min(followLag, c.Timeout/2).Milliseconds()))
 	older := err != nil && strings.Contains(err.Error(), "unknown subcommand")
-	if err != nil && !older {
+	refusal, refused := strings.CutPrefix(replyError(err), "ERR the offset of the Redis is unknown: ")
+	if err != nil && !older && !refused {
 		return nil, false, err
 	}
 	if result, err = c.state(node); err != nil {
 		return nil, false, err
+	}
+	if refused {
+		result.refusal = plain(strings.TrimSuffix(refusal, "."))
 	}
 	if older { // an older node knows only what it has received
 		done = !slices.ContainsFunc(result.Masters, followedRedis.isBehind)
