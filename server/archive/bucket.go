@@ -119,8 +119,11 @@ func (b *bucket) Get(ctx context.Context, name string) (data []byte, err error) 
 		data, err = io.ReadAll(body)
 		return errors.Join(err, body.Close())
 	})
-	if minio.ToErrorResponse(err).Code == "NoSuchKey" {
+	switch minio.ToErrorResponse(err).Code {
+	case "NoSuchKey":
 		err = ErrNotFound
+	case "InvalidObjectState":
+		err = ErrArchived
 	}
 	return data, err
 }
@@ -141,7 +144,8 @@ func (b *bucket) List(ctx context.Context, prefix string) (out []File, err error
 			if o.Err != nil {
 				return o.Err
 			}
-			out = append(out, File{strings.TrimPrefix(o.Key, b.prefix), o.Size, o.LastModified})
+			archived := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE" // GLACIER_IR can be read
+			out = append(out, File{strings.TrimPrefix(o.Key, b.prefix), o.Size, o.LastModified, archived})
 		}
 		return ctx.Err() // the listing ends without an error when ctx does
 	})

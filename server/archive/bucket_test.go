@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -16,8 +17,11 @@ import (
 
 // store is as much of an object store as a backup needs, with buckets in the path.
 type store struct {
-	mu      sync.Mutex // guards objects
+	mu      sync.Mutex // guards the fields below
 	objects map[string][]byte
+	// class is the storage class of all packs, and refuses says that they cannot be read.
+	class   string
+	refuses bool
 }
 
 func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -43,6 +47,9 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		delete(s.objects, key)
 		w.WriteHeader(http.StatusNoContent)
+	case s.refuses && strings.Contains(key, packs):
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, "<Error><Code>InvalidObjectState</Code></Error>")
 	case existing:
 		w.Header().Set("ETag", `"x"`)
 		w.Header().Set("Last-Modified", begun.Format(http.TimeFormat))
@@ -76,23 +83,30 @@ func (s *store) list(w http.ResponseWriter, prefix string) {
 		Key          string
 		Size         int
 		LastModified string
+		StorageClass string
 	}
 	var out struct {
 		XMLName  xml.Name `xml:"ListBucketResult"`
 		Contents []content
 	}
+	class := "STANDARD"
+	if strings.HasSuffix(prefix, packs) {
+		class = cmp.Or(s.class, class)
+	}
 	for key, object := range s.objects {
 		if strings.HasPrefix(key, prefix) {
-			out.Contents = append(out.Contents, content{key, len(object), begun.Format(time.RFC3339)})
+			out.Contents = append(out.Contents, content{key, len(object), begun.Format(time.RFC3339), class})
 		}
 	}
 	slices.SortFunc(out.Contents, func(a, b content) int { return strings.Compare(a.Key, b.Key) })
 	_ = xml.NewEncoder(w).Encode(out)
 }
 
-func TestBackupsInABucket(t *testing.T) {
-	server := httptest.NewServer(&store{objects: map[string][]byte{}})
-	defer server.Close()
+// open serves the store until the test ends.
+func (s *store) open(t *testing.T) Storage {
+	t.Helper()
+	server := httptest.NewServer(s)
+	t.Cleanup(server.Close)
 	t.Setenv("AWS_ENDPOINT_URL", server.URL)
 	t.Setenv("AWS_REGION", "here")
 	t.Setenv("AWS_ACCESS_KEY_ID", "ours")
@@ -101,6 +115,11 @@ func TestBackupsInABucket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return storage
+}
+
+func TestBackupsInABucket(t *testing.T) {
+	storage := (&store{objects: map[string][]byte{}}).open(t)
 	a := Archive{storage}
 	want := map[string]string{"k": "v", "l": "w"}
 	m := save(t, a, begun, named(want), nil, nil)
@@ -113,6 +132,38 @@ func TestBackupsInABucket(t *testing.T) {
 	equal(t, load(t, a, later), want)
 	if _, err := storage.Get(t.Context(), manifests+m.Name+extension); !errors.Is(err, ErrNotFound) {
 		t.Errorf("the older backup is read with %v", err)
+	}
+}
+
+// An archived pack is not reused, and its backup can be restored only while the store has a readable copy.
+func TestArchivedPacksAreLost(t *testing.T) {
+	s, ctx := &store{objects: map[string][]byte{}}, t.Context()
+	a := Archive{s.open(t)}
+	m := save(t, a, begun, named(map[string]string{"k": "v"}), nil, nil)
+	r, err := a.Open(ctx, m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		class string
+		lost  int
+		read  error
+	}{{"GLACIER_IR", 0, nil}, {"GLACIER", 1, ErrArchived}, {"DEEP_ARCHIVE", 1, ErrArchived}, {"GLACIER", 1, nil}} {
+		s.mu.Lock()
+		s.class, s.refuses = c.class, c.read != nil
+		s.mu.Unlock()
+		if x, lost, err := a.Reusable(ctx, m); err != nil || lost != c.lost || len(x.Buckets) != 1-c.lost {
+			t.Errorf("%+v: %v is reusable, %d lost, %v", c, x, lost, err)
+		}
+		if lost, err := a.Lost(ctx, m); err != nil || lost[0] != c.lost {
+			t.Errorf("%+v: %v lost, %v", c, lost, err)
+		}
+		if err := r.Check(ctx, 0); !errors.Is(err, c.read) {
+			t.Errorf("%+v: checked with %v", c, err)
+		}
+		if err := r.Check(ctx, r.Units()); err != nil {
+			t.Errorf("%+v: with all units done: %v", c, err)
+		}
 	}
 }
 

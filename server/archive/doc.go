@@ -30,6 +30,8 @@ var (
 	ErrNotFound = errors.New("there is no such file")
 	// ErrDamaged means that a file is corrupt.
 	ErrDamaged = errors.New("the file is damaged")
+	// ErrArchived means that an object store has moved a file to a storage class that cannot be read directly.
+	ErrArchived = errors.New("the file is in an archive storage class: restore it in the object store first")
 )
 
 // File describes a file in a Storage.
@@ -37,11 +39,13 @@ type File struct {
 	Name    string
 	Size    int64
 	Changed time.Time
+	// Archived means that its storage class cannot be read directly.
+	Archived bool
 }
 
 // Storage is a file store with slash-separated names. It is safe for concurrent use.
 type Storage interface {
-	// Get reads a file, or fails with ErrNotFound.
+	// Get reads a file, or fails with ErrNotFound or ErrArchived.
 	Get(ctx context.Context, name string) ([]byte, error)
 	// Put writes a file atomically. It is durable when Put returns.
 	Put(ctx context.Context, name string, data []byte) error

@@ -79,7 +79,7 @@ func (f Folder) List(_ context.Context, prefix string) (out []File, err error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, File{prefix + e.Name(), info.Size(), info.ModTime()})
+		out = append(out, File{Name: prefix + e.Name(), Size: info.Size(), Changed: info.ModTime()})
 	}
 	return out, err
 }

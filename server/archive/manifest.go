@@ -138,37 +138,6 @@ func (a Archive) Index(ctx context.Context, m *Manifest) (*Index, error) {
 	return decodeIndex(data)
 }
 
-// Reusable is Index without the buckets of lost packs, and also returns the number of those packs.
-func (a Archive) Reusable(ctx context.Context, m *Manifest) (*Index, int, error) {
-	x, err := a.Index(ctx, m)
-	if err != nil {
-		return nil, 0, err
-	}
-	lost, err := a.lostPacks(ctx, x)
-	x.Buckets = slices.DeleteFunc(x.Buckets, func(e Entry) bool {
-		return slices.ContainsFunc(e.Packs, func(p uint32) bool { return lost[p] })
-	})
-	return x, len(lost), err
-}
-
-// lostPacks returns the positions of the packs that are missing or have another size. It reads none of them.
-func (a Archive) lostPacks(ctx context.Context, x *Index) (map[uint32]bool, error) {
-	files, err := a.Storage.List(ctx, packs)
-	if err != nil {
-		return nil, err
-	}
-	sizes, lost := map[string]int64{}, map[uint32]bool{}
-	for _, f := range files {
-		sizes[f.Name] = f.Size
-	}
-	for i, p := range x.Packs {
-		if sizes[packs+p.Hash.String()] != int64(p.Size) {
-			lost[uint32(i)] = true
-		}
-	}
-	return lost, nil
-}
-
 // Pack reads the records of a pack.
 func (a Archive) Pack(ctx context.Context, p *Pack) ([]byte, error) {
 	data, err := a.read(ctx, packs, p.Hash.String())
@@ -196,8 +165,10 @@ func (a Archive) read(ctx context.Context, folder, hash string) ([]byte, error) 
 	return nil, fmt.Errorf("%s%s: %w", folder, hash, ErrDamaged)
 }
 
-// IsDamage reports whether err means a corrupt or missing file, as opposed to a failed read.
-func IsDamage(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotFound) }
+// IsDamage reports whether err means a corrupt, missing or archived file, as opposed to a failed read.
+func IsDamage(err error) bool {
+	return errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrArchived)
+}
 
 // finish writes the index and then the manifest, which commits the backup.
 func (a Archive) finish(ctx context.Context, m *Manifest, x *Index) error {

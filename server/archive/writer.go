@@ -163,8 +163,8 @@ func (w *Writer) err() error {
 // Written returns the keys and bytes written so far, excluding those reused from earlier backups.
 func (w *Writer) Written() (keys, bytes int64) { return w.keys, w.bytes + int64(len(w.records)) }
 
-// errPruned means that another process has removed packs that this backup reuses.
-var errPruned = errors.New("another process has removed files that this backup reuses: run it again")
+// errPruned means that another process has removed or archived packs that this backup reuses.
+var errPruned = errors.New("another process has removed or archived files that this backup reuses: run it again")
 
 // Finish commits the backup.
 func (w *Writer) Finish(m *Manifest) error {

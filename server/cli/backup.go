@@ -322,7 +322,8 @@ type listedBackup struct {
 	Time        int64  `json:"time"`
 	Bytes       int64  `json:"bytes"`
 	BytesCopied int64  `json:"bytes_copied"`
-	Incomplete  bool   `json:"incomplete"`
+	Incomplete  bool   `json:"incomplete"` // also if files are lost
+	LostFiles   int    `json:"lost_files"`
 }
 
 func (c *BackupCommand) list(ctx context.Context, to archive.Archive, out io.Writer) error {
@@ -330,12 +331,20 @@ func (c *BackupCommand) list(ctx context.Context, to archive.Archive, out io.Wri
 	if err != nil {
 		return err
 	}
+	lost, err := to.Lost(ctx, all...)
+	if err != nil {
+		return err
+	}
 	result := backupsResult{Backups: []listedBackup{}}
 	t := newTable("BACKUP", "AGE", "SIZE", "COPIED", "COMPLETE", "CLUSTER")
-	for _, m := range all {
+	for i, m := range all {
 		result.Backups = append(result.Backups,
-			listedBackup{m.Name, m.Time.UnixMilli(), m.TotalBytes, m.Bytes, m.Incomplete})
-		t.row(m.Name, ago(m.Time.UnixMilli(), time.Now()), size(m.TotalBytes), size(m.Bytes), yesNo(!m.Incomplete),
+			listedBackup{m.Name, m.Time.UnixMilli(), m.TotalBytes, m.Bytes, m.Incomplete || lost[i] > 0, lost[i]})
+		complete := yesNo(!m.Incomplete)
+		if lost[i] > 0 {
+			complete = "no, " + plural(lost[i], "file") + " lost"
+		}
+		t.row(m.Name, ago(m.Time.UnixMilli(), time.Now()), size(m.TotalBytes), size(m.Bytes), complete,
 			originText(m.Origin()))
 	}
 	return c.show(out, result, t.write)

@@ -176,6 +176,9 @@ func parseAt(at string) (time.Time, error) {
 func (r *restorer) open(from archive.Archive) (err error) {
 	r.replay.reached = r.manifest.Time
 	r.reader, err = from.Open(r.ctx, r.manifest)
+	if err == nil {
+		err = r.reader.Check(r.ctx, r.checkpoint.Done)
+	}
 	if err != nil || r.manifest.Journal.Run == 0 || r.At == r.manifest.Name {
 		return err
 	}
