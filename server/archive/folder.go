@@ -7,17 +7,23 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 )
 
-// Folder is a Storage in a directory that only its owner can read.
-type Folder string
+// Folder returns a Storage in a directory that only its owner can read.
+func Folder(root string) Storage { return &folder{root: root} }
 
-func (f Folder) String() string { return string(f) }
+type folder struct {
+	root    string
+	created atomic.Bool
+}
 
-func (f Folder) path(name string) string { return filepath.Join(string(f), filepath.FromSlash(name)) }
+func (f *folder) String() string { return f.root }
+
+func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
 
 // Get implements Storage.
-func (f Folder) Get(_ context.Context, name string) ([]byte, error) {
+func (f *folder) Get(_ context.Context, name string) ([]byte, error) {
 	data, err := os.ReadFile(f.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotFound
@@ -25,14 +31,29 @@ func (f Folder) Get(_ context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
+// create makes the directories, but only once. If they vanish later, their volume may be unmounted, and files under its
+// mount point would be missing from the backup when it returns.
+func (f *folder) create() error {
+	if f.created.Load() {
+		return nil
+	}
+	for _, dir := range []string{manifests, indexes, packs, segments} {
+		if err := os.MkdirAll(f.path(dir), 0o700); err != nil {
+			return err
+		}
+	}
+	f.created.Store(true)
+	return nil
+}
+
 // unfinished is the name prefix of temporary files.
 const unfinished = ".writing-"
 
 // Put implements Storage by writing a temporary file, syncing it and renaming it.
-func (f Folder) Put(_ context.Context, name string, data []byte) (err error) {
+func (f *folder) Put(_ context.Context, name string, data []byte) (err error) {
 	path := f.path(name)
 	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := f.create(); err != nil {
 		return err
 	}
 	file, err := os.CreateTemp(dir, unfinished+"*")
@@ -66,7 +87,7 @@ func syncFolder(dir string) error {
 }
 
 // List implements Storage.
-func (f Folder) List(_ context.Context, prefix string) (out []File, err error) {
+func (f *folder) List(_ context.Context, prefix string) (out []File, err error) {
 	entries, err := os.ReadDir(f.path(prefix))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -85,7 +106,7 @@ func (f Folder) List(_ context.Context, prefix string) (out []File, err error) {
 }
 
 // Delete implements Storage.
-func (f Folder) Delete(_ context.Context, name string) error {
+func (f *folder) Delete(_ context.Context, name string) error {
 	if err := os.Remove(f.path(name)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -72,14 +72,15 @@ func (c *BackupCommand) Run(out io.Writer) error {
 	case c.Continuous:
 		return c.runContinuous(ctx, to, out)
 	}
-	return c.runOnce(ctx, to, out)
+	_, err = c.runOnce(ctx, to, out)
+	return err
 }
 
 // runOnce writes one backup, and removes those that are not to be kept.
-func (c *BackupCommand) runOnce(ctx context.Context, to archive.Archive, out io.Writer) error {
+func (c *BackupCommand) runOnce(ctx context.Context, to archive.Archive, out io.Writer) (*archive.Manifest, error) {
 	m, paused, err := c.write(ctx, to)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	result := backupResult{
 		Backup: m.Name, Time: m.Time.UnixMilli(), Nodes: len(m.Nodes), Away: m.Away, Incomplete: m.Incomplete,
@@ -91,13 +92,13 @@ func (c *BackupCommand) runOnce(ctx context.Context, to archive.Archive, out io.
 		if err != nil {
 			err = fmt.Errorf("backup %s was written, but older ones were not removed: %w", m.Name, err)
 			if !c.Continuous {
-				return err
+				return m, err
 			}
 			warn(err) // with the next backup, which is not due any sooner for this
 		}
 		result.Removed, result.Freed = pruned.Backups, pruned.Bytes
 	}
-	return c.show(out, result, result.write)
+	return m, c.show(out, result, result.write)
 }
 
 // prune removes old backups. A continuous backup also keeps all of the period that its scheduled ones cover: an

@@ -24,6 +24,10 @@ const (
 	segmentTime, idleSegmentTime = time.Second, time.Minute
 	// replicaMargin is by how much a serial write can be earlier in a replica journal than in its leader's journal.
 	replicaMargin = time.Second
+	// maxCheckPause is the longest time between two checks that the latest backup has its files.
+	maxCheckPause = time.Minute
+	// minRetryTime is how long errors are retried at least, so that a short --every outlasts a node's restart.
+	minRetryTime = time.Minute
 )
 
 // journalReply is the reply to BACKUP JOURNAL or BACKUP REPLICATED.
@@ -52,12 +56,22 @@ type archiver struct {
 	segment         archive.Segment // not yet written; its run is 0 within a gap
 	records         []byte
 
-	backups   chan error // the result of the backup in progress; nil if there is none
-	backupRun uint64     // the run of the latest backup
+	task      chan taskResult // of the backup or check in progress; nil if there is none
+	backupRun uint64          // the run of the latest backup
 	backupDue time.Time
+	latest    *archive.Manifest // the backup to check; nil while a new one is needed
+	checkDue  time.Time
+
+	failingSince time.Time // the first error since a segment or backup was stored; zero if there is none
 }
 
-// runContinuous archives the journal, and writes backups beside it, until the context ends.
+// taskResult is the outcome of a backup, or of a check, which writes none.
+type taskResult struct {
+	written *archive.Manifest
+	err     error
+}
+
+// runContinuous archives the journal, and writes backups beside it, until the context ends or nothing can be stored.
 func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, out io.Writer) error {
 	if c.Every < time.Second {
 		return errors.New("--every takes a duration of at least a second, such as 1h")
@@ -70,20 +84,35 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	if _, _, err := c.newManifest(before, *a.origin); err != nil {
 		return errors.Join(err, a.stop())
 	}
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	var failure error
 	for ctx.Err() == nil {
 		pause := journalPause
 		if err := cmp.Or(a.read(ctx), a.backUp(ctx, out)); err != nil && ctx.Err() == nil {
-			warn(err)
+			if failure = a.retry(err, time.Now()); failure != nil {
+				giveUp()
+			}
 			pause = time.Second
 		}
 		_ = throttle.Sleep(ctx, pause) // the loop ends with the context
 	}
-	if a.backups != nil {
-		<-a.backups
+	if a.task != nil {
+		<-a.task
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), slowTimeout)
 	defer cancel()
-	return errors.Join(a.read(ctx), a.flush(ctx), a.stop())
+	return cmp.Or(failure, errors.Join(a.read(ctx), a.flush(ctx), a.stop()))
+}
+
+// retry reports an error, or returns it if nothing could be stored for too long.
+func (a *archiver) retry(err error, now time.Time) error {
+	a.failingSince = cmp.Or(a.failingSince, now)
+	if limit := max(a.Every, minRetryTime); now.Sub(a.failingSince) >= limit {
+		return fmt.Errorf("nothing could be stored for %v: %w", limit, err)
+	}
+	warn(err)
+	return nil
 }
 
 // reconnect connects to the fittest node of the same cluster, and turns the journal on.
@@ -241,28 +270,53 @@ func (a *archiver) flush(ctx context.Context) error {
 	if err := a.to.PutSegment(ctx, a.segment, a.records); err != nil {
 		return err
 	}
-	a.segment.After.Time, a.records = a.segment.UpTo, nil
+	a.segment.After.Time, a.records, a.failingSince = a.segment.UpTo, nil, time.Time{}
 	return nil
 }
 
-// backUp starts a backup if one is due, and returns the error of one that has failed.
-func (a *archiver) backUp(ctx context.Context, out io.Writer) (err error) {
+// backUp starts a backup or a check if one is due, and returns the error of one that has failed.
+func (a *archiver) backUp(ctx context.Context, out io.Writer) error {
+	var done taskResult
 	select {
-	case err = <-a.backups:
-		a.backups, a.Adopt = nil, a.Adopt && err != nil // a cluster that restarts empty later must not adopt too
+	case done = <-a.task:
+		a.task, a.checkDue = nil, time.Now().Add(min(a.Every/10, maxCheckPause))
 	default:
 	}
-	if err != nil {
-		a.backupDue = time.Now().Add(reportInterval)
+	if done.written != nil {
+		a.latest, a.failingSince = done.written, time.Time{}
+		a.Adopt = false // a cluster that restarts empty later must not adopt too
 	}
-	run := a.segment.After.Run
-	if a.backups == nil && run != 0 && (run != a.backupRun || time.Now().After(a.backupDue)) {
-		command, result := *a.BackupCommand, make(chan error, 1)
+	if done.err != nil {
+		a.latest, a.backupDue = nil, time.Now().Add(reportInterval)
+	}
+	run, result := a.segment.After.Run, make(chan taskResult, 1)
+	switch {
+	case a.task != nil:
+	case run != 0 && (run != a.backupRun || time.Now().After(a.backupDue)):
+		command := *a.BackupCommand
 		command.journal = archive.JournalPosition{Run: run, Time: a.segment.UpTo}
-		a.backups, a.backupRun, a.backupDue = result, run, time.Now().Add(a.Every)
-		go func() { result <- command.runOnce(ctx, a.to, out) }()
+		a.task, a.backupRun, a.backupDue = result, run, time.Now().Add(a.Every)
+		go func() {
+			m, err := command.runOnce(ctx, a.to, out)
+			result <- taskResult{m, err}
+		}()
+	case a.latest != nil && time.Now().After(a.checkDue):
+		a.task = result
+		go func(m *archive.Manifest) { result <- taskResult{err: checkFiles(ctx, a.to, m)} }(a.latest)
 	}
-	return err
+	return done.err
+}
+
+// checkFiles returns an error if a backup is known to have lost files. The journal is of no use without them.
+func checkFiles(ctx context.Context, to archive.Archive, m *archive.Manifest) error {
+	lost, err := to.Lost(ctx, m)
+	switch {
+	case err == nil && lost[0] > 0:
+		return fmt.Errorf("backup %s has lost %s, so a new backup is taken", m.Name, plural(lost[0], "file"))
+	case err != nil && ctx.Err() == nil:
+		warn(err)
+	}
+	return nil
 }
 
 func timeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

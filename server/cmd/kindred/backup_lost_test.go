@@ -21,6 +21,25 @@ func removeFiles(t *testing.T, pattern string) {
 	}
 }
 
+func TestContinuousBackupReplacesLostFiles(t *testing.T) {
+	t.Parallel()
+	n, folder := serve(t, t.TempDir()), t.TempDir()
+	c := n.client()
+	c.all("SET a 1")
+	archiver := startArchiver(n, folder, "--every", "1m")
+	for i, kind := range []string{"backups", "packs"} {
+		awaitRestorable(t, c, folder)
+		removeFiles(t, filepath.Join(folder, kind, "*"))
+		await(t, "the loss is reported, and a backup follows", func() bool {
+			parts := strings.Split(archiver.log.String(), "so a new backup is taken")
+			return len(parts) > i+1 && strings.Contains(parts[i+1], ": copied ")
+		})
+	}
+	target := serve(t, "")
+	target.cli(0, "restore", folder)
+	target.client().want("1", "GET", "a")
+}
+
 // A backup that has lost a pack is listed as such, and nothing of it is restored.
 func TestBackupWithALostPack(t *testing.T) {
 	t.Parallel()
