@@ -25,7 +25,7 @@ const dependencyWait = 5 * time.Second
 type source struct {
 	*gateway
 	member
-	rescans map[string]causal.Time
+	rescans []rescan
 	copying copyBuffers
 
 	// Guarded by gateway.mu.
@@ -47,9 +47,10 @@ func (g *gateway) newSource(m member, saved positions) *source {
 		s.position.Known = max(s.position.Known, m.added)
 	}
 	// After a power failure, the other region may have writes of this one that no store here has kept.
-	if !mutant.Breaks("region-trusts-checkpoints") || len(s.rescans) > 0 {
+	if !mutant.Breaks("region-trusts-checkpoints") {
 		s.position.limit(Acknowledged, s.applied+1, "the gateway has started")
 	}
+	s.position.stallFor(s.rescans)
 	return s
 }
 
@@ -117,6 +118,11 @@ func (s *source) follow(ctx context.Context) error {
 		} else if time.Since(covered) > dependencyWait { // another of its nodes may reach more
 			return errors.New(m.Batch.Cause)
 		}
+		if m.State == StateLeaving {
+			if err := s.checkTopology(ctx, m.Settings); err != nil {
+				return err
+			}
+		}
 		return s.applyBatch(ctx, m)
 	})
 	return cmp.Or(err, io.ErrUnexpectedEOF)
@@ -138,6 +144,16 @@ func (s *source) checkRestored(m *response) error {
 		return fmt.Errorf(restoredText, s.t.self.name)
 	}
 	return nil
+}
+
+// checkTopology fetches the settings of a region that is leaving, and fails if they outdate this gateway. The region
+// leaves once its last batch is confirmed, so the rescans that it knows of must be known here first.
+func (s *source) checkTopology(ctx context.Context, sum uint64) error {
+	if err := s.pullSettings(ctx, s.member, sum); err != nil || s.topology.Load().digest == s.t.digest {
+		return err
+	}
+	<-ctx.Done() // publish ends the gateway
+	return context.Cause(ctx)
 }
 
 func (s *source) followSettings(ctx context.Context, sums <-chan uint64) {

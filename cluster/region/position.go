@@ -2,7 +2,6 @@ package region
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -52,6 +51,22 @@ type scan struct {
 	Next engine.Cursor
 	// Rescans are those of topology.rescans that it settles.
 	Rescans []string
+}
+
+// rescan is a scan that must go back before a watermark, because the other region's stores have writes that its
+// journal never had.
+type rescan struct {
+	event, cause string
+	coverage     Coverage
+	since        causal.Time
+}
+
+// name is the rescan's entry in position.Rescanned. That of a complete one settles its event for both coverages.
+func (r rescan) name() string {
+	if r.coverage == Complete {
+		return r.event
+	}
+	return r.event + "/acknowledged"
 }
 
 // position is what a region has received from another. Its methods do no I/O.
@@ -133,15 +148,23 @@ func (p *position) followCursor() {
 }
 
 // pending returns the rescans that are not settled.
-func (p *position) pending(rescans map[string]causal.Time) map[string]causal.Time {
-	rescans = maps.Clone(rescans)
-	maps.DeleteFunc(rescans, func(name string, _ causal.Time) bool { return slices.Contains(p.Rescanned, name) })
-	return rescans
+func (p *position) pending(rescans []rescan) []rescan {
+	return slices.DeleteFunc(slices.Clone(rescans), func(r rescan) bool {
+		return slices.Contains(p.Rescanned, r.event) || slices.Contains(p.Rescanned, r.name())
+	})
+}
+
+// stallFor makes each pending rescan a gap in the watermark of its coverage.
+func (p *position) stallFor(rescans []rescan) {
+	for _, r := range p.pending(rescans) {
+		below := r.coverage - 1
+		p.limit(below, p.Cursor.Time+1, r.cause)
+	}
 }
 
 // planScan begins or resumes the scan that is due, and returns its coverage; Partial if there is none. possible is
 // what the nodes of both regions allow now. margin covers writes whose times are older than they are.
-func (p *position) planScan(possible Coverage, rescans map[string]causal.Time, margin time.Duration) Coverage {
+func (p *position) planScan(possible Coverage, rescans []rescan, margin time.Duration) Coverage {
 	c, rescans := possible, p.pending(rescans)
 	// Clients wait for Acknowledged, so it goes first if it has much less to fetch.
 	if p.Acknowledged.stalled() && p.Complete.Mark.Time < before(p.Acknowledged.Mark.Time, margin) {
@@ -156,9 +179,9 @@ func (p *position) planScan(possible Coverage, rescans map[string]causal.Time, m
 	}
 	since := max(w.Mark.Time, p.Known)
 	w.Scan = scan{UpTo: p.Cursor}
-	for name, from := range rescans {
-		if c == Complete {
-			since, w.Scan.Rescans = min(since, from), append(w.Scan.Rescans, name)
+	for _, r := range rescans {
+		if r.coverage <= c {
+			since, w.Scan.Rescans = min(since, r.since), append(w.Scan.Rescans, r.name())
 		}
 	}
 	w.Scan.Since = before(since, margin)
@@ -166,14 +189,12 @@ func (p *position) planScan(possible Coverage, rescans map[string]causal.Time, m
 }
 
 // endScan records that the scan of a coverage has reached the last slot.
-func (p *position) endScan(c Coverage, rescans map[string]causal.Time) {
+func (p *position) endScan(c Coverage, rescans []rescan) {
 	w := p.watermark(c)
 	p.Rescanned = slices.Concat(p.Rescanned, w.Scan.Rescans)
 	p.Acknowledged.Mark = later(p.Acknowledged.Mark, w.Scan.UpTo)
 	w.Mark, w.Scan = later(w.Mark, w.Scan.UpTo), scan{}
-	if len(p.pending(rescans)) > 0 {
-		p.Complete.Gap = max(p.Complete.Gap, p.Cursor.Time+1)
-	}
+	p.stallFor(rescans)
 	p.followCursor()
 }
 

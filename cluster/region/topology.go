@@ -182,16 +182,22 @@ func find(members []member, region string) (member, bool) {
 	return member{}, false
 }
 
-// rescans returns the events for which a region's stores must be scanned again, by name, each with the time since
-// which they must be. After a removal, the region may have writes of the removed one that never arrived here.
-func (t *topology) rescans(of member, saved positions) map[string]causal.Time {
-	all := map[string]causal.Time{}
+// rescans returns the events for which a region's stores must be scanned again. After a removal, the region may have
+// writes of the removed one that never arrived here. A resync copies everything, so clients do not wait for it, but a
+// region that is leaving does.
+func (t *topology) rescans(of member, saved positions) (all []rescan) {
 	if t.resync > of.added {
-		all[fmt.Sprint(t.resync)] = 0
+		event, cause := fmt.Sprint(t.resync), "all shared keys are copied again"
+		all = append(all, rescan{event, cause, Complete, 0})
+		if of.leaving {
+			all = append(all, rescan{event, cause, Acknowledged, 0})
+		}
 	}
 	for _, m := range t.removed {
 		if m.removed > of.added && !mutant.Breaks("region-forgets-removed") {
-			all[m.id] = saved[m.id].Complete.Mark.Time
+			p, cause := saved[m.id], "it may have writes of the removed region "+m.name
+			all = append(all, rescan{m.id, cause, Complete, p.Complete.Mark.Time},
+				rescan{m.id, cause, Acknowledged, p.Acknowledged.Mark.Time})
 		}
 	}
 	return all
