@@ -25,6 +25,7 @@ type candidate struct {
 	Others     []string
 	Addresses  []string
 	Keys       int64
+	Tombstones int64
 	SerialKeys []string
 	// Settings are its users, functions and rules. Changed means that it has ever had a shared setting.
 	Settings []metadata.Setting
@@ -43,7 +44,7 @@ func (s *Service) inspect() (*candidate, error) {
 		c.Others = append(c.Others, m.id)
 	}
 	for _, a := range p.answers {
-		c.Keys += a.Keys
+		c.Keys, c.Tombstones = c.Keys+a.Keys, c.Tombstones+a.Tombstones
 	}
 	switch {
 	case c.Name == "":
@@ -137,6 +138,9 @@ func (s *Service) checkCandidate(own, c *candidate) error {
 		return fmt.Errorf("%s has been linked to other regions", c.Name)
 	case c.Keys > 0:
 		return fmt.Errorf("%s has keys: a new region must be empty", c.Name)
+	case c.Tombstones > 0: // if it is a copy of a region, they cover that one's keys
+		return fmt.Errorf("%s still has tombstones of deleted keys, which could delete keys here: try again shortly, "+
+			"when they have been reaped, or start it with empty data directories", c.Name)
 	case 1+len(t.others) >= MaxRegions:
 		return fmt.Errorf("at most %d regions can be linked", MaxRegions)
 	}

@@ -46,3 +46,16 @@ func TestACutOffNodeDoesNotCallARegionDown(t *testing.T) {
 		}
 	})
 }
+
+// Tombstones of a flushed copy would delete the keys of the original.
+func TestAddWaitsForTombstonesToBeReaped(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.start(1), w.start(3)
+		a.expect("SET k kept", "OK")
+		b.expect("SET k v; FLUSHALL", "OK")
+		a.expect("REGION ADD "+b.address(), "-ERR b still has tombstones*try again*")
+		a.await("REGION ADD "+b.address(), "b")
+		w.settle()
+		b.expect("GET k", "kept")
+	})
+}

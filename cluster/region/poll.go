@@ -66,16 +66,17 @@ type answer struct {
 	// Unsettled means that its store lacks data, or has some that may be rolled back.
 	Unsettled bool `json:",omitzero"`
 
-	UpTo      causal.Time     `json:",omitzero"`
-	Next      engine.Cursor   `json:",omitzero"`
-	Gaps      []int           `json:",omitzero"` // the indexes of the changes that it could not apply
-	Full      bool            `json:",omitzero"` // its disk is nearly full
-	Digests   []causal.Digest `json:",omitzero"`
-	Positions positions       `json:",omitzero"`
-	Name      string          `json:",omitzero"`
-	Address   string          `json:",omitzero"`
-	Keys      int64           `json:",omitzero"`
-	body      []byte
+	UpTo       causal.Time     `json:",omitzero"`
+	Next       engine.Cursor   `json:",omitzero"`
+	Gaps       []int           `json:",omitzero"` // the indexes of the changes that it could not apply
+	Full       bool            `json:",omitzero"` // its disk is nearly full
+	Digests    []causal.Digest `json:",omitzero"`
+	Positions  positions       `json:",omitzero"`
+	Name       string          `json:",omitzero"`
+	Address    string          `json:",omitzero"`
+	Keys       int64           `json:",omitzero"`
+	Tombstones int64           `json:",omitzero"`
+	body       []byte
 }
 
 func encode(header any, body []byte) []byte {
