@@ -52,6 +52,9 @@ func (n *Node) ready(strict bool) error {
 	if n.cluster.Regions().Status().State == region.StateLoading {
 		return region.ErrLoading
 	}
+	if err := n.cluster.Regions().CheckMember(); err != nil {
+		return err
+	}
 	if strict && n.store.DirectoryMissing() { // a restart could lose the data
 		return disk.ErrDirectoryMissing
 	}

@@ -143,5 +143,10 @@ func (s *Service) executeForwarded(ctx context.Context, batch []*coordinator.Com
 	if finished := s.o.Execute(batch, func() { close(ended) }); !finished {
 		<-ended
 	}
+	for _, c := range batch {
+		if refused, ok := errors.AsType[memberError](c.Err); ok { // as an error it would be sent without its text
+			c.Reply, c.Err = fmt.Appendf(nil, "-CLUSTERDOWN %s\r\n", refused), nil
+		}
+	}
 	return nil
 }

@@ -57,6 +57,11 @@ func (s *Service) Route(u Use) (home string, err error) {
 			home = p.home()
 		}
 	}
+	if home != "" && home == t.self.name {
+		if err := s.CheckMember(); err != nil {
+			return "", err
+		}
+	}
 	switch {
 	case local && home != "" && state != StateUnlinked:
 		return "", ErrMixed

@@ -3,6 +3,7 @@ package region
 import (
 	"fmt"
 
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/metadata"
 )
 
@@ -11,6 +12,29 @@ import (
 
 // restoredText takes the name of a region whose checkpoint has gone backwards.
 const restoredText = "region %s was restored from an old copy: remove it, and add it again empty"
+
+// memberError is the ErrClusterDown of a region that knows that it is not a valid member.
+type memberError string
+
+func (e memberError) Error() string { return string(e) }
+
+// Unwrap returns ErrClusterDown: the command had no effect.
+func (memberError) Unwrap() error { return coordinator.ErrClusterDown }
+
+// CheckMember fails if this region knows that it has been removed, or was restored from an old copy. It then refuses
+// the keys whose home it is: they may have another home, or have had later values.
+func (s *Service) CheckMember() error {
+	const refusal = ". It refuses the keys whose home it is. To use it as a separate cluster, "
+	t := s.topology.Load()
+	switch {
+	case s.state(t) == StateRemoved:
+		return memberError(removedError(t.self).Error() + refusal + "clear the directive region")
+	case t.linked() && s.progress.restored(t.others):
+		return memberError(fmt.Sprintf(restoredText, t.self.name) + refusal +
+			"run kindred region remove --force there for each other region")
+	}
+	return nil
+}
 
 // checkIdentity fails unless this node has the names under which its cluster was linked.
 func (s *Service) checkIdentity(t *topology) error {

@@ -3,8 +3,10 @@ package region
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -67,6 +69,8 @@ type progress struct {
 	links    map[string]Link // by region id
 	reported time.Time
 	changed  signal
+	// everRestored is set once a link has reported Restored. Until then, commands need not take mu.
+	everRestored atomic.Bool
 }
 
 func (p *progress) restore(saved positions) {
@@ -86,6 +90,9 @@ func (p *progress) update(links map[string]Link) {
 		l.Watermark, l.Confirmed = later(l.Watermark, old.Watermark), later(l.Confirmed, old.Confirmed)
 		l.Saved = max(l.Saved, old.Saved)
 		p.links[id] = l
+		if l.Restored {
+			p.everRestored.Store(true)
+		}
 	}
 	p.reported = time.Now()
 }
@@ -98,6 +105,11 @@ func (p *progress) link(id string) Link {
 		l.State, l.Cause = StateDown, "this node has no report from a gateway"
 	}
 	return l
+}
+
+// restored reports whether the link from one of some regions shows that this one was restored.
+func (p *progress) restored(others []member) bool {
+	return p.everRestored.Load() && slices.ContainsFunc(others, func(m member) bool { return p.link(m.id).Restored })
 }
 
 // Status is the state of the regions as one node sees it.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -106,16 +107,20 @@ type regionStatusCommand struct{ Server }
 
 // Run shows the status.
 func (c *regionStatusCommand) Run(out io.Writer) error {
-	node, err := c.connect()
-	if err != nil {
-		return err
-	}
-	defer node.close()
-	s, err := node.regions()
+	s, err := c.readRegions()
 	if err != nil {
 		return err
 	}
 	return cmp.Or(c.show(out, &s, s.write), s.problem())
+}
+
+func (s *Server) readRegions() (regionStatus, error) {
+	node, err := s.connect()
+	if err != nil {
+		return regionStatus{}, err
+	}
+	defer node.close()
+	return node.regions()
 }
 
 // problem returns an error unless all links are current in both directions.
@@ -168,7 +173,16 @@ type regionAddCommand struct {
 
 // Run adds the region.
 func (c *regionAddCommand) Run(out io.Writer) error {
+	before, err := c.readRegions()
+	if err != nil {
+		return err
+	}
+	warned := false
 	return c.changeRegions(out, []any{"ADD", c.Address}, func(name string, s *regionStatus) string {
+		if !warned {
+			warned = true
+			before.warnOfHomes(name)
+		}
 		switch l := s.link(name); {
 		case l.State == region.StateDown:
 			return fmt.Sprintf("the link from %s is down: %s", name, l.Cause)
@@ -177,6 +191,16 @@ func (c *regionAddCommand) Run(out io.Writer) error {
 		}
 		return ""
 	})
+}
+
+// warnOfHomes names the patterns whose home a region becomes by its name, unless it is linked already.
+func (s *regionStatus) warnOfHomes(name string) {
+	for _, r := range s.Placement {
+		if r.Placement == string(region.HomeIn(name)) && s.link(name).Name == "" {
+			fmt.Fprintf(os.Stderr, "%s becomes the home of %q and has none of its earlier keys: locks are free, "+
+				"and counters and fencing tokens start over\n", plain(name), string(r.Pattern))
+		}
+	}
 }
 
 type regionRemoveCommand struct {
@@ -238,7 +262,7 @@ func checkRegions(c *checkup) (out []finding) {
 	s := &c.nodes[i].regions
 	if s.State == region.StateRemoved {
 		return []finding{{
-			What: "this region has been removed, and takes no writes of shared keys",
+			What: "this region has been removed, and refuses writes of shared keys and the keys whose home it is",
 			Do:   "stop its nodes, or clear the directive region to use it as a separate cluster",
 		}}
 	}

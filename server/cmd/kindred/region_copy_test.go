@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -80,4 +81,32 @@ func TestRestoreKeepsPlacement(t *testing.T) {
 	if strings.Contains(out, "eu:*") || strings.Contains(linked.client().do("REGION", "STATUS"), "cache:*") {
 		t.Errorf("the rules of linked regions were changed, or an equal one is listed:\n%s", out)
 	}
+}
+
+func TestAHomeIsRemovedAndCreatedAgain(t *testing.T) {
+	t.Parallel()
+	eu, us := twoRegions(t)
+	eu.client().want("1", "INCR", "eu:token")
+	add := func(n *node) string {
+		out, err := exec.Command(binary, "region", "add", n.address(regionPort), "-s", us.address(0)).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return string(out)
+	}
+	if out := add(eu); strings.Contains(out, "becomes the home") {
+		t.Errorf("a region that has its keys is reported as empty: %s", out)
+	}
+	us.cli(0, "region", "remove", "eu", "--force")
+	eu.awaitRegionStatus("state removed")
+	wantText(t, eu.client().do("INCR", "eu:token"), "CLUSTERDOWN", "has been removed")
+	wantText(t, eu.cli(2, "health").err, "clear the directive region")
+	if code := status(t, eu, "/readyz"); code != 503 {
+		t.Errorf("/readyz of a removed region is %d", code)
+	}
+	eu.client().want("OK", "CONFIG", "SET", "region", "")
+	eu.cli(0, "health")
+	eu.client().want("2", "INCR", "eu:token")
+
+	wantText(t, add(serve(t, "", inRegion("eu")...)), `eu becomes the home of "eu:*"`)
 }
