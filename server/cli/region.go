@@ -57,6 +57,9 @@ func (c *client) regions() (s regionStatus, err error) {
 	return s, err
 }
 
+// isLinked reports whether a node's INFO lists other regions.
+func isLinked(info map[string]string) bool { return info["region_link0"] != "" }
+
 // link returns the link to a region, or a zero one.
 func (s *regionStatus) link(name string) regionLink {
 	for _, l := range s.Links {

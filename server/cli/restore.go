@@ -223,6 +223,9 @@ const resumeWithin = 24 * time.Hour
 
 // prepare checks that the cluster may be written to, and whether this run resumes an earlier one.
 func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
+	if err := r.checkUnlinked(node); err != nil {
+		return err
+	}
 	var match []binaryText
 	for _, pattern := range r.Match {
 		match = append(match, binaryText(pattern))
@@ -264,6 +267,19 @@ func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
 		}
 	}
 	return nil
+}
+
+// checkUnlinked keeps a linked region from counting as empty: it may be loading, or the keys may have other homes.
+func (r *restorer) checkUnlinked(node *client) error {
+	if r.Keep || r.Replace {
+		return nil
+	}
+	info, err := node.info("kindred")
+	if err != nil || !isLinked(info) {
+		return err
+	}
+	return errors.New("regions are linked, so this would restore keys and users to all of them, even deleted ones: " +
+		"--keep keeps existing keys, --replace overwrites them; if all regions are empty, use --keep --settings")
 }
 
 // restoreWorkers is the number of units written concurrently.
