@@ -26,8 +26,6 @@ const (
 	replicaMargin = time.Second
 	// maxCheckPause is the longest time between two checks that the latest backup has its files.
 	maxCheckPause = time.Minute
-	// minRetryTime is how long errors are retried at least, so that a short --every outlasts a node's restart.
-	minRetryTime = time.Minute
 )
 
 // journalReply is the reply to BACKUP JOURNAL or BACKUP REPLICATED.
@@ -61,8 +59,6 @@ type archiver struct {
 	backupDue time.Time
 	latest    *archive.Manifest // the backup to check; nil while a new one is needed
 	checkDue  time.Time
-
-	failingSince time.Time // the first error since a segment or backup was stored; zero if there is none
 }
 
 // taskResult is the outcome of a backup, or of a check, which writes none.
@@ -71,7 +67,7 @@ type taskResult struct {
 	err     error
 }
 
-// runContinuous archives the journal, and writes backups beside it, until the context ends or nothing can be stored.
+// runContinuous archives the journal, and writes backups beside it, until the context ends.
 func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, out io.Writer) error {
 	if c.Every < time.Second {
 		return errors.New("--every takes a duration of at least a second, such as 1h")
@@ -84,15 +80,10 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	if _, _, err := c.newManifest(before, *a.origin); err != nil {
 		return errors.Join(err, a.stop())
 	}
-	ctx, giveUp := context.WithCancel(ctx)
-	defer giveUp()
-	var failure error
 	for ctx.Err() == nil {
 		pause := journalPause
 		if err := cmp.Or(a.read(ctx), a.backUp(ctx, out)); err != nil && ctx.Err() == nil {
-			if failure = a.retry(err, time.Now()); failure != nil {
-				giveUp()
-			}
+			warn(err)
 			pause = time.Second
 		}
 		_ = throttle.Sleep(ctx, pause) // the loop ends with the context
@@ -102,17 +93,7 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), slowTimeout)
 	defer cancel()
-	return cmp.Or(failure, errors.Join(a.read(ctx), a.flush(ctx), a.stop()))
-}
-
-// retry reports an error, or returns it if nothing could be stored for too long.
-func (a *archiver) retry(err error, now time.Time) error {
-	a.failingSince = cmp.Or(a.failingSince, now)
-	if limit := max(a.Every, minRetryTime); now.Sub(a.failingSince) >= limit {
-		return fmt.Errorf("nothing could be stored for %v: %w", limit, err)
-	}
-	warn(err)
-	return nil
+	return errors.Join(a.read(ctx), a.flush(ctx), a.stop())
 }
 
 // reconnect connects to the fittest node of the same cluster, and turns the journal on.
@@ -270,7 +251,7 @@ func (a *archiver) flush(ctx context.Context) error {
 	if err := a.to.PutSegment(ctx, a.segment, a.records); err != nil {
 		return err
 	}
-	a.segment.After.Time, a.records, a.failingSince = a.segment.UpTo, nil, time.Time{}
+	a.segment.After.Time, a.records = a.segment.UpTo, nil
 	return nil
 }
 
@@ -283,7 +264,7 @@ func (a *archiver) backUp(ctx context.Context, out io.Writer) error {
 	default:
 	}
 	if done.written != nil {
-		a.latest, a.failingSince = done.written, time.Time{}
+		a.latest = done.written
 		a.Adopt = false // a cluster that restarts empty later must not adopt too
 	}
 	if done.err != nil {
