@@ -15,8 +15,10 @@ import (
 func (g *dispatch) strand(e *routed) {
 	g.irregular.Store(true)
 	e.stranded = !e.overtaken && (!e.inDoubt || e.reqID.IsSet() || onlyReads(e.command))
+	// Another store may have received a write before its coordinator rolled it back.
+	mayBeRolledBack := writes(e.command) && (e.late || e.reqID.Attempt > 0)
 	switch {
-	case e.inDoubt:
+	case e.inDoubt, mayBeRolledBack:
 		g.settle(e, coordinator.ErrNoQuorum)
 	case e.full:
 		g.settle(e, coordinator.ErrNoRoom)

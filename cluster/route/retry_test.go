@@ -1,10 +1,12 @@
 package route
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -28,6 +30,26 @@ func TestLastStranded(t *testing.T) {
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %q, want %q", batch, got, want)
+		}
+	}
+}
+
+func TestOnlyWhatNeverRanIsRefused(t *testing.T) {
+	retried := dedup.RequestID{Origin: 1, Number: 1, Attempt: 1}
+	for name, test := range map[string]struct {
+		item routed
+		mode coordinator.Mode
+		want error
+	}{
+		"a write that was refused":          {routed{}, coordinator.Write, coordinator.ErrNoRoom},
+		"a write that a peer rolled back":   {routed{late: true}, coordinator.Write, coordinator.ErrNoQuorum},
+		"a write that was rolled back here": {routed{reqID: retried}, coordinator.Write, coordinator.ErrNoQuorum},
+		"a read that was late":              {routed{late: true}, coordinator.Read, coordinator.ErrNoRoom},
+	} {
+		e := test.item
+		e.command, e.full = &coordinator.Command{Mode: test.mode}, true
+		if (&dispatch{}).strand(&e); !errors.Is(e.command.Err, test.want) {
+			t.Errorf("%s: %v, want %v", name, e.command.Err, test.want)
 		}
 	}
 }
