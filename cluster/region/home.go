@@ -83,7 +83,12 @@ func (s *Service) Route(u Use) (home string, err error) {
 
 // LivesElsewhere reports whether a key or channel has its home in another region.
 func (s *Service) LivesElsewhere(name []byte) bool {
-	return s.Linked() && s.ForeignKeys().Has(string(name))
+	if !s.Linked() {
+		return false
+	}
+	t := s.topology.Load()
+	home := t.rules.of(string(name)).home()
+	return home != "" && home != t.self.name
 }
 
 // Misplaced reports whether a command that waits here for some keys would run in another region if it were repeated.

@@ -35,8 +35,8 @@ func backupJournal(r *command.Request) {
 	if b.Coverage != region.Partial {
 		b.Cause = ""
 	}
-	databases := regions.ForeignKeys().Sum() // neither the move of a home nor SWAPDB has a record
-	for db := range 256 {
+	var databases uint64
+	for db := range 256 { // SWAPDB has no record
 		databases = 31*databases + uint64(r.Handler.Cluster.Databases().Stored(uint8(db)))
 	}
 	w := r.Reply

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/backup"
-	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/server/archive"
 )
 
@@ -191,7 +190,7 @@ func (c *BackupCommand) write(
 	for _, n := range h.unreachable {
 		m.Away = append(m.Away, short(n.ID))
 	}
-	if err := c.copyAll(ctx, to, earlier, h, m, info); err != nil {
+	if err := c.copyAll(ctx, to, earlier, h, m, w); err != nil {
 		return nil, 0, err
 	}
 	return m, h.paused, nil
@@ -253,10 +252,8 @@ const roundBuckets = 4096
 
 // copyAll copies the snapshot. It tolerates losing nodes as long as the others have all acknowledged writes.
 func (c *BackupCommand) copyAll(
-	ctx context.Context, to archive.Archive, earlier *archive.Index, h *clusterSnapshot, m *archive.Manifest,
-	info map[string]string,
+	ctx context.Context, to archive.Archive, earlier *archive.Index, h *clusterSnapshot, m *archive.Manifest, w int,
 ) error {
-	w := number(info, "write_quorum")
 	check := func() error {
 		lacking := slices.Clone(m.Away)
 		for _, node := range h.holders {
@@ -276,19 +273,19 @@ func (c *BackupCommand) copyAll(
 	for i, node := range h.holders {
 		lists[i] = node.held
 	}
+	kept, rest := sift(survey(lists), earlier)
 	out := to.NewWriter(ctx)
 	defer out.Close()
+	for _, e := range kept {
+		out.Keep(earlier, e)
+	}
 	from := &copier{Server: &c.Server, ctx: ctx, holders: h.holders, out: out, conns: map[*holder]*snapshotConn{}}
 	defer from.close()
 	settings, err := from.settings()
 	if err != nil {
 		return err
 	}
-	m.Settings, from.foreign = settings, foreignKeys(info, settings)
-	kept, rest := sift(survey(lists, from.foreign.Sum()), earlier)
-	for _, e := range kept {
-		out.Keep(earlier, e)
-	}
+	m.Settings = settings
 	reporter := newReporter()
 	for all := len(rest); len(rest) > 0; {
 		done, err := from.copy(rest[:min(len(rest), roundBuckets)])
@@ -314,17 +311,6 @@ func (c *BackupCommand) copyAll(
 		}
 	}
 	return out.Finish(m)
-}
-
-// foreignKeys returns the keys whose home is another region, given a node's INFO and the cluster's settings.
-func foreignKeys(info map[string]string, settings []archive.Setting) region.ForeignKeys {
-	var rules []region.Rule
-	for _, s := range settings {
-		if rule, ok := region.RuleOf(s.Name, s.Value); ok && isLinked(info) {
-			rules = append(rules, rule)
-		}
-	}
-	return region.NewForeignKeys(info["region_name"], rules)
 }
 
 // backupsResult is the JSON output of --list.

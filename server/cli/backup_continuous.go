@@ -215,7 +215,7 @@ func (a *archiver) take(ctx context.Context, r *journalReply) error {
 // returns why.
 func (a *archiver) complete(r *journalReply) (gap string, err error) {
 	if r.Omitted != "" || r.Databases != a.databases {
-		return cmp.Or(r.Omitted, "databases were swapped, or the homes of keys have changed"), nil
+		return cmp.Or(r.Omitted, "databases were swapped"), nil
 	}
 	from := causal.TimeAt(a.segment.UpTo.Milliseconds() - replicaMargin.Milliseconds())
 	if r.View == a.view {

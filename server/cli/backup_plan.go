@@ -21,8 +21,7 @@ type bucketPlan struct {
 }
 
 // survey returns a plan for each bucket that has data on any node. Nodes are identified by their index in held.
-// leftOut is a checksum of which keys are not copied. It is part of the stamps, so no bucket is reused once it changes.
-func survey(held [][]backup.Held, leftOut uint64) []bucketPlan {
+func survey(held [][]backup.Held) []bucketPlan {
 	type of struct {
 		node int
 		*backup.Held
@@ -52,7 +51,7 @@ func survey(held [][]backup.Held, leftOut uint64) []bucketPlan {
 			trees, hints = distinct(trees), distinct(hints)
 			w.equal = known && len(trees) <= 1
 			if known {
-				w.stamp = stampOf(trees, hints) ^ leftOut
+				w.stamp = stampOf(trees, hints)
 			}
 			if len(w.nodes)+len(w.hinted) > 0 {
 				out = append(out, w)

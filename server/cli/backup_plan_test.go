@@ -32,7 +32,7 @@ func TestSurvey(t *testing.T) {
 		"being written": {[][]backup.Held{{held(5, 7)}, {unknown}}, bucketPlan{bucket: bucket, nodes: []int{0, 1}}},
 	} {
 		found := false
-		for _, w := range survey(test.nodes, 0) {
+		for _, w := range survey(test.nodes) {
 			if w.bucket == bucket {
 				found = true
 				if !reflect.DeepEqual(w, test.want) {

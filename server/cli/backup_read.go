@@ -10,7 +10,6 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/kindredkv/kindred/cluster/backup"
-	"github.com/kindredkv/kindred/cluster/region"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/server/archive"
@@ -108,7 +107,6 @@ type copier struct {
 	holders []*holder
 	out     *archive.Writer
 	conns   map[*holder]*snapshotConn // separate connections, for parts of large objects
-	foreign region.ForeignKeys        // left out, because a restore would send these outdated copies to their home
 }
 
 // open starts the streams for some buckets. A bucket whose replicas are equal is read from one node, chosen by slot to
@@ -243,9 +241,6 @@ func (c *copier) write(all []found) error {
 
 // writeKey merges and writes the replicas of one key.
 func (c *copier) writeKey(all []found) error {
-	if c.foreign.Has(all[0].Key.Name) {
-		return nil
-	}
 	all, err := newest(all)
 	if err != nil {
 		return err
