@@ -30,6 +30,7 @@ type RestoreCommand struct {
 	DB       []int    `short:"n" placeholder:"DB" help:"Only this database; may be given several times."`
 	Keep     bool     `help:"Keys that exist stay as they are."`
 	Replace  bool     `help:"Replace existing keys that are in the backup. Other keys stay."`
+	Partial  bool     `help:"Restore what is left of a backup with missing or damaged files, and then fail."`
 	Settings bool     `help:"Also restore users, functions, scripts and shared directives. Implied by a full restore to an empty cluster."`
 }
 
@@ -176,8 +177,10 @@ func parseAt(at string) (time.Time, error) {
 func (r *restorer) open(from archive.Archive) (err error) {
 	r.replay.reached = r.manifest.Time
 	r.reader, err = from.Open(r.ctx, r.manifest)
-	if err == nil {
-		err = r.reader.Check(r.ctx, r.checkpoint.Done)
+	if err == nil && !r.Partial {
+		if err = r.reader.Check(r.ctx, r.checkpoint.Done); archive.IsDamage(err) {
+			err = fmt.Errorf("%w\n--partial restores the other keys", err)
+		}
 	}
 	if err != nil || r.manifest.Journal.Run == 0 || r.At == r.manifest.Name {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/server/archive"
 )
 
 const (
@@ -52,6 +53,10 @@ func (w *restoreWriter) unit(unit int) error {
 		err := w.connectAny()
 		if err == nil {
 			err = w.writeUnit(unit)
+		}
+		if w.Partial && archive.IsDamage(err) {
+			w.close() // replies may be pending
+			w.rejected, err = errors.Join(w.rejected, fmt.Errorf("some keys were not restored: %w", err)), nil
 		}
 		if err == nil {
 			w.mu.Lock()

@@ -40,7 +40,7 @@ func TestContinuousBackupReplacesLostFiles(t *testing.T) {
 	target.client().want("1", "GET", "a")
 }
 
-// A backup that has lost a pack is listed as such, and nothing of it is restored.
+// A backup that has lost a pack is listed as such, and the rest of it is restored only on request.
 func TestBackupWithALostPack(t *testing.T) {
 	t.Parallel()
 	n, folder := serve(t, t.TempDir()), t.TempDir()
@@ -57,4 +57,6 @@ func TestBackupWithALostPack(t *testing.T) {
 	target := serve(t, "")
 	wantText(t, target.cli(1, "restore", folder).err, "cannot be restored", filepath.Base(first[0]))
 	target.client().want("0", "DBSIZE")
+	wantText(t, target.cli(1, "restore", folder, "--partial").err, "not restored", filepath.Base(first[0]))
+	target.client().want("4", "GET", "d")
 }
