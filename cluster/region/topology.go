@@ -196,8 +196,8 @@ func (t *topology) rescans(of member, saved positions) (all []rescan) {
 	for _, m := range t.removed {
 		if m.removed > of.added && !mutant.Breaks("region-forgets-removed") {
 			p, cause := saved[m.id], "it may have writes of the removed region "+m.name
-			all = append(all, rescan{m.id, cause, Complete, p.Complete.Mark.Time},
-				rescan{m.id, cause, Acknowledged, p.Acknowledged.Mark.Time})
+			all = append(all, rescan{m.id, cause, Complete, max(p.Complete.Mark.Time, m.added)},
+				rescan{m.id, cause, Acknowledged, max(p.Acknowledged.Mark.Time, m.added)})
 		}
 	}
 	return all
