@@ -100,7 +100,7 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 	for i, r := range batch {
 		if (r.Kind < peers.KindManyKeys && !blocking.Handles(r.Kind)) || r.Kind == coordinator.KindReserve ||
 			r.Kind == coordinator.KindFollowerDigest || r.Kind == coordinator.KindReadDigest ||
-			r.Kind == coordinator.KindValidate {
+			r.Kind == coordinator.KindValidate || r.Kind == coordinator.KindSupersededIn {
 			continue
 		}
 		if start < i {

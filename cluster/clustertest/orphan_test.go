@@ -187,3 +187,49 @@ func TestAnEarlierRetryDoesNotRollBackPartOfATransaction(t *testing.T) {
 		c.wantWords(t, nodes[1], "GET k; GET "+other, "new", "new")
 	})
 }
+
+// The stores that promise have both changed the key before their restarts, long ago. They must not suspect those
+// changes, or each would block the key and wait for the other.
+func TestStoresThatHavePromisedDoNotBlockEachOther(t *testing.T) {
+	onRepairedCluster(t, 5, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		for _, primary := range nodes[:2] {
+			c.Stop(primary)
+			time.Sleep(15 * time.Second) // of fake time, until the next primary coordinates
+			c.wantWords(t, nodes[3], "SET k old", "OK")
+		}
+		c.Start(nodes[0])
+		c.Start(nodes[1])
+		for _, primary := range nodes[1:3] {
+			time.Sleep(time.Minute) // of fake time
+			c.restartCleanly(primary)
+		}
+		time.Sleep(time.Minute) // of fake time
+		c.orphan(c.begin(nodes[3], "SET k v"))
+		c.resetLinks(c.Nodes[nodes[1]])
+		for range 10 {
+			time.Sleep(time.Second) // of fake time
+			c.wantWords(t, nodes[3], "QUORUM STRICT -- GET k", "v")
+		}
+	})
+}
+
+// The coordinator returns while the stores that have promised are down. Only it and a fallback have its next write.
+func TestALaterWriteIsNotTakenForAnOrphan(t *testing.T) {
+	onRepairedCluster(t, 4, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		c.orphan(c.begin(nodes[2], "SET k old"))
+		time.Sleep(time.Minute) // of fake time
+		c.Stop(nodes[1])
+		c.Stop(nodes[2])
+		c.Start(nodes[0])
+		time.Sleep(time.Minute) // of fake time
+		c.wantWords(t, nodes[0], "SET k new", "OK")
+		c.Stop(nodes[3])
+		c.restartCleanly(nodes[0])
+		c.Start(nodes[1])
+		c.Start(nodes[2])
+		time.Sleep(time.Minute) // of fake time
+		c.wantWords(t, nodes[0], "QUORUM R 3 -- GET k", "new")
+	})
+}

@@ -251,9 +251,10 @@ func FuzzServeRequestIDs(f *testing.F) {
 	f.Add(uint8(2), piggybacked(piggyback))
 	f.Add(uint8(3), piggybackedHint(piggyback))
 	f.Add(uint8(4), prepareOf(0))
+	f.Add(uint8(5), appendKeys(appendPeriod(nil, period{1, 2}), []object.Key{{Name: "k"}}))
 	c := newCaller(f)
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
-		kinds := []uint8{KindRunWithIDs, KindPrepare, KindReplicate, KindHint, KindReserve}
+		kinds := []uint8{KindRunWithIDs, KindPrepare, KindReplicate, KindHint, KindReserve, KindSupersededIn}
 		if r := c.ask(t, kinds[int(kind)%len(kinds)], b); r.Status > StatusLate {
 			t.Errorf("the status is %d", r.Status)
 		}

@@ -118,7 +118,7 @@ func (c *Coordinator) UnlockKeys(id LockID) { c.locks.Release(id) }
 
 // PeerFound is called when a peer connects.
 func (c *Coordinator) PeerFound(id string) {
-	c.replica.sendSuperseded(ring.NodeID(id))
+	c.replica.resumeSuperseded(ring.NodeID(id))
 	c.noteLoss(id, time.Time{})
 	c.contacts.end(ring.NodeID(id))
 }

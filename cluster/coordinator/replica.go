@@ -100,7 +100,7 @@ func (rep *replica) serve(from string, request *transport.Request, work *replica
 		err = rep.serveFetch(request)
 	case KindPrepare, KindReserve:
 		err = rep.servePrepare(ring.NodeID(from), request)
-	case KindSuperseded:
+	case KindSuperseded, KindSupersededIn:
 		err = rep.serveSuperseded(request)
 	case KindProbe:
 		request.Respond(StatusOK)

@@ -55,7 +55,7 @@ func (rep *replica) promise(keys iter.Seq[object.Key], reqID dedup.RequestID, no
 	answer, reply := rep.requestIDs.Prepare(reqID, now)
 	if (answer == dedup.Free || answer == dedup.RolledBack) && reqID.Attempt > 0 {
 		for key := range keys {
-			rep.noteSuperseded(key)
+			rep.noteSuperseded(key, now)
 		}
 	}
 	return answer, reply

@@ -21,15 +21,20 @@ import (
 // serveSuperseded rolls back the changes of the listed keys that this store made before its restart and that no other
 // replica has. It acknowledges the keys when no attempt from before is left that a crash could orphan.
 func (rep *replica) serveSuperseded(request *transport.Request) error {
-	keys, err := decodeKeys(request.Payload)
-	if err != nil {
-		return err
+	r, end := wire.NewReader(request.Payload), rep.Store.StartTime().Milliseconds()
+	promised := period{end, end} // an earlier version does not tell
+	if request.Kind == KindSupersededIn {
+		promised = readPeriod(&r)
+	}
+	keys := readKeys(&r)
+	if r.Failed() {
+		return ErrMalformed
 	}
 	status, listed := StatusOK, len(keys)
 	if keys = slices.DeleteFunc(keys, rep.inDoubt.blocked); len(keys) < listed {
 		status = StatusRefused
 	}
-	keys = slices.DeleteFunc(keys, func(key object.Key) bool { return rep.changedBeforeRestart(key) == 0 })
+	keys = slices.DeleteFunc(keys, func(key object.Key) bool { return !rep.changedBeforeRestart(key, promised) })
 	if len(keys) == 0 {
 		request.Respond(status)
 		return nil
@@ -37,8 +42,10 @@ func (rep *replica) serveSuperseded(request *transport.Request) error {
 	d := rep.inDoubt.block(keys)
 	request.KeepAlive()
 	rep.running.start(func() {
+		began := time.Now()
 		for _, key := range keys {
 			r := rep.orphanOf(key)
+			r.began = began
 			if err := rep.rollBack(&r); err != nil && !errors.Is(err, ErrClusterDown) {
 				rep.Logger.Warn("a possibly superseded write was not rolled back", "error", err)
 			}
@@ -52,22 +59,21 @@ func (rep *replica) serveSuperseded(request *transport.Request) error {
 	return nil
 }
 
-// changedBeforeRestart returns when an earlier process of this store last changed a key. It returns 0 if none has, or
-// if the change may have been acknowledged with W=1, and so is kept.
-func (rep *replica) changedBeforeRestart(key object.Key) (last causal.Time) {
+// changedBeforeRestart reports whether the last change of a key by an earlier process of this store may be an attempt
+// that was superseded in a period. It is false if the change may have been acknowledged with W=1, and so is kept.
+func (rep *replica) changedBeforeRestart(key object.Key, promised period) bool {
 	own, err := rep.Store.Peek(key)
 	if err != nil || rep.Settings().Quorum.W < 2 {
-		return 0
+		return false
 	}
+	var last causal.Time
 	for _, e := range contextOf(own) {
 		if e.Node == rep.Store.Node() && e.Time <= rep.Store.StartTime() {
 			last = max(last, e.Time)
 		}
 	}
-	if last == 0 || rep.unreplicated.since(rep.Store, last) {
-		return 0
-	}
-	return last
+	margin := rep.Store.MaxDrift() + causal.Reserve + 2*rep.Settings().Timeout
+	return last != 0 && promised.isNear(last.Milliseconds(), margin) && !rep.unreplicated.since(rep.Store, last)
 }
 
 // A coordinator with an orphaned write can also restart before the next attempt is made. The prepare then asks whether
@@ -107,18 +113,13 @@ func (l *orphans) end(key object.Key, settled bool) {
 	}
 }
 
-// orphanWindow is how long before a crash a store can have made changes that are still retried, including its clock's
-// reserve.
-const orphanWindow = causal.Reserve + 5*time.Second
-
 // mayHaveOrphan reports whether this store may have an orphaned write of a key, and starts to resolve it. After
 // rememberEffects, no command from before the restart is retried any more.
 func (rep *replica) mayHaveOrphan(key object.Key) bool {
 	if time.Since(rep.inDoubt.begun) >= rememberEffects {
 		return false
 	}
-	last := rep.changedBeforeRestart(key)
-	if last == 0 || rep.Store.StartTime().Milliseconds()-last.Milliseconds() >= orphanWindow.Milliseconds() {
+	if now := rep.Store.Now().UnixMilli(); !rep.changedBeforeRestart(key, period{now, now}) {
 		return false
 	}
 	settled, known := rep.orphans.note(key)

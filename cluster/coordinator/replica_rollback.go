@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -81,6 +82,8 @@ type rollback struct {
 	// until is non-zero for an orphaned write: it is the last time of the store's previous process. Only changes that
 	// all other replicas miss are then rolled back.
 	until causal.Time
+	// began, if set, is when the first of several rollbacks began, which share their time for retries.
+	began time.Time
 }
 
 // rollbackTimeouts is for how many request timeouts a rollback is retried. The other replicas may still be waiting for
@@ -94,7 +97,7 @@ func (rep *replica) rollBack(r *rollback) error {
 		rep.orphans.deciding.Add(1)
 		defer rep.orphans.deciding.Add(-1)
 	}
-	end := time.Now().Add(rollbackTimeouts * rep.Settings().Timeout)
+	end := cmp.Or(r.began, time.Now()).Add(rollbackTimeouts * rep.Settings().Timeout)
 	for {
 		if r.until != 0 && rep.replicated(r) {
 			return nil

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"encoding/binary"
 	"maps"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ import (
 
 // supersededKeys holds the keys that each peer has yet to acknowledge.
 type supersededKeys struct {
+	loaded  []ring.NodeID // the peers with saved keys
+	resumed sync.Once     // their delivery
+
 	mu    sync.Mutex // guards the fields below
 	of    map[ring.NodeID]*pendingKeys
 	notes uint64
@@ -26,12 +30,28 @@ type supersededKeys struct {
 
 // pendingKeys is the keys for one peer.
 type pendingKeys struct {
-	keys  map[object.Key]uint64 // the value of notes when each was last added
-	bytes int
-	since time.Time // when the oldest was added; zero if that was before a restart
+	keys     map[object.Key]uint64 // the value of notes when each was last added
+	bytes    int
+	promised period
+	since    time.Time // when the oldest was added; zero if that was before a restart
+	// reconnected means that the peer has connected since. Otherwise it has resolved its attempts if it responds.
+	reconnected bool
 	// changed means that the keys differ from those on disk, and saved that there are any.
 	changed, saved bool
 }
+
+// period is the times of the first and the last of some promises, in Unix milliseconds.
+type period struct{ first, last int64 }
+
+func (p period) isNear(at int64, margin time.Duration) bool {
+	return at+margin.Milliseconds() >= p.first && at-margin.Milliseconds() <= p.last
+}
+
+func appendPeriod(b []byte, p period) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.first)), uint64(p.last))
+}
+
+func readPeriod(r *wire.Reader) period { return period{int64(r.Uvarint()), int64(r.Uvarint())} }
 
 const (
 	// maxSupersededBytes bounds the keys for a peer. The earliest stay: they were in flight when it was lost.
@@ -44,8 +64,8 @@ const (
 
 func sizeOfKey(key object.Key) int { return len(key.Name) + 16 }
 
-// add adds a key for a peer, and reports whether the peer is new.
-func (s *supersededKeys) add(at peerKey, now time.Time) (first bool) {
+// add adds a key for a peer, and reports whether the peer is new. now is the store's time.
+func (s *supersededKeys) add(at peerKey, now int64) (first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.of[at.peer]
@@ -54,28 +74,39 @@ func (s *supersededKeys) add(at peerKey, now time.Time) (first bool) {
 		s.of[at.peer] = p
 	}
 	if len(p.keys) == 0 {
-		p.since = now
+		p.since, p.promised, p.reconnected = time.Now(), period{now, now}, false
 	}
 	if _, listed := p.keys[at.key]; !listed {
 		if p.bytes+sizeOfKey(at.key) > maxSupersededBytes {
 			return first
 		}
-		p.bytes, p.changed = p.bytes+sizeOfKey(at.key), true
+		p.bytes += sizeOfKey(at.key)
 		at.key.Name = strings.Clone(at.key.Name) // it may be a part of a larger buffer
 	}
 	s.notes++
-	p.keys[at.key] = s.notes
+	p.keys[at.key], p.changed = s.notes, true
+	p.promised = period{min(p.promised.first, now), max(p.promised.last, now)}
 	return first
 }
 
-// pending returns the keys for a peer, and a mark for remove.
-func (s *supersededKeys) pending(peer ring.NodeID) (keys []object.Key, mark uint64) {
+// keyList is the keys for a peer at one moment.
+type keyList struct {
+	keys        []object.Key
+	promised    period
+	reconnected bool
+	mark        uint64 // for remove
+}
+
+// pending returns the keys for a peer. connected means that it has just connected.
+func (s *supersededKeys) pending(peer ring.NodeID, connected bool) keyList {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p := s.of[peer]; p != nil {
-		keys = slices.Collect(maps.Keys(p.keys))
+	p := s.of[peer]
+	if p == nil {
+		return keyList{}
 	}
-	return keys, s.notes
+	p.reconnected = p.reconnected || connected
+	return keyList{slices.Collect(maps.Keys(p.keys)), p.promised, p.reconnected, s.notes}
 }
 
 // remove removes those keys that have not been added again since the mark.
@@ -119,7 +150,10 @@ func (s *supersededKeys) toSave(peer ring.NodeID, connected bool) (encoded []byt
 		return nil, false
 	}
 	p.changed, p.saved = false, len(p.keys) > 0
-	return appendKeys(nil, slices.Collect(maps.Keys(p.keys))), true
+	if p.saved {
+		encoded = appendKeys(appendPeriod(nil, p.promised), slices.Collect(maps.Keys(p.keys)))
+	}
+	return encoded, true
 }
 
 func appendKeys(b []byte, keys []object.Key) []byte {
@@ -129,12 +163,11 @@ func appendKeys(b []byte, keys []object.Key) []byte {
 	return b
 }
 
-func decodeKeys(b []byte) (keys []object.Key, err error) {
-	r := wire.NewReader(b)
+func readKeys(r *wire.Reader) (keys []object.Key) {
 	for r.Len() > 0 && !r.Failed() {
 		keys = append(keys, r.Key())
 	}
-	return keys, r.Err(ErrMalformed)
+	return keys
 }
 
 // loadSuperseded reads the keys that an earlier process has saved.
@@ -143,25 +176,34 @@ func (rep *replica) loadSuperseded() {
 	s.of = map[ring.NodeID]*pendingKeys{}
 	err := rep.Store.EachMeta(metaSuperseded, func(name string, value []byte) error {
 		peer := ring.NodeID(strings.TrimPrefix(name, metaSuperseded))
-		s.of[peer] = &pendingKeys{keys: map[object.Key]uint64{}, saved: true}
-		keys, err := decodeKeys(value)
-		for _, key := range keys {
-			s.add(peerKey{peer, key}, time.Time{})
+		r, p := wire.NewReader(value), &pendingKeys{keys: map[object.Key]uint64{}}
+		s.of[peer], s.loaded = p, append(s.loaded, peer)
+		promised := readPeriod(&r)
+		for _, key := range readKeys(&r) {
+			s.add(peerKey{peer, key}, promised.first)
 		}
-		return err
+		p.promised, p.since, p.saved, p.changed = promised, time.Time{}, true, false
+		return r.Err(ErrMalformed)
 	})
 	if err != nil {
 		rep.Logger.Warn("the keys of superseded writes could not be read", "error", err)
 	}
-	for _, peer := range slices.Collect(maps.Keys(s.of)) {
-		rep.deliverSuperseded(peer)
-	}
+}
+
+// resumeSuperseded sends a peer that has just connected its keys. The node knows its ring by then.
+func (rep *replica) resumeSuperseded(peer ring.NodeID) {
+	rep.superseded.resumed.Do(func() {
+		for _, loaded := range rep.superseded.loaded {
+			rep.deliverSuperseded(loaded)
+		}
+	})
+	rep.sendSuperseded(peer, rep.superseded.pending(peer, true))
 }
 
 // noteSuperseded lists a key for its other primaries.
-func (rep *replica) noteSuperseded(key object.Key) {
+func (rep *replica) noteSuperseded(key object.Key, now int64) {
 	for _, peer := range rep.Ring().Primaries(key.Slot()) {
-		if peer != rep.Self && rep.superseded.add(peerKey{peer, key}, time.Now()) {
+		if peer != rep.Self && rep.superseded.add(peerKey{peer, key}, now) {
 			rep.deliverSuperseded(peer)
 		}
 	}
@@ -174,10 +216,10 @@ func (rep *replica) deliverSuperseded(peer ring.NodeID) {
 		rep.running.do(func() {
 			connected, _ := rep.Peers.Reach(string(peer))
 			if connected {
-				rep.sendSuperseded(peer)
+				rep.sendSuperseded(peer, rep.superseded.pending(peer, false))
 			} else if !rep.anyOtherIsMember([]ring.NodeID{peer}) {
-				keys, mark := rep.superseded.pending(peer)
-				rep.superseded.remove(peer, keys, mark)
+				d := rep.superseded.pending(peer, false)
+				rep.superseded.remove(peer, d.keys, d.mark)
 			}
 			rep.saveSuperseded(peer, connected)
 			if released := rep.superseded.release(peer); !released {
@@ -187,21 +229,23 @@ func (rep *replica) deliverSuperseded(peer ring.NodeID) {
 	})
 }
 
-// sendSuperseded sends a peer its keys. It does not block.
-func (rep *replica) sendSuperseded(peer ring.NodeID) {
-	all, mark := rep.superseded.pending(peer)
-	if rep.speaksV4(peer) { // it has got no request ids
-		rep.superseded.remove(peer, all, mark)
-		return
-	}
-	for keys := range slices.Chunk(all, supersededPerMessage) {
-		m := message{b: appendKeys(nil, keys)}
-		rep.Peers.CallParts(string(peer), KindSuperseded, 0, m.parts(nil), rep.Settings().Timeout,
-			func(reply transport.Reply) {
-				if reply.Err == nil && reply.Status == StatusOK {
-					rep.superseded.remove(peer, keys, mark)
-				}
-			})
+// sendSuperseded sends a peer its keys, or only a probe if it needs none. It does not block.
+func (rep *replica) sendSuperseded(peer ring.NodeID, d keyList) {
+	for keys := range slices.Chunk(d.keys, supersededPerMessage) {
+		var m message
+		kind := KindProbe
+		switch {
+		case !d.reconnected || rep.speaksV4(peer): // that version gets no request ids
+		case rep.Peers.Speaks(string(peer), transport.VersionPromiseTimes):
+			kind, m.b = KindSupersededIn, appendKeys(appendPeriod(nil, d.promised), keys)
+		default:
+			kind, m.b = KindSuperseded, appendKeys(nil, keys)
+		}
+		rep.Peers.CallParts(string(peer), kind, 0, m.parts(nil), rep.Settings().Timeout, func(reply transport.Reply) {
+			if reply.Err == nil && reply.Status == StatusOK {
+				rep.superseded.remove(peer, keys, d.mark)
+			}
+		})
 	}
 }
 

@@ -59,6 +59,8 @@ const (
 	// KindValidate is KindFollowerDigest for a validated read: any primary answers, and it does not count as a use of
 	// the keys. Since protocol version 32.
 	KindValidate uint8 = 71
+	// KindSupersededIn is KindSuperseded after the times of the first and the last promise. Since protocol version 38.
+	KindSupersededIn uint8 = 72
 )
 
 // The status of a reply.

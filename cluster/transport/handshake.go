@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionAuthors
+	maxVersion       = VersionPromiseTimes
 )
 
 const (
@@ -71,6 +71,8 @@ const (
 	VersionRetransmit uint8 = 36
 	// VersionAuthors adds Command.By and Command.Silent to forwarded commands.
 	VersionAuthors uint8 = 37
+	// VersionPromiseTimes adds the times of the promises to the keys of superseded writes.
+	VersionPromiseTimes uint8 = 38
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
