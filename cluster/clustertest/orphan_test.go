@@ -233,3 +233,23 @@ func TestALaterWriteIsNotTakenForAnOrphan(t *testing.T) {
 		c.wantWords(t, nodes[0], "QUORUM R 3 -- GET k", "new")
 	})
 }
+
+// A promise is made for a retry that then fails. The coordinator is left as the only holder of its next write.
+func TestAFailedRetryRollsNothingBack(t *testing.T) {
+	onRepairedCluster(t, 3, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		c.cutAll(c.Net.CutBoth, nodes[2], memnet.Silent)
+		if reply := <-c.begin(nodes[2], "SET k other"); !strings.Contains(reply, "NOQUORUM") {
+			t.Fatalf("SET at a node that is cut off: %s", reply)
+		}
+		c.wantWords(t, nodes[0], "SET k new", "OK")
+		c.Crash(nodes[1])
+		time.Sleep(time.Minute) // of fake time
+		c.Stop(nodes[0])
+		c.Net.HealAll()
+		c.Start(nodes[1])
+		c.Start(nodes[0])
+		time.Sleep(time.Minute) // of fake time
+		c.wantWords(t, nodes[0], "QUORUM R 3 -- GET k", "new")
+	})
+}

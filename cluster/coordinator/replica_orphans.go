@@ -42,10 +42,10 @@ func (rep *replica) serveSuperseded(request *transport.Request) error {
 	d := rep.inDoubt.block(keys)
 	request.KeepAlive()
 	rep.running.start(func() {
-		began := time.Now()
+		began, age := time.Now(), rep.Store.Now().UnixMilli()-promised.last
 		for _, key := range keys {
 			r := rep.orphanOf(key)
-			r.began = began
+			r.began, r.retriesEnded = began, request.Kind == KindSupersededIn && age > rememberEffects.Milliseconds()
 			if err := rep.rollBack(&r); err != nil && !errors.Is(err, ErrClusterDown) {
 				rep.Logger.Warn("a possibly superseded write was not rolled back", "error", err)
 			}

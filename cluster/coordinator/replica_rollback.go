@@ -84,6 +84,8 @@ type rollback struct {
 	until causal.Time
 	// began, if set, is when the first of several rollbacks began, which share their time for retries.
 	began time.Time
+	// retriesEnded means that no other attempt can still run. If none has left a change, there is nothing to roll back.
+	retriesEnded bool
 }
 
 // rollbackTimeouts is for how many request timeouts a rollback is retried. The other replicas may still be waiting for
@@ -120,6 +122,9 @@ func (rep *replica) rollBack(r *rollback) error {
 func (rep *replica) tryRollBack(r *rollback) error {
 	theirs, err := rep.fetchOthers(r)
 	if err != nil {
+		return err
+	}
+	if own, err := rep.Store.Peek(r.key); r.retriesEnded && contextOf(own).CoversAll(contextOf(theirs.joined)) {
 		return err
 	}
 	t := &rollbackTask{key: r.key, reqID: r.reqID, theirs: theirs, until: r.until, rep: rep}
