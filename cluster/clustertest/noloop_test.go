@@ -54,9 +54,6 @@ func TestWritesAreReportedOnceWithTheirAuthor(t *testing.T) {
 				c := newClients(t, config)
 				defer c.Close()
 				wantAuthors(t, c.session(0), heard)
-				c.fillDisk(0) // it forwards its transactions
-				heard.take()
-				wantAuthors(t, c.session(0), heard)
 			})
 		})
 	}
@@ -68,7 +65,7 @@ func wantAuthors(t *testing.T, s *client, heard *reports) {
 	const keys = 10
 	for _, line := range []string{
 		"SET a# 1", "INCR a#", "MSET a# 1 b# 2", "EVAL return(redis.call('incr',KEYS[1])) 1 a#", "DEL a# b#",
-		"RPUSH a# x y", "BLPOP a# 0", "LMOVE a# b# LEFT LEFT", "DEL b#",
+		"RPUSH a# x y", "BLPOP a# 0", "LMOVE a# b# LEFT LEFT",
 	} {
 		for i := range keys {
 			s.do(t, strings.Fields(strings.ReplaceAll(line, "#", fmt.Sprint(i)))...)

@@ -101,10 +101,10 @@ type Tracker interface {
 	AuthorOf(s *frontend.Session) uint64
 }
 
-// Author is Tracker.AuthorOf, and Session.Author for a session without tracking.
+// Author is Tracker.AuthorOf, and 0 for a client without tracking.
 func (h *Handler) Author(s *frontend.Session) uint64 {
 	if s.Tracker == nil {
-		return s.Author
+		return 0
 	}
 	return h.Tracker.AuthorOf(s)
 }

@@ -62,8 +62,6 @@ type Session struct {
 	Forwarded bool
 	// WaitID identifies the blocking command that another region has forwarded, or is empty.
 	WaitID string
-	// Author is the id for the writes of a forwarded request whose client uses NOLOOP, or 0.
-	Author uint64
 	// Deadline returns when the lease of an in-process client ends. It is nil without a lease.
 	Deadline func() time.Time
 	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.

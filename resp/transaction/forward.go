@@ -2,7 +2,6 @@ package transaction
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -64,11 +63,7 @@ func runRemote(r *command.Request, commands [][][]byte) (reply []byte, ran bool,
 
 // encodeForwarded returns the RESP that runs commands for the request's client.
 func encodeForwarded(r *command.Request, commands [][][]byte) []byte {
-	state := onBehalf(r)
-	if by := r.Handler.Author(r.Session); by != 0 {
-		state = append(state, []byte(authorOption), binary.BigEndian.AppendUint64(nil, by))
-	}
-	return appendCommands(appendCommands(nil, state), commands...)
+	return appendCommands(appendCommands(nil, onBehalf(r)), commands...)
 }
 
 // IsForwarded reports whether commands in RESP begin like those of encodeForwarded.
@@ -186,8 +181,7 @@ const behalf = "kindred.behalf"
 // The options of kindred.behalf look like watched keys whose version has another length. Earlier releases ignore those.
 const (
 	noTouchOption = "no-touch"
-	waitOption    = "wait"   // the value is the session's WaitID
-	authorOption  = "author" // the value is the session's Author, in 8 bytes
+	waitOption    = "wait" // the value is the session's WaitID
 )
 
 func behalfSpec() command.Spec {
@@ -217,8 +211,6 @@ func actOnBehalf(r *command.Request) {
 			s.Update(func() { s.NoTouch = true })
 		} else if string(keys[0]) == waitOption {
 			s.WaitID = string(keys[1])
-		} else if string(keys[0]) == authorOption && len(keys[1]) == 8 {
-			s.Author = binary.BigEndian.Uint64(keys[1])
 		}
 	}
 	s.Update(func() {
