@@ -91,7 +91,7 @@ func laterAttemptsAreAbandoned(t *testing.T, defaults Config) {
 		first, second, client := c.index(primaries[0]), c.index(primaries[1]), c.index(primaries[2])
 		time.Sleep(200 * time.Millisecond) // until the first probes have measured the latencies
 		c.Net.CutBoth(c.Nodes[first].Host, c.Nodes[second].Host, memnet.Silent)
-		c.StallAt(first, Running, 1, 200*time.Millisecond)
+		c.StallAt(first, Running, 1, 150*time.Millisecond) // it resumes between the first failover and the second
 		c.Stall(second, time.Second)
 		if reply := c.do(client, []string{"LPOP", "k"}); !slices.Equal(reply, []string{"(nil)"}) {
 			t.Errorf("LPOP of nothing: %q", reply)
