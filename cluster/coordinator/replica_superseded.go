@@ -21,11 +21,11 @@ import (
 // supersededKeys holds the keys that each peer has yet to acknowledge.
 type supersededKeys struct {
 	loaded  []ring.NodeID // the peers with saved keys
-	resumed sync.Once     // their delivery
+	resumed sync.Once     // starts the delivery to those peers
 
 	mu    sync.Mutex // guards the fields below
 	of    map[ring.NodeID]*pendingKeys
-	notes uint64
+	notes uint64 // counts the calls of add
 }
 
 // pendingKeys is the keys for one peer.

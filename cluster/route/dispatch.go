@@ -189,7 +189,7 @@ func (g *dispatch) beginWithin(commands []*coordinator.Command) time.Duration {
 func mayRunTwice(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 && movable(c) }
 
 // movable reports whether a command may be sent to a second node while the first may still run it: it only reads, is
-// idempotent, or has a request id, and is not marked otherwise.
+// idempotent, or has a request id, and is not AtMostOnce.
 func movable(c *coordinator.Command) bool {
 	return c.Mode&coordinator.AtMostOnce == 0 &&
 		(!writes(c) || c.Mode&coordinator.Idempotent != 0 || c.RequestID.IsSet())
