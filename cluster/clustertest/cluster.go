@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -30,6 +31,8 @@ type Config struct {
 	Nodes int
 	// Settings are the quorums and timeouts.
 	Settings coordinator.Settings
+	// Quorums replaces the quorums of Settings for some nodes.
+	Quorums  map[int]ring.Quorum
 	Replicas int
 	Sync     engine.SyncPolicy
 	// MaxSiblings limits the number of concurrent values; 0 means no limit.
@@ -313,6 +316,8 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	if !c.config.Tunnels {
 		running = func(string) bool { return false }
 	}
+	settings := c.config.Settings
+	settings.Quorum = c.config.Quorums[slices.Index(c.Nodes, n)].Or(settings.Quorum)
 	node, err := cluster.Start(cluster.Options{
 		Regions:        regions,
 		Store:          n.Store,
@@ -321,7 +326,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		Deliveries:     c.config.Deliveries,
 		Caches:         caches,
 		Usage:          &n.Usage,
-		Settings:       func() coordinator.Settings { return c.config.Settings },
+		Settings:       func() coordinator.Settings { return settings },
 		RepairRate:     func() int64 { return c.config.RepairRate },
 		HandoffRate:    c.handoffRate.Load,
 		ReapPause:      c.config.ReapPause,

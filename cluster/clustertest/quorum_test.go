@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 )
@@ -54,6 +55,28 @@ func TestQuorumArithmetic(t *testing.T) {
 			})
 		}
 	}
+}
+
+// During a rolling change of the quorums, a command gets those of its client's node, whoever coordinates it.
+func TestTheQuorumOfTheClientsNodeApplies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.Quorums = 3, map[int]ring.Quorum{1: {R: 3, W: 3}}
+		c := newClients(t, config)
+		defer c.Close()
+		key := c.keyOn(0, 1, 2)
+		c.Crash(2)
+		time.Sleep(time.Minute) // of fake time
+		for _, line := range []string{"SET {k} v", "SCARD {k}set", "SADD {k}set x"} {
+			args := strings.Fields(strings.Replace(line, "k", key, 1))
+			if got := c.do(1, args)[0]; !strings.HasPrefix(got, "(error) CLUSTERDOWN") {
+				t.Errorf("%s needs three replicas, but the reply is %q", line, got)
+			}
+			if got := c.do(0, args)[0]; strings.HasPrefix(got, "(error)") {
+				t.Errorf("%s needs two replicas, but the reply is %q", line, got)
+			}
+		}
+	})
 }
 
 // position returns the index of node j in the status of node i.

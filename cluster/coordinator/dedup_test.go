@@ -128,7 +128,7 @@ func TestARetryIsNotRunAgain(t *testing.T) {
 		command := sampleCommand()
 		command.RequestID = sampleID
 		command.RequestID.Attempt = attempt
-		kind, payload := new(RunRequest).Encode([]*Command{command}, 0, transport.Version20)
+		kind, payload := new(RunRequest).Encode([]*Command{command}, ring.Quorum{}, 0, transport.Version20)
 		r := c.ask(t, kind, bytes.Join(payload, nil))
 		if err := DecodeOutcomes(r.Payload, []*Command{command}, noPeers{}, ""); err != nil || command.Err != nil {
 			t.Fatalf("attempt %d: %v, %v", attempt, err, command.Err)
@@ -241,7 +241,8 @@ func TestRollBack(t *testing.T) {
 func FuzzServeRequestIDs(f *testing.F) {
 	command := sampleCommand()
 	command.RequestID = sampleID
-	_, run := new(RunRequest).Encode([]*Command{command, sampleCommand()}, time.Hour, transport.Version20)
+	commands := []*Command{command, sampleCommand()}
+	_, run := new(RunRequest).Encode(commands, ring.Quorum{}, time.Hour, transport.Version20)
 	f.Add(uint8(0), bytes.Join(run, nil))
 	f.Add(uint8(1), prepareOf(1))
 	f.Add(uint8(2), changeWithID(0))

@@ -82,8 +82,11 @@ func (q *RunRequest) Clear() {
 }
 
 // Encode returns the kind and the payload of a request to run commands. within is the time in which they must start,
-// or 0 for no limit. version is the receiver's protocol version.
-func (q *RunRequest) Encode(commands []*Command, within time.Duration, version uint8) (uint8, [][]byte) {
+// or 0 for no limit. usual is this node's default quorum, on which WAIT and failover rely, so the receiver must not use
+// its own. version is the receiver's protocol version.
+func (q *RunRequest) Encode(
+	commands []*Command, usual ring.Quorum, within time.Duration, version uint8,
+) (uint8, [][]byte) {
 	m, kind := &q.message, KindRun
 	withIDs := slices.ContainsFunc(commands, func(c *Command) bool { return runFlagsOf(c, version) != 0 })
 	if within > 0 || withIDs {
@@ -97,7 +100,7 @@ func (q *RunRequest) Encode(commands []*Command, within time.Duration, version u
 		if withIDs {
 			m.b = appendRunFlags(m.b, command, version)
 		}
-		m.command(command)
+		m.command(command, command.Quorum.Or(usual))
 	}
 	q.parts = m.parts(q.parts[:0])
 	return kind, q.parts

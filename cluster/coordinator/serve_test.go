@@ -160,7 +160,7 @@ func TestServeRefusesLateCommands(t *testing.T) {
 	c.network.SetDelay("caller", "served", 2*time.Millisecond)
 	before := c.content(t)
 	for _, within := range []time.Duration{time.Millisecond, time.Hour} {
-		kind, payload := new(RunRequest).Encode([]*Command{sampleCommand()}, within, 4)
+		kind, payload := new(RunRequest).Encode([]*Command{sampleCommand()}, ring.Quorum{}, within, 4)
 		late := within < time.Second
 		r := c.ask(t, kind, bytes.Join(payload, nil))
 		if (r.Status == StatusLate) != late || (r.Status == StatusOK) == late {

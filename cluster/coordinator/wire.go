@@ -208,8 +208,8 @@ func readOptionalRequestID(r *wire.Reader) dedup.RequestID {
 }
 
 // command appends an item of a run request. Arguments of StableArg bytes or more are not copied.
-func (m *message) command(c *Command) {
-	m.b = appendCommandHeader(m.b, c)
+func (m *message) command(c *Command, quorum ring.Quorum) {
+	m.b = appendCommandHeader(m.b, c, quorum)
 	for _, arg := range c.Args {
 		if len(arg) < StableArg {
 			m.b = wire.AppendBytes(m.b, arg)
@@ -220,9 +220,9 @@ func (m *message) command(c *Command) {
 }
 
 // appendCommandHeader appends what precedes a command's arguments.
-func appendCommandHeader(b []byte, c *Command) []byte {
+func appendCommandHeader(b []byte, c *Command, quorum ring.Quorum) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(c.Slot))
-	b = append(b, c.DB, c.Proto, byte(c.Mode), c.Quorum.R, c.Quorum.W, byte(c.Quorum.Strict))
+	b = append(b, c.DB, c.Proto, byte(c.Mode), quorum.R, quorum.W, byte(quorum.Strict))
 	b = binary.AppendUvarint(b, uint64(c.FirstKey))
 	b = binary.AppendVarint(b, int64(c.LastKey))
 	b = binary.AppendUvarint(b, uint64(c.KeyStep))

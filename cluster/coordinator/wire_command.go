@@ -9,7 +9,7 @@ import (
 
 // AppendCommand appends a copy of a command.
 func AppendCommand(b []byte, c *Command) []byte {
-	b = appendCommandHeader(wire.AppendBool(b, c.Silent), c)
+	b = appendCommandHeader(wire.AppendBool(b, c.Silent), c, c.Quorum)
 	for _, arg := range c.Args {
 		b = wire.AppendBytes(b, arg)
 	}

@@ -107,7 +107,7 @@ func joined(catchUp func(m *message)) []byte {
 }
 
 func appendRun(commands []*Command) []byte {
-	_, payload := new(RunRequest).Encode(commands, 0, 4)
+	_, payload := new(RunRequest).Encode(commands, ring.Quorum{}, 0, 4)
 	return bytes.Join(payload, nil)
 }
 

@@ -22,8 +22,9 @@ func (g *dispatch) send(attempts []*attempt) {
 				a.reqIDs = append(a.reqIDs, c.RequestID) // the commands may be gone when the response arrives
 			}
 			// The coordinator needs time to write large values and to replicate them.
-			timeout := g.router.peers.Settings().Timeout + 2*arrival(a.commands)
-			kind, payload := a.request.Encode(a.commands, a.within, g.router.peers.Protocol(string(a.peer)))
+			settings, version := g.router.peers.Settings(), g.router.peers.Protocol(string(a.peer))
+			timeout := settings.Timeout + 2*arrival(a.commands)
+			kind, payload := a.request.Encode(a.commands, settings.Quorum, a.within, version)
 			g.router.peers.CallParts(string(a.peer), kind, 0, payload, timeout, a.onReply)
 		}
 	}
