@@ -66,6 +66,27 @@ func TestKeysCanBeReadAndDeletedOnFullDisks(t *testing.T) {
 	}
 }
 
+// A transaction is refused without a vote, and only votes tell its leaders about the other disks.
+func TestTransactionsResumeWhenDisksHaveSpace(t *testing.T) {
+	withTrio(t, func(c trio) {
+		const transaction = "multi;sadd {k}s x;rpush other x;exec"
+		c.setFree(1<<20, 1, 2)
+		c.repeat(c.nodes[0], 0, "incr {k}n;incr {other}n")
+		if got, _ := c.repeat(c.nodes[0], 0, transaction); !strings.Contains(got, "MISCONF") {
+			c.t.Fatalf("with two full disks: %s", got)
+		}
+		time.Sleep(time.Minute) // fake time, until the registers are idle
+		c.SetFree(c.nodes[1], 1<<30)
+		c.SetFree(c.nodes[2], 1<<30)
+		time.Sleep(time.Minute) // fake time
+		c.repeat(c.nodes[0], 0, transaction)
+		time.Sleep(time.Second) // fake time
+		if got, _ := c.repeat(c.nodes[0], 0, transaction); strings.Contains(got, "(error)") {
+			c.t.Errorf("with space on all disks: %s", got)
+		}
+	})
+}
+
 // The first primary has missed a large key, and coordinates again once all disks are full.
 func TestFullCoordinatorPassesOnWhatItCannotFetch(t *testing.T) {
 	withTrio(t, func(c trio) {

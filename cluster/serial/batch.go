@@ -71,7 +71,7 @@ func (b *batch) addChanges(changes []engine.Proposal, journaled bool) {
 // propose makes the results of a batch valid. It commits an entry, or confirms that the latest still is the latest.
 func (t *term) propose(b *batch) {
 	s, q := t.s, voteRequest{phase: phaseConfirm, newest: b.newest}
-	t.batch, t.entryDue, t.quietTicks = b, false, 0
+	t.batch, t.entryDue, t.roundDue, t.quietTicks = b, false, false, 0
 	for _, p := range b.requests {
 		exclusive := t.exclusive(p.request)
 		b.needsEntry = b.needsEntry || (!exclusive && len(t.state.previous) > 0)

@@ -22,8 +22,6 @@ func (t *term) admitOrdinary(p *pending) {
 		t.fail(statusUnordered, p)
 	case !p.retry && t.lacksSpace() && t.s.mayGoUnordered(t.group, p.request):
 		t.fail(statusUnordered, p)
-		t.entryDue = true // whose votes tell when there is space again
-		t.schedule()
 	case w > t.majority() && t.s.countConnected(t.Primaries)+t.s.countConnected(t.fallbacks(p.request)) < w:
 		t.fail(statusDown, p)
 	default:

@@ -54,7 +54,8 @@ type term struct {
 	contested  bool      // see noteContest
 	quietTicks int       // for how long it has been that without a round
 
-	entryDue, scheduled, watched bool
+	entryDue, roundDue bool // the next step commits an entry, or at least confirms the ballot
+	scheduled, watched bool
 }
 
 // depose ends a term and its partner, each as soon as it has no batch. It accepts nil.
@@ -152,6 +153,10 @@ func (t *term) admit(p *pending) {
 	if p.locksSlots() {
 		t.supersede(p)
 	}
+	if t.lacksSpace() { // only votes tell when there is space again, and the request may be refused without one
+		t.roundDue = true
+		t.schedule()
+	}
 	switch {
 	case !p.readsKeys():
 		t.enqueue(p)
@@ -236,7 +241,7 @@ func (t *term) step() {
 		b := &batch{term: t, needsEntry: t.entryDue}
 		t.take(b)
 		b.runCommands()
-		if len(b.requests) > 0 || b.needsEntry || t.quietTicks >= silentTicks/2 {
+		if len(b.requests) > 0 || b.needsEntry || t.roundDue {
 			t.propose(b)
 		} else {
 			t.changing = object.SlotSet{}
@@ -337,6 +342,7 @@ func (t *term) noteContest() {
 	t.contested = used && slices.ContainsFunc(t.Primaries, func(id ring.NodeID) bool { return !t.s.responsive(id) })
 	if t.contested {
 		t.quietTicks++
+		t.roundDue = t.roundDue || t.quietTicks >= silentTicks/2
 	}
 }
 
