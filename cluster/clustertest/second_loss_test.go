@@ -46,6 +46,30 @@ func TestAcceptLossAfterASecondLoss(t *testing.T) {
 	})
 }
 
+// The register of the last store has changes that cannot be decided before the loss is accepted.
+func TestTheKeyspaceCanBeReadBesideClosedSlots(t *testing.T) {
+	withSerialKeys(t, 3, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		c.wantWords(t, nodes[0], "SET k 1", "OK")
+		c.wantWords(t, nodes[0], "SET k 2", "OK")
+		c.loseStores(nodes[0], nodes[1])
+		for _, node := range nodes {
+			if got := c.do(node, []string{"GET", "k"})[0]; !strings.Contains(got, "ACCEPT-LOSS") {
+				t.Fatalf("the slot is not closed: %s", got)
+			}
+			c.wantWords(t, node, "DBSIZE", "(integer) 1")
+			c.wantWords(t, node, "KEYS *", "k")
+			if !c.Nodes[node].CatchUp() {
+				t.Error("the node would make a backup fail")
+			}
+		}
+		if err := c.Nodes[0].AcceptLoss(); err != nil {
+			t.Fatal(err)
+		}
+		c.wantAtEach(t, "2", "GET", "k")
+	})
+}
+
 // loseStores restarts nodes with empty stores, and waits until they are rebuilt.
 func (c *clients) loseStores(nodes ...int) {
 	for _, i := range nodes {

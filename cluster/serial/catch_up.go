@@ -11,11 +11,11 @@ import (
 // another store must therefore let it catch up with its node's votes.
 
 // unappliedKeys yields the keys under a pattern whose changes the local store may miss. It leaves out those that cannot
-// be decided for lack of a majority. registers.mu must be held.
+// be decided, because a majority is missing or lost. registers.mu must be held.
 func (s *Service) unappliedKeys(v *view, slots *object.SlotSet) iter.Seq2[object.Slot, object.Key] {
 	return func(yield func(object.Slot, object.Key) bool) {
 		for r := range s.registers.busy {
-			if len(v.patterns) == 0 || len(r.unapplied()) == 0 || s.cutOff(v.groupOf(r.slots[0])) {
+			if len(v.patterns) == 0 || len(r.unapplied()) == 0 || r.closed || s.cutOff(v.groupOf(r.slots[0])) {
 				continue
 			}
 			for key := range r.unapplied() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -56,6 +57,18 @@ func (s *Service) CloseSlots(slots []object.Slot) error {
 		}
 	})
 	return cmp.Or(err, s.Store.Sync())
+}
+
+// noteClosed marks the rows of some slots that have not changed since a leader has found their group closed. The
+// promises of a surviving store do not show that.
+func (all *registers) noteClosed(slots []object.Slot, since time.Time) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, slot := range slots {
+		if r := all.of[slot]; r != nil && !r.written.After(since) {
+			r.closed = true
+		}
+	}
 }
 
 // promisesOfPeers returns the rows of all other nodes, without their entries. All must respond, except for those that

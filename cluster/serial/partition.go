@@ -21,6 +21,7 @@ type row struct {
 
 	applied bool // the local store has the entry's changes, except for its intents and missing
 	missing []object.Slot
+	closed  bool      // no leader can decide the entry before RING ACCEPT-LOSS
 	byKey   changeSet // see unapplied
 	later   changeSet // those of a later entry, or nil: see learn.go
 	mark    uint32    // of the slots that the entry changes
@@ -43,7 +44,7 @@ func (p *partition) all(yield func(*row) bool) {
 
 func (p *partition) set(r *row, to register) {
 	if r.accepted != to.accepted {
-		r.applied, r.byKey, r.later = false, nil, nil
+		r.applied, r.closed, r.byKey, r.later = false, false, nil, nil
 	}
 	r.register, p.changed = to, append(p.changed, r)
 }

@@ -44,6 +44,9 @@ func (s *Service) requestEntry(g *group) {
 		before, _ := s.registers.get(g.Slots[0])
 		s.deliver(request{op: opSettle, slots: g.Slots[:1]}, func(d *delivery) {
 			g.settling.Store(false)
+			if errors.Is(d.err, errSlotClosed) {
+				s.registers.noteClosed(g.Slots, d.began)
+			}
 			if d.err == nil && d.leader != s.Self && s.registers.isStuckAt(g.Slots[0], before.accepted) {
 				s.learn(g, d.leader) // which has committed the entry, or relayed the request
 			}
