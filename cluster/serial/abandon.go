@@ -55,7 +55,8 @@ func (t *term) abandonLost() {
 			continue
 		}
 		d := deltaOf(change)
-		if d == nil || d.Dot.Time > upTo || s.age(d.Dot.Time) < s.timeout() || s.Store.Covers(change.Key, d.Context()) {
+		if d == nil || appliesAnywhere(d) || d.Dot.Time > upTo || s.age(d.Dot.Time) < s.timeout() ||
+			s.Store.Covers(change.Key, d.Context()) {
 			continue
 		}
 		s.Logger.Error("a committed change cannot be applied, and is abandoned", "slot", change.Slot)
@@ -90,3 +91,6 @@ func substituteFor(d *object.Delta) *object.Delta {
 	}
 	return &object.Delta{Dot: dot}
 }
+
+// appliesAnywhere reports whether a delta needs nothing of its key, like a substitute.
+func appliesAnywhere(d *object.Delta) bool { return len(d.Base) == 0 && d.Patch == nil }

@@ -81,8 +81,10 @@ func (s *Service) fill(m missed) {
 	c.Slot, c.Func = m.changes[0].Slot, c
 	s.Store.Run(&c.Task)
 	if errors.Is(c.Err, errBehind) {
-		other := func(p engine.Proposal) bool { return p.Key != c.behind }
-		m.changes = slices.DeleteFunc(slices.Clone(m.changes), other)
+		m.changes = slices.DeleteFunc(slices.Clone(m.changes), func(p engine.Proposal) bool {
+			d := deltaOf(p)
+			return p.Key != c.behind || d == nil || appliesAnywhere(d)
+		})
 		s.fetchEach(m, true)
 	}
 }

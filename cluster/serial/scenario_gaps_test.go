@@ -70,12 +70,45 @@ func baseAtFailedLeader(s script) {
 	s.wantValues("w", "z")
 }
 
+// The second delta is committed before the acceptors report that they cannot apply the first.
+func twoLostDeltas(s script) {
+	settle := request{op: opSettle, slots: slotA}
+	s.wantReply(0, setPadded, "")
+	s.want(0, settle, statusOK)
+	s.want(0, settle, statusOK)
+	s.writeLeaderless("y", 0)
+	s.noFetches.Store(true)
+	s.wantReply(0, step{swap, padded, "a"}, "y")
+	s.wantReply(0, step{swap, padded, "b"}, "a")
+	s.want(0, settle, statusOK)
+
+	s.nodes[0].erase()
+	s.nodes[0].mergeFrom(s.nodes[1].machine, padded)
+	s.want(1, settle, statusOK)
+	s.noFetches.Store(false)
+	time.Sleep(4 * settings.Timeout) // fake time
+	s.wantReply(1, step{swap, padded, "w"}, "x")
+}
+
+// An intent becomes a delta that only its leader can apply, and that would be abandoned if it failed.
+func intentAtOneStore(s script) {
+	s.wantOrdered(0, setPadded, "")
+	s.writeLeaderless("y", 0)
+	s.noFetches.Store(true)
+	txn := s.begin(0, setB, step{swap, padded, "z"}) // the slot of keyB is lower, and so the home
+	if <-txn.ended; !errors.Is(txn.Err, coordinator.ErrNoQuorum) {
+		s.t.Errorf("the transaction ends with %v", txn.Err)
+	}
+}
+
 func patchOfReplacedString(s script) {
 	s.wantReply(0, setPadded, "")
 	q := s.proposePatch()
 	s.writeLeaderless("y", 0, 1, 2)
 	s.want(0, q, statusUnderReplicated)
 	s.wantReply(0, getPadded, "y")
+	q.retry = true
+	s.want(0, q, statusUnderReplicated)
 	s.wantReply(0, patchPadded, "y")
 	s.wantValues("1")
 }

@@ -17,6 +17,7 @@ func TestMixedScenarios(t *testing.T) {
 		"a takeover for ordered writes ends serial ones": takeoverOfBoth,
 		"a closed slot keeps its ordered writes":         closedToSerialOnly,
 		"an ordered intent blocks a key that is serial":  intentOutlastsPattern,
+		"a write that may be lost is not acknowledged":   intentAtOneStore,
 		"a serial intent blocks during its vote":         func(s script) { revokedDuringVote(s, 0) },
 		"an ordered intent blocks during its vote":       func(s script) { revokedDuringVote(s, 1) },
 	} {

@@ -34,6 +34,7 @@ func TestScenarios(t *testing.T) {
 		"a late attempt below the floor has no effect":     lateAttempt,
 		"a retry finds the results of regrouped slots":     regroupedRetry,
 		"a change stays until a majority has applied it":   gapKeepsChange,
+		"two lost deltas of a key are both abandoned":      twoLostDeltas,
 		"a ring change does not tear a transaction":        regroupedTxn,
 		"a write above the limit is refused alone":         oversizedWrite,
 		"a blocked slot delays no other":                   blockedSlot,

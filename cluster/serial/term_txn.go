@@ -225,6 +225,10 @@ func (b *batch) commit(p *pending) status {
 	case b.isStale(p.id):
 		return statusUnknown
 	case b.state.hasResult(p.id):
+		home := &coordinator.Command{Slot: p.home}
+		if b.state.recall(p.id, []*coordinator.Command{home}); home.Err != nil {
+			return statusUnderReplicated // its change was abandoned
+		}
 		p.recalled = true
 		return statusOK
 	case held == nil && !mutant.Breaks("commit-without-lock"):

@@ -140,8 +140,9 @@ func (a *attempt) commit() error {
 	if int(a.quorum.W) > s.view.Load().groupOf(d.home).majority() {
 		q.keys = slices.Collect(maps.Keys(a.keys))
 	}
-	if s.applyIntents(d, q) != nil && s.ordinary {
-		return coordinator.ErrNoQuorum // a leaderless read may miss a part
+	mayBeLost := func(c engine.Proposal) bool { return c.IsDelta && s.isOrdinary(c.Key) }
+	if s.applyIntents(d, q) != nil && (s.ordinary || slices.ContainsFunc(a.Changes, mayBeLost)) {
+		return coordinator.ErrNoQuorum // a leaderless read may miss a part, or a leader abandon it
 	}
 	return err
 }
