@@ -89,7 +89,7 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 		}
 		return keys, end, nil
 	}
-	more, err := disputed.resolve(ctx, k, choice)
+	more, err := disputed.resolve(ctx, k, r.Kind, choice)
 	return append(keys, more...), end, err
 }
 

@@ -2,6 +2,8 @@ package keyspace
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -81,14 +83,16 @@ func (k *Keyspace) lacksPrimaries(readers targets, choice ring.Quorum) bool {
 // disputedKeys are keys that only some of their readers returned.
 type disputedKeys []object.Key
 
-// resolve returns the names of the keys that exist according to a quorum read.
-func (d disputedKeys) resolve(ctx context.Context, k *Keyspace, choice ring.Quorum) (names []string, err error) {
+// resolve returns the names of the keys that exist according to a quorum read, and have a type unless it is None.
+func (d disputedKeys) resolve(
+	ctx context.Context, k *Keyspace, kind object.Kind, choice ring.Quorum,
+) (names []string, err error) {
 	if len(d) == 0 {
 		return nil, nil
 	}
 	batch := make([]*coordinator.Command, len(d))
 	for i, key := range d {
-		batch[i] = KeyCommand("EXISTS", key, coordinator.Read|coordinator.Idempotent|coordinator.NoTouch)
+		batch[i] = KeyCommand("TYPE", key, coordinator.Read|coordinator.Idempotent|coordinator.NoTouch)
 		batch[i].Quorum = choice
 	}
 	done := make(chan struct{})
@@ -103,7 +107,11 @@ func (d disputedKeys) resolve(ctx context.Context, k *Keyspace, choice ring.Quor
 		if c.Err != nil {
 			return nil, c.Err
 		}
-		if string(c.Reply) == ":1\r\n" {
+		found, ok := strings.CutPrefix(strings.TrimSpace(string(c.Reply)), "+")
+		if !ok {
+			return nil, fmt.Errorf("a key's type cannot be read: %s", strings.TrimPrefix(found, "-"))
+		}
+		if found != object.None.String() && (kind == object.None || found == kind.String()) {
 			names = append(names, d[i].Name)
 		}
 	}
