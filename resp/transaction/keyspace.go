@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
@@ -34,9 +35,8 @@ type keyChanges struct {
 
 // amend writes the corrected reply of a command that queried other nodes. It reports false if the run must end.
 func (s *Txn) amend(w *resp.Writer, spec *command.Spec, args [][]byte, reply []byte) bool {
-	if len(reply) == 0 || reply[0] == '-' {
-		w.Raw(reply)
-		return true
+	if isFailure(reply) {
+		return s.relayFailure(w, reply)
 	}
 	switch spec.FullName() {
 	case "dbsize":
@@ -56,6 +56,18 @@ func (s *Txn) amend(w *resp.Writer, spec *command.Spec, args [][]byte, reply []b
 	default:
 		w.Raw(reply)
 	}
+	return true
+}
+
+func isFailure(reply []byte) bool { return len(reply) == 0 || reply[0] == '-' }
+
+// relayFailure writes the reply of a query that has failed. It reports false if the run must end instead.
+func (s *Txn) relayFailure(w *resp.Writer, reply []byte) bool {
+	if inScript := s.maxReply > 0; inScript && bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) {
+		s.Abort(cluster.ErrClusterDown) // the script could return it after a write, but it means that nothing changed
+		return false
+	}
+	w.Raw(reply)
 	return true
 }
 
@@ -191,16 +203,18 @@ func (c keyChanges) random(w *resp.Writer, spec *command.Spec, args [][]byte, re
 			return true
 		}
 		if tries == randomTries {
-			all := [][]byte{[]byte("keys"), []byte("*")}
-			reply, ok = c.s.fetch(c.s.h.Table().Find(all), all, w.Proto)
-			if ok {
-				writeFirst(w, c.list(reply, "*"))
-			}
-			return ok
+			args = [][]byte{[]byte("keys"), []byte("*")}
+			spec = c.s.h.Table().Find(args)
 		}
 		reply, ok = c.s.fetch(spec, args, w.Proto)
-		if !ok {
+		switch {
+		case !ok:
 			return false
+		case isFailure(reply):
+			return c.s.relayFailure(w, reply)
+		case tries == randomTries:
+			writeFirst(w, c.list(reply, "*"))
+			return true
 		}
 	}
 	writeFirst(w, c.list(nil, "*"))

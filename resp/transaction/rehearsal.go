@@ -1,11 +1,9 @@
 package transaction
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
-	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
@@ -60,10 +58,6 @@ type queryResult struct {
 // must end.
 func (s *Txn) queryCluster(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	reply, ok := s.fetch(spec, args, w.Proto)
-	if inScript := s.maxReply > 0; ok && inScript && bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) {
-		s.Abort(cluster.ErrClusterDown) // the script could return it after a write, but it means that nothing changed
-		return false
-	}
 	return ok && s.amend(w, spec, args, reply)
 }
 
