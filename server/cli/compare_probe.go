@@ -120,18 +120,26 @@ func (p *probe) receive(node *client) (failed error) {
 		}
 		var err error
 		p.replies[side], err = conn.receive()
-		if err != nil && !isAboutValue(err) {
+		switch {
+		case side == kindredSide && strings.HasPrefix(replyError(err), "CONFLICT "):
+			p.replies[side] = conflict{}
+		case err != nil && !isAboutValue(err):
 			failed = errors.Join(failed, err)
 		}
 	}
 	return failed
 }
 
+// conflict stands for the error that the cluster may answer a read of concurrent values with. It equals no reply.
+type conflict struct{}
+
+func (conflict) String() string { return "concurrent values" }
+
 // isAboutValue reports whether an error reply only says that a key does not hold what was expected.
 func isAboutValue(err error) bool {
 	text := replyError(err)
 	code, _, _ := strings.Cut(text, " ")
-	return code == "WRONGTYPE" || code == "NOGROUP" || code == "CONFLICT" || text == "ERR no such key"
+	return code == "WRONGTYPE" || code == "NOGROUP" || text == "ERR no such key"
 }
 
 // explainRedirect says what MOVED and ASK mean for a comparison.

@@ -92,3 +92,30 @@ func FuzzClusterSlots(f *testing.F) {
 }
 
 var longLength = regexp.MustCompile(`[*$]\d{4}`)
+
+func TestConcurrentValuesAreReportedAsSuch(t *testing.T) {
+	const conflict = "-CONFLICT it has concurrent values\r\n"
+	for _, test := range []struct {
+		redis, kindred string
+		want           mismatch
+	}{
+		{"+string\r\n$1\r\nv\r\n", "+string\r\n" + conflict, mismatch{"value", `"v"`, "concurrent values"}},
+		{
+			"+string\r\n$0\r\n\r\n:-1\r\n", "+string\r\n" + conflict + ":-1\r\n",
+			mismatch{"value", `""`, "concurrent values"},
+		},
+		{
+			"+hash\r\n*2\r\n$1\r\n0\r\n*4\r\n$1\r\na\r\n$1\r\n1\r\n$1\r\nb\r\n$1\r\n2\r\n",
+			"+hash\r\n" + conflict + "*1\r\n$1\r\n1\r\n" + conflict,
+			mismatch{`field "b"`, `"2"`, "concurrent values"},
+		},
+	} {
+		c := newComparison(&CompareCommand{}, nil, replaying(test.kindred))
+		found, err := c.inspect([]subject{{name: "k", master: replaying(test.redis)}})
+		if err != nil || found[0] == nil {
+			t.Errorf("no mismatch (%v), want %v", err, test.want)
+		} else if *found[0] != test.want {
+			t.Errorf("found %v, want %v", *found[0], test.want)
+		}
+	}
+}

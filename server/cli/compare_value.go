@@ -167,7 +167,7 @@ func (p *probe) compareString() *mismatch {
 		ofRedis, ofKindred := p.both("GETRANGE", p.name, offset, offset+pageBytes-1)
 		a, _ := ofRedis.([]byte)
 		b, _ := ofKindred.([]byte)
-		switch equal := bytes.Equal(a, b); {
+		switch equal := ofKindred != (conflict{}) && bytes.Equal(a, b); {
 		case !equal && offset > 0:
 			return differ(fmt.Sprint("value from byte ", offset), ofRedis, ofKindred)
 		case !equal && !sameHyperLogLog(a, b):
@@ -229,7 +229,7 @@ func (p *probe) compareElements(how lookup) *mismatch {
 		}
 		_, found := p.call(nil, append([]any{how.get, p.name}, names...))
 		for i, name := range names {
-			if value := how.value(at(found, i)); value != values[i] {
+			if value := how.value(p.element(how, found, i, name)); value != values[i] {
 				return &mismatch{how.noun + " " + summary(name), values[i], value}
 			}
 		}
@@ -240,6 +240,18 @@ func (p *probe) compareElements(how lookup) *mismatch {
 		}
 	}
 	return nil
+}
+
+// element is one element of the reply to a lookup. A conflict does not say which it is about, so each is read alone.
+func (p *probe) element(how lookup, found any, i int, name any) any {
+	if found != (conflict{}) {
+		return at(found, i)
+	}
+	_, alone := p.call(nil, []any{how.get, p.name, name})
+	if alone == (conflict{}) {
+		return alone
+	}
+	return at(alone, 0)
 }
 
 func (p *probe) compareSet() *mismatch {
