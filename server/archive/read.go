@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/backup"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Reader reads a backup in units, in any order. A unit is either a pack with all buckets that it holds completely, or
@@ -65,31 +66,73 @@ func (r *Reader) Units() int { return len(r.units) }
 // Bytes returns the size of a unit's packs.
 func (r *Reader) Bytes(i int) int64 { return r.units[i].size }
 
+// heldPacks is how many packs of a unit stay in memory after they are verified. The others are read again. Most units
+// have no more, since only a large bucket spans more than two.
+const heldPacks = 2
+
 // Unit visits the records of a unit in order. A record's memory is valid only during the visit.
-func (r *Reader) Unit(ctx context.Context, i int, visit func(backup.Record) error) error {
+//
+// It verifies all packs first, and leaves out each key that has a part in a damaged one. It visits the other keys, and
+// then returns an error for which IsDamage is true.
+func (r *Reader) Unit(ctx context.Context, i int, visit func(backup.Record) error) (damage error) {
 	u := &r.units[i]
+	var (
+		intact []uint32
+		held   [][]backup.Record // of the first intact packs
+		cuts   = cutKeys{keys: map[object.Key]bool{}}
+	)
 	for _, at := range u.packs {
-		p := &r.index.Packs[at]
-		b, err := r.archive.Pack(ctx, p)
-		for err == nil && len(b) > 0 {
-			var record backup.Record
-			if record, b, err = backup.Next(b); err != nil {
-				break
-			}
-			bucket := backup.PositionOf(record.Key).Bucket()
-			where, single := r.where[bucket]
-			if r.logical || (len(u.packs) == 1 && single && where == at) || (len(u.packs) > 1 && bucket == u.bucket) {
-				err = visit(record)
-			}
+		records, err := r.records(ctx, u, at)
+		switch {
+		case IsDamage(err):
+			damage = errors.Join(damage, err)
+			cuts.skipPack()
+			continue
+		case err != nil:
+			return err
+		case len(held) < heldPacks:
+			held = append(held, records)
 		}
-		if errors.Is(err, backup.ErrMalformed) {
-			err = fmt.Errorf("%s%s: %w", packs, p.Hash, ErrDamaged)
+		intact = append(intact, at)
+		cuts.addPack(records)
+	}
+	for n, at := range intact {
+		var records []backup.Record
+		var err error
+		if n < len(held) {
+			records, held[n] = held[n], nil
+		} else if records, err = r.records(ctx, u, at); IsDamage(err) {
+			// Not wrapped: callers pass over damage, but a part of a key may have been visited.
+			return fmt.Errorf("a pack was lost while it was in use, so a key may be incomplete: %v", err)
+		}
+		for j := 0; err == nil && j < len(records); j++ {
+			if !cuts.keys[records[j].Key] {
+				err = visit(records[j])
+			}
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return damage
+}
+
+// records reads a pack, and returns the records that belong to a unit.
+func (r *Reader) records(ctx context.Context, u *unit, at uint32) (records []backup.Record, err error) {
+	p := &r.index.Packs[at]
+	b, err := r.archive.Pack(ctx, p)
+	for err == nil && len(b) > 0 {
+		var record backup.Record
+		if record, b, err = backup.Next(b); err != nil {
+			return nil, fmt.Errorf("%s%s: %w", packs, p.Hash, ErrDamaged)
+		}
+		bucket := backup.PositionOf(record.Key).Bucket()
+		where, single := r.where[bucket]
+		if r.logical || (len(u.packs) == 1 && single && where == at) || (len(u.packs) > 1 && bucket == u.bucket) {
+			records = append(records, record)
+		}
+	}
+	return records, err
 }
 
 // Checked is what Verify has read.
