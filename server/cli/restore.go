@@ -10,7 +10,6 @@ import (
 	"math"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -59,6 +58,8 @@ type restoreCheckpoint struct {
 	Index  string      `json:"index"`
 	Until  causal.Time `json:"until,string"`
 	Saved  time.Time   `json:"saved"`
+	// JournalDamage is why Until is earlier than was asked for, if it is.
+	JournalDamage string `json:"journal_damage,omitempty"`
 	// Done is the number of leading units that are complete.
 	Done int `json:"done"`
 }
@@ -105,13 +106,13 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	}
 	switch err := r.run(); {
 	case err != nil && r.resumable:
-		return fmt.Errorf("%w\nrun the same command again to resume", err)
+		return fmt.Errorf("%w\nrun the same command again to resume", errors.Join(err, r.endedEarly()))
 	case err != nil:
 		return fmt.Errorf("%w\nrepeat the command with --keep or --replace", err)
 	}
 	r.result.Backup, r.result.Time = r.manifest.Name, r.replay.reached.UnixMilli()
 	r.result.Continuous, r.result.Incomplete = r.manifest.Journal.Run != 0, r.manifest.Incomplete
-	return cmp.Or(c.show(out, &r.result, r.result.write), r.replay.incomplete())
+	return cmp.Or(c.show(out, &r.result, r.result.write), r.endedEarly(), r.replay.incomplete())
 }
 
 func (a *restoreResult) write(out io.Writer) error {
@@ -176,11 +177,16 @@ func parseAt(at string) (time.Time, error) {
 // open reads the index of the backup, and the journal that follows it, unless the backup was chosen by name.
 func (r *restorer) open(from archive.Archive) (err error) {
 	r.replay.reached = r.manifest.Time
-	r.reader, err = from.Open(r.ctx, r.manifest)
-	if err == nil && !r.Partial {
-		if err = r.reader.Check(r.ctx, r.checkpoint.Done); archive.IsDamage(err) {
-			err = fmt.Errorf("%w\n--partial restores the other keys", err)
+	if r.reader, err = from.Open(r.ctx, r.manifest); err != nil {
+		return err
+	}
+	defer func() {
+		if archive.IsDamage(err) && !r.Partial {
+			err = fmt.Errorf("%w\n--partial restores what is left", err)
 		}
+	}()
+	if !r.Partial {
+		err = r.reader.Check(r.ctx, r.checkpoint.Done)
 	}
 	if err != nil || r.manifest.Journal.Run == 0 || r.At == r.manifest.Name {
 		return err
@@ -260,17 +266,16 @@ func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
 	if r.Keep || r.Replace {
 		return nil
 	}
-	info, err := node.info("keyspace")
-	if err != nil {
-		return err
-	}
-	for name := range info {
-		if strings.HasPrefix(name, "db") {
-			return errors.New("the cluster has keys: --keep keeps existing keys, --replace overwrites them")
-		}
+	switch occupied, err := r.hasKeys(); {
+	case err != nil:
+		return fmt.Errorf("cannot tell whether the cluster is empty: %w\n%s", err, keepOrReplace)
+	case occupied:
+		return errors.New("the cluster has keys: " + keepOrReplace)
 	}
 	return nil
 }
+
+const keepOrReplace = "--keep keeps existing keys, --replace overwrites them"
 
 // checkUnlinked keeps a linked region from counting as empty: it may be loading, or the keys may have other homes.
 func (r *restorer) checkUnlinked(node *client) error {
@@ -282,7 +287,7 @@ func (r *restorer) checkUnlinked(node *client) error {
 		return err
 	}
 	return errors.New("regions are linked, so this would restore keys and users to all of them, even deleted ones: " +
-		"--keep keeps existing keys, --replace overwrites them; if all regions are empty, use --keep --settings")
+		keepOrReplace + "; if all regions are empty, use --keep --settings")
 }
 
 // restoreWorkers is the number of units written concurrently.

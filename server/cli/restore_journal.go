@@ -24,13 +24,41 @@ type changedKeys struct {
 	waiting map[object.Key][]journal.Change // deltas that precede what they build on
 }
 
-// loadReplay applies the journal that follows the backup, up to a time.
-func (r *restorer) loadReplay(from archive.Archive, until causal.Time) error {
+// intactChain returns the segments that lead from the backup to a time. With --partial they end before the first that
+// is damaged or missing.
+func (r *restorer) intactChain(from archive.Archive, until causal.Time) (archive.Journal, error) {
 	all, err := from.Journal(r.ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	chain, err := all.After(r.manifest, until)
+	if !r.Partial {
+		return chain, err
+	}
+	for i, s := range chain {
+		if _, failed := from.Records(r.ctx, s); failed != nil {
+			chain, err = chain[:i], failed
+			break
+		}
+	}
+	if archive.IsDamage(err) {
+		r.checkpoint.JournalDamage, err = err.Error(), nil
+	}
+	return chain, err
+}
+
+// endedEarly returns an error if damage to the journal has kept the restore from reaching its time.
+func (r *restorer) endedEarly() error {
+	if r.checkpoint.JournalDamage == "" {
+		return nil
+	}
+	return fmt.Errorf("the journal ends at %s, and later writes were not restored: %s",
+		timeText(r.replay.reached), r.checkpoint.JournalDamage)
+}
+
+// loadReplay applies the journal that follows the backup, up to a time.
+func (r *restorer) loadReplay(from archive.Archive, until causal.Time) error {
+	chain, err := r.intactChain(from, until)
 	if err != nil || len(chain) == 0 {
 		return err
 	}
@@ -73,6 +101,9 @@ func (r *restorer) loadReplay(from archive.Archive, until causal.Time) error {
 			}
 			return whole.add(record)
 		})
+		if r.Partial && archive.IsDamage(err) {
+			err = nil // writing the unit reports it, and deltas do not apply to the keys that it has lost
+		}
 	}
 	if err != nil {
 		return err

@@ -54,10 +54,6 @@ func (w *restoreWriter) unit(unit int) error {
 		if err == nil {
 			err = w.writeUnit(unit)
 		}
-		if w.Partial && archive.IsDamage(err) {
-			w.close() // replies may be pending
-			w.rejected, err = errors.Join(w.rejected, fmt.Errorf("some keys were not restored: %w", err)), nil
-		}
 		if err == nil {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -106,6 +102,9 @@ func (w *restoreWriter) writeUnit(unit int) error {
 			}
 			return visit(r)
 		})
+	}
+	if w.Partial && archive.IsDamage(err) {
+		w.rejected, err = errors.Join(w.rejected, fmt.Errorf("some keys were not restored: %w", err)), nil
 	}
 	if err != nil {
 		return err

@@ -183,3 +183,30 @@ func TestBackupReconnects(t *testing.T) {
 	c.want("OK", "FLUSHALL")
 	wantText(t, from.cli(0, "restore", folder).out, "3 keys written")
 }
+
+func TestRestoreCountsAllKeysOnTheClusterPort(t *testing.T) {
+	t.Parallel()
+	n, folder := serve(t, ""), t.TempDir()
+	c := n.client()
+	c.all("SET deleted v")
+	n.cli(0, "backup", folder)
+	c.all("DEL deleted\nSELECT 15\nSET k v\nSELECT 0")
+	wantText(t, run(t, nil, "restore", folder, "-s", n.address(clusterPort)).err, "the cluster has keys")
+	c.want("0", "EXISTS", "deleted")
+	c.want("OK", "FLUSHALL")
+	wantText(t, kindred(t, "restore", folder, "-s", n.address(clusterPort)), "1 key written")
+}
+
+func TestRestoreRefusesAClusterThatItCannotCount(t *testing.T) {
+	t.Parallel()
+	unreplicated := []string{"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1"}
+	a, folder := serve(t, t.TempDir(), unreplicated...), t.TempDir()
+	a.cli(0, "backup", folder)
+	b := serve(t, t.TempDir(), append(joining(a), unreplicated...)...)
+	awaitMembers(t, a, b)
+	c := a.client()
+	c.all("QUORUM STRICT")
+	b.kill()
+	await(t, "keys cannot be counted", func() bool { return strings.Contains(c.do("DBSIZE"), "CLUSTERDOWN") })
+	wantText(t, a.cli(1, "restore", folder).err, "cannot tell whether the cluster is empty", "CLUSTERDOWN")
+}
