@@ -54,27 +54,44 @@ func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 	return 0
 }
 
-// TrackReads records the keys that a tracking client's command is about to read.
-func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]byte) {
+// BeginCommand is called for each command of a tracking client, before it runs or is rejected. spec is nil for an
+// unknown command. As in Redis, CLIENT CACHING lasts to the end of the next command other than CLIENT, or to the end of
+// the transaction.
+func (h *Sessions) BeginCommand(s *frontend.Session, spec *command.Spec) {
 	c := tracked(s)
-	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || (s.Multi && !spec.RunsInMulti()) ||
-		(spec.Parent != nil && spec.Parent.Name == "client") {
-		return // broadcast mode, tracked through an enclosing or inner command, or must not consume CLIENT CACHING
+	c.Announced = c.Announced && (c.AfterClient || s.Multi)
+	c.AfterClient = isClientCommand(spec)
+}
+
+func isClientCommand(spec *command.Spec) bool {
+	return spec != nil && spec.Parent != nil && spec.Parent.Name == "client"
+}
+
+// TrackReads is BeginCommand for an accepted command. It also records the keys that the command is about to read.
+func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]byte) {
+	if spec.Inner != nil {
+		return // its inner command takes its place
 	}
-	t := &h.Caches
-	t.mu.Lock()
+	h.BeginCommand(s, spec)
+	c, t := tracked(s), &h.Caches
+	if !c.TracksReads() || (s.Multi && !spec.RunsInMulti()) {
+		return
+	}
+	if spec.FullName() != "exec" {
+		h.ReadsWithin(s, spec, args)
+		return
+	}
+	// The queued commands may run on another node. With a CLIENT among them, which can change what is tracked, they run
+	// here, and ReadsWithin records the rest.
 	var untrackable []string
-	c.Reads = c.TracksReads() && t.table.Has(c)
-	if c.Reads {
-		if spec.FullName() == "exec" {
-			for _, queued := range s.Transaction.Commands {
-				untrackable = h.recordKeys(c, h.Table().Find(queued), queued, untrackable)
-			}
-		} else {
-			untrackable = h.recordKeys(c, spec, args, untrackable)
+	t.mu.Lock()
+	for _, queued := range s.Transaction.Commands {
+		spec := h.Table().Find(queued)
+		if !t.table.Has(c) || isClientCommand(spec) {
+			break
 		}
+		untrackable = h.recordKeys(c, spec, queued, untrackable)
 	}
-	c.Announced = false
 	out := h.invalidationsAfterRead(c, untrackable)
 	t.mu.Unlock()
 	h.push(out)
@@ -89,14 +106,14 @@ func (h *Sessions) Untracked(s *frontend.Session) bool {
 	t := &h.Caches
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return c.Broadcast || !t.table.Has(c) || (!c.Reads && !c.TracksReads())
+	return c.Broadcast || !t.table.Has(c) || (c.OptIn && !c.Announced)
 }
 
-// ReadsWithin is TrackReads for a command that runs inside another, or runs again after blocking.
+// ReadsWithin records the keys that a command is about to read, also inside another or again after blocking.
 func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	t.mu.Lock()
-	if !c.Reads || !t.table.Has(c) {
+	if !c.TracksReads() || !t.table.Has(c) {
 		t.mu.Unlock()
 		return
 	}
@@ -129,7 +146,7 @@ func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [
 	c, t := tracked(s), &h.Caches
 	var out pushes
 	t.mu.Lock()
-	if c.Reads && t.table.Has(c) && spec.Flags&command.ReadOnly != 0 {
+	if c.TracksReads() && t.table.Has(c) && spec.Flags&command.ReadOnly != 0 {
 		for _, i := range spec.KeyPositions(args) {
 			if !t.table.Tracks(c, args[i]) {
 				out.add([]*trackingClient{c}, string(args[i]))

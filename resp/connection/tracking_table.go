@@ -24,7 +24,8 @@ type trackingMode struct {
 	RedirectNode string
 }
 
-// trackingClient is a client with tracking enabled. Between Begin and End, the trackingTable owns all fields except To.
+// trackingClient is a client with tracking enabled. Between Begin and End, the trackingTable owns all fields except To,
+// Announced and AfterClient. Only the client's own commands use the last two.
 type trackingClient struct {
 	ID uint64
 	// To is opaque data of the caller.
@@ -32,15 +33,15 @@ type trackingClient struct {
 	trackingMode
 	// Prefixes holds a broadcast client's prefixes, sorted.
 	Prefixes []string
-	// Announced is true if CLIENT CACHING applies to the next command.
+	// Announced is true from CLIENT CACHING until Sessions.BeginCommand ends its effect.
 	Announced bool
-	// Reads is true if the running command's reads are tracked.
-	Reads bool
+	// AfterClient is true if the latest command was a subcommand of CLIENT.
+	AfterClient bool
 	// Broken is true if the Redirect client has disconnected.
 	Broken bool
 }
 
-// TracksReads reports whether the client's next reads must be recorded.
+// TracksReads reports whether the reads of the client's current command must be recorded.
 func (c *trackingClient) TracksReads() bool {
 	return !c.Broadcast && !(c.OptIn && !c.Announced) && !(c.OptOut && c.Announced)
 }

@@ -68,6 +68,8 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		p.endReply(spec, replyStart)
 		if inner != nil {
 			p.gatherOne(inner, p.request.Quorum)
+		} else {
+			p.beginTracked(spec)
 		}
 	case spec.Local != nil:
 		p.setRequest(spec, args, choice)
@@ -90,6 +92,7 @@ func (p *pipeline) gatherDebugged(spec *command.Spec, args [][]byte, refusal str
 		p.reject(spec, refusal)
 		return
 	}
+	p.beginTracked(spec)
 	p.setRequest(spec, command.CopyOf(args), p.s.Quorum)
 	p.debugged, p.ended = true, true
 }
@@ -120,10 +123,18 @@ func (p *pipeline) gatherExec(exec *command.Spec, args [][]byte, choice ring.Quo
 
 // reject replies to a command that is not run.
 func (p *pipeline) reject(spec *command.Spec, refusal string) {
+	p.beginTracked(spec)
 	p.runInPlace()
 	replyStart := p.beginReply()
 	p.h.Reject(p.s, spec, refusal)
 	p.endReply(nil, replyStart)
+}
+
+// beginTracked counts a command that does not reach TrackReads as the next one after CLIENT CACHING.
+func (p *pipeline) beginTracked(spec *command.Spec) {
+	if p.s.Tracker != nil {
+		p.owner.BeginCommand(p.s, spec)
+	}
 }
 
 // setRequest makes a command the current request.

@@ -147,6 +147,57 @@ func TestTrackingAgreesWithRedis(t *testing.T) {
 	}
 }
 
+// Each read is tracked by the settings at the time it runs, and CLIENT CACHING ends where it does in Redis.
+func TestTrackedReadsAgreeWithRedis(t *testing.T) {
+	const optIn, optOut = "client tracking on optin; ", "client tracking on optout; "
+	const yes, no = optIn + "client caching yes; ", optOut + "client caching no; "
+	const script = `eval 'return redis.call("get", KEYS[1])' 1 a`
+	for _, line := range []string{
+		optIn + "multi; client caching yes; get a; get b; exec; get c",
+		optIn + "multi; get a; client caching yes; get b; exec; get c",
+		optIn + "multi; client caching yes; " + script + "; exec; get b",
+		optIn + "multi; client caching yes; exec; client trackinginfo; get a",
+		optOut + "multi; client caching no; get a; exec; get b",
+		optOut + "multi; get a; client caching no; get b; exec; get c",
+		"multi; get a; client tracking on; get b; exec; get c",
+		"multi; " + no + "exec; get a",
+		no + "multi; client tracking off; client tracking on; get a; exec",
+		no + "nope; get a",
+		no + "get; get a",
+		no + "client nope; get a",
+		no + "client getname x; get a; get b",
+		no + "multi; nope; exec; get a",
+		no + "multi; get a; discard; get b",
+		no + script + "; mget b c",
+		yes + "nope; get a",
+		yes + "client getname; client trackinginfo; get a; get b",
+		yes + "mget a b; mget b c",
+	} {
+		t.Run(line, func(t *testing.T) {
+			lines := []string{"1: hello 3", "1: " + line, "2: set a 1", "2: set b 1", "2: set c 1"}
+			compareTracking(t, newNode(t), lines)
+			compareTracking(t, standaloneOn(t, disktest.New(), inRecords), lines)
+		})
+	}
+}
+
+// CLIENT CACHING applies to the command after QUORUM, or else to QUORUM itself.
+func TestCachingBeforeQuorum(t *testing.T) {
+	for line, want := range map[string]int{
+		"optin; client caching yes; quorum r 1 -- get a; get b":        1,
+		"optout; client caching no; quorum r 1 -- get a; get b":        1,
+		"optout; client caching no; quorum r 1; get a; get b":          2,
+		"optout; client caching no; quorum r x -- get a; get a; get b": 2,
+	} {
+		n := newNode(t)
+		s := n.session()
+		n.run(s, strings.Split("client tracking on "+line, "; ")...)
+		if info := n.run(s, "info stats"); !strings.Contains(info, fmt.Sprintf("tracking_total_keys:%d\r", want)) {
+			t.Errorf("%s: the number of tracked keys is not %d", line, want)
+		}
+	}
+}
+
 func TestTrackingClientsRunInPlace(t *testing.T) {
 	n := standaloneOn(t, disktest.New(), inRecords)
 	_, ours := talkersBeside(t, n)
