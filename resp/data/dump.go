@@ -41,7 +41,8 @@ func DumpSpecs() []command.Spec {
 }
 
 // DUMP key. Redis 5 and later can read the payload; streams need 7.0, and hashes with field TTLs 7.4. Of sibling values
-// it has the visible one, and of stream entries with the same ID the newest.
+// it has the visible one, and of stream entries with the same ID the newest. With conflict-reply error, it fails on a
+// string with siblings.
 func dump(c *command.Call) {
 	o := c.Lookup(c.Key(1))
 	if o == nil {

@@ -110,11 +110,11 @@ func migrate(r *command.Request) {
 	}
 	var to *target
 	for round := 0; ; round++ {
-		sent, missing, err := m.read()
-		if err != nil {
-			r.FailErr(err)
+		sent, missing, ok := m.read()
+		if !ok {
 			return
 		}
+		var err error
 		if to != nil && missing != nil {
 			m.deleted = missing
 		}
@@ -161,39 +161,53 @@ type sentKey struct {
 	taken      bool  // by the target
 }
 
-// read returns the keys that exist, from one snapshot, and one of those that do not.
-func (m *migration) read() (found []sentKey, missing []byte, err error) {
-	err = transaction.Atomically(m.r, m.objectKeys(m.keys), true, func(s *transaction.Txn) {
-		found, missing = found[:0], nil
+// read returns the keys that exist, from one snapshot, and one of those that do not. On failure it writes the error
+// reply.
+func (m *migration) read() (found []sentKey, missing []byte, ok bool) {
+	var errText string
+	err := transaction.Atomically(m.r, m.objectKeys(m.keys), true, func(s *transaction.Txn) {
+		found, missing, errText = found[:0], nil, ""
 		for _, name := range m.keys {
-			if k := m.readKey(s, name); k.dump != nil {
-				found = append(found, k)
-			} else {
+			switch k, failure := m.readKey(s, name); {
+			case failure != "":
+				errText = failure
+				return
+			case k.dump == nil:
 				missing = name
+			default:
+				found = append(found, k)
 			}
 		}
 	})
-	return found, missing, err
-}
-
-// readKey returns a key as it would be sent. Its dump is nil if it does not exist.
-func (m *migration) readKey(s *transaction.Txn, name []byte) sentKey {
-	rows, out := m.r.Handler.Table().ByName, resp.Writer{Proto: 2}
-	dump := readBulk(s, rows["dump"], name)
-	s.Do(&out, rows["pexpiretime"], [][]byte{[]byte("pexpiretime"), name})
-	at, _ := strconv.ParseInt(strings.Trim(string(out.Buf), ":\r\n"), 10, 64) // negative without a deadline
-	return sentKey{name: name, dump: dump, expires: max(0, at)}
-}
-
-// readBulk runs a command on a key that replies with a string. It returns nil for null, and for an error.
-func readBulk(s *transaction.Txn, spec *command.Spec, key []byte) []byte {
-	out := resp.Writer{Proto: 2}
-	s.Do(&out, spec, [][]byte{[]byte(spec.Name), key})
-	head, rest, _ := bytes.Cut(out.Buf, []byte("\r\n"))
-	if n, err := strconv.Atoi(string(bytes.TrimPrefix(head, []byte("$")))); err == nil && n >= 0 && n <= len(rest) {
-		return rest[:n]
+	if err != nil {
+		m.r.FailErr(err)
+	} else if errText != "" {
+		m.r.Fail(errText)
 	}
-	return nil
+	return found, missing, err == nil && errText == ""
+}
+
+// readKey returns a key as it would be sent, or the error reply to its read. Its dump is nil if it does not exist.
+func (m *migration) readKey(s *transaction.Txn, name []byte) (k sentKey, errText string) {
+	dump, errText := m.do(s, "dump", name)
+	if errText != "" {
+		return k, errText
+	}
+	expiry, errText := m.do(s, "pexpiretime", name)
+	at, _ := strconv.ParseInt(strings.Trim(string(expiry), ":\r\n"), 10, 64) // negative without a deadline
+	k = sentKey{name: name, expires: max(0, at)}
+	k.dump, _, _ = command.BulkOf(dump)
+	return k, errText
+}
+
+// do runs a command on a key. It returns the reply in RESP2, or the text of an error reply.
+func (m *migration) do(s *transaction.Txn, name string, key []byte) (reply []byte, errText string) {
+	out := resp.Writer{Proto: 2}
+	s.Do(&out, m.r.Handler.Table().ByName[name], [][]byte{[]byte(name), key})
+	if text, failed := bytes.CutPrefix(out.Buf, []byte("-")); failed {
+		return nil, string(bytes.TrimSpace(text))
+	}
+	return out.Buf, ""
 }
 
 func (m *migration) objectKeys(names [][]byte) (keys []object.Key) {
@@ -221,7 +235,9 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 			if !k.taken {
 				continue
 			}
-			switch now := m.readKey(s, k.name); {
+			switch now, errText := m.readKey(s, k.name); {
+			case errText != "":
+				changed = append(changed, k.name) // the next round reads it again, and reports the error
 			case bytes.Equal(now.dump, k.dump) && now.expires == k.expires:
 				same = append(same, k.name)
 			case now.dump == nil && k.expires > 0 && k.expires <= m.r.Handler.Now().UnixMilli(): // it expires there too
@@ -230,7 +246,7 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 			}
 		}
 		for _, name := range same { // only now, since a key may be named twice
-			s.Do(&resp.Writer{Proto: 2}, m.r.Handler.Table().ByName["del"], [][]byte{[]byte("del"), name})
+			m.do(s, "del", name)
 		}
 	})
 	return changed, err

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/kindredkv/kindred/resp/data"
 )
 
 // listenAs makes a node serve connecting clients one at a time. heard is called before each command runs.
@@ -146,4 +148,27 @@ func TestKeysOfMigrate(t *testing.T) {
 			t.Errorf("%s: %q", line, got)
 		}
 	}
+}
+
+// A key that cannot be read is not missing, whether it has siblings from the start or gets them during the transfer.
+func TestMigrateReportsConflicts(t *testing.T) {
+	from, to := newKeyspace(t), newKeyspace(t)
+	from.settings.ConflictError = true
+	s, there := from.session(), to.session()
+	meanwhile := make(chan func(), 1)
+	host, port := listenAs(t, to, func(name string) {
+		if name == "RESTORE" && len(meanwhile) > 0 {
+			(<-meanwhile)()
+		}
+	})
+	migrate := "migrate " + host + " " + port
+	from.run(s, "mset a 1 k mine")
+	from.elsewhere(t, "k", nil, setTo("theirs"))
+	from.expect(t, s, migrate+" k 0 1000", data.ErrConflict, migrate+" k 0 1000 copy", data.ErrConflict,
+		migrate+" '' 0 1000 keys a k", data.ErrConflict, "exists a k", "2")
+	to.expect(t, there, "exists a k", "0")
+
+	from.run(s, "set late mine")
+	meanwhile <- func() { from.elsewhere(t, "late", nil, setTo("theirs")) }
+	from.expect(t, s, migrate+" late 0 1000", data.ErrConflict, "exists late", "1")
 }

@@ -61,7 +61,7 @@ func TestConflictsCanBeErrors(t *testing.T) {
 	for _, line := range []string{
 		"get k", "mget a k", "strlen k", "getrange k 0 1", "append k x", "setrange k 0 x", "incr k",
 		"incrbyfloat k 1", "getset k x",
-		"getdel k", "getex k", "set k x get", "lcs k k",
+		"getdel k", "getex k", "set k x get", "lcs k k", "dump k",
 	} {
 		n.expect(t, s, line, data.ErrConflict)
 	}
