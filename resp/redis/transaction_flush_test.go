@@ -185,3 +185,38 @@ func TestASwapDoesNotDivideATransaction(t *testing.T) {
 		}
 	}
 }
+
+// FLUSHALL also empties the databases that this node's clients cannot select.
+func TestFlushAllInTransactionCoversAllDatabases(t *testing.T) {
+	for _, lines := range []string{
+		"flushall; set b 1",
+		"multi; flushall; set b 1; exec",
+		"multi; set a 1; flushall; exec; set b 1",
+		`eval 'redis.call("flushall") redis.call("set", "b", 1)' 0`,
+	} {
+		for _, standalone := range []bool{true, false} {
+			n := newKeyspace(t)
+			n.cluster.store.SetStandalone(standalone)
+			n.settings.Databases = 256
+			n.run(n.session(), "select 9", "set k 1", "select 255", "set k 1")
+			n.settings.Databases = 4
+			n.run(n.session(), strings.Split(lines, "; ")...)
+			n.settings.Databases = 256
+			got := n.replies(t, n.session(), batchOf("dbsize", "select 9", "dbsize", "select 255", "dbsize"))
+			if fmt.Sprint(got) != "[1 OK 0 OK 0]" {
+				t.Errorf("standalone %t, %s: the sizes are %v", standalone, lines, got)
+			}
+		}
+	}
+}
+
+// The checkpoints of a followed Redis do not count towards the keys that a transaction may flush.
+func TestFlushInTransactionIgnoresCheckpoints(t *testing.T) {
+	n := newKeyspace(t)
+	follower := n.NewInner("follow")
+	follower.Select(command.CheckpointDatabase)
+	follower.Run(batchOf("set " + command.CheckpointKey(0, 0) + " 1"))
+	s := n.session()
+	n.run(s, msetOf(99_999), "multi", "flushall", "set b 1") // and the key a
+	n.expect(t, s, "exec", "[OK OK]", "dbsize", "1")
+}

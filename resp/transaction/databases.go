@@ -259,17 +259,31 @@ func (s *Txn) removeAll(of flushes, listed []object.Key) {
 	}
 }
 
-// listKeys scans the cluster for at most limit keys of the given databases, skipping those in except.
+// listKeys scans the cluster for at most limit keys of the given databases, skipping those in except. Like FLUSHALL, it
+// covers the databases that this node's clients cannot select.
 func (s *Txn) listKeys(of, except flushes, limit int64) (list queryResult) {
-	mapping := s.h.Cluster.Databases()
-	for shown := range s.h.Settings().Databases {
-		db := mapping.Stored(uint8(shown))
-		if !of.cover(db) || except.cover(db) {
-			continue
+	var dbs []uint8
+	for db := range math.MaxUint8 + 1 {
+		if of.cover(uint8(db)) && !except.cover(uint8(db)) {
+			dbs = append(dbs, uint8(db))
 		}
-		list.keys, list.err = s.appendKeysOf(list.keys, db, limit)
-		if list.err != nil {
-			return queryResult{err: list.err}
+	}
+	counts, err := s.h.Cluster.CountEach(context.Background(), dbs, keyspace.Whole, s.quorum)
+	if err != nil {
+		return queryResult{err: err}
+	}
+	for i, db := range dbs {
+		// In a cluster the replica that counts may lag. The many databases beyond the node's own are too rarely written
+		// to be worth a scan each.
+		mayLag := !s.h.Cluster.Standalone() && int(s.h.Cluster.Databases().Shown(db)) < s.h.Settings().Databases
+		switch n := counts[i].Keys; {
+		case int64(len(list.keys))+n > limit && db != command.CheckpointDatabase:
+			err = errFlushTooLarge
+		case n > 0 || mayLag:
+			list.keys, err = s.appendKeysOf(list.keys, db, limit)
+		}
+		if err != nil {
+			return queryResult{err: err}
 		}
 	}
 	return list
@@ -278,16 +292,8 @@ func (s *Txn) listKeys(of, except flushes, limit int64) (list queryResult) {
 // listPageSize is the number of keys requested per scan.
 const listPageSize = 1000
 
+// appendKeysOf omits the checkpoints of a followed Redis, which could make a flush in its stream exceed the limit.
 func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.Key, error) {
-	count, err := s.h.Cluster.Count(context.Background(), db, keyspace.Whole, 0, s.quorum)
-	switch {
-	case err != nil:
-		return nil, err
-	case int64(len(keys))+count.Keys > limit:
-		return nil, errFlushTooLarge
-	case count.Keys == 0 && s.h.Cluster.Standalone(): // in a cluster the replica that counts may lag
-		return keys, nil
-	}
 	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.quorum}
 	for {
 		page, err := s.h.Cluster.Scan(context.Background(), request)
@@ -295,7 +301,12 @@ func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.K
 			return nil, err
 		}
 		for _, name := range page.Keys {
-			keys = append(keys, object.Key{DB: db, Name: name})
+			if !command.IsCheckpoint(int(db), name) {
+				keys = append(keys, object.Key{DB: db, Name: name})
+			}
+		}
+		if int64(len(keys)) > limit {
+			return nil, errFlushTooLarge
 		}
 		if page.Next == 0 {
 			return keys, nil
