@@ -92,6 +92,25 @@ func TestConflictReplyForFields(t *testing.T) {
 	n.expect(t, s, "hget h g", "2", "hexists h f", "1", "hlen h", "2", "hset h f 5", "0", "hget h f", "5")
 }
 
+// conflict-reply error does not apply to lists, or to the DUMP of a hash.
+func TestReadsThatIgnoreSiblings(t *testing.T) {
+	n := newKeyspace(t)
+	n.settings.ConflictError = true
+	s := n.session()
+	n.run(s, "rpush l old", "hset h f mine")
+	base := n.object(t, "l")
+	n.run(s, "lset l 0 mine")
+	n.elsewhere(t, "l", base, func(e *object.Edit) {
+		item, _ := kind.ItemAt(e.Object(), 0)
+		kind.SetItem(e, item.SortKey, []byte("new"))
+	})
+	n.elsewhere(t, "h", nil, fieldTo("f", "theirs"))
+	n.expect(t, s, "lrange l 0 -1", "[new]", "lindex l 0", "new", "siblings l", command.ErrWrongType, "lpop l", "new")
+	if payload, _ := n.reply(t, s, batchOf("dump h")).(string); !strings.Contains(payload, "theirs") {
+		t.Errorf("DUMP of the hash: %q", payload)
+	}
+}
+
 func TestSiblingsOfKinds(t *testing.T) {
 	for _, inline := range []int{2048, 0} {
 		for _, keep := range []string{"hash", "set", "string", ""} {
