@@ -13,6 +13,7 @@ import (
 var equalDirectives = []string{
 	"replicas", "vnodes", "region", "databases", "proto-max-bulk-len", "conflict-policy", "conflict-reply",
 	"max-siblings", "ordered-writes", "auto-remove", "auto-remove-after", "sentinel-master-name",
+	"read-quorum", "write-quorum", "max-clock-drift",
 }
 
 // directives returns the node's configuration, or nil if CONFIG is renamed or forbidden to the user.
@@ -34,6 +35,13 @@ func checkDirectives(c *checkup) []finding {
 		}
 		return p.info["readiness"], "restart it with its previous values, or all other nodes with the new ones"
 	})
+	out = append(out, c.each(func(p *nodeFacts) (string, string) {
+		if p.number("other_secret_set") == 0 {
+			return "", ""
+		}
+		return "other-secret is set, so whoever knows it is accepted as a node",
+			"once all nodes have the new secret, remove other-secret and restart them one at a time"
+	})...)
 	for _, name := range equalDirectives {
 		nodes := map[string][]string{} // by value
 		for i := range c.nodes {

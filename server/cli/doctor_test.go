@@ -38,6 +38,11 @@ func TestDoctor(t *testing.T) {
 			}
 		}
 	}
+	differs := func(name, one, other string) func(*checkup) {
+		return func(c *checkup) {
+			c.nodes[0].config, c.nodes[1].config = map[string]string{name: one}, map[string]string{name: other}
+		}
+	}
 	inMemory := func(pairs ...string) func(*checkup) {
 		return func(c *checkup) {
 			for _, p := range c.nodes {
@@ -66,6 +71,10 @@ func TestDoctor(t *testing.T) {
 				c.nodes[0].config = map[string]string{"conflict-reply": "newest", "port": "1", "max-siblings": "9"}
 				c.nodes[2].config = map[string]string{"conflict-reply": "error", "port": "2"}
 			}},
+		{"directives", "read-quorum differs", "same value", differs("read-quorum", "2", "1")},
+		{"directives", "write-quorum differs", "same value", differs("write-quorum", "2", "1")},
+		{"directives", "max-clock-drift differs", "same value", differs("max-clock-drift", "10s", "1m")},
+		{"directives", "other-secret is set", "restart", set("other_secret_set", "1")},
 		{"stores", "deleted there too", "with a dir", set("aof_enabled", "0", "maxmemory", "100000000")},
 		{"databases", "2 keys in databases", "databases 10 or more", set("hidden_keys", "2", "databases_needed", "10")},
 		{"zones", "1 node without a zone", "stage zone", func(c *checkup) { c.nodes[1].Zone = "" }},
