@@ -286,7 +286,7 @@ func (n *Node) apply(c *config.Config) {
 		EndpointType: c.Announce.EndpointType, MasterNames: c.Announce.MasterNames,
 		Meters:      command.MeterSettings(c.Meters),
 		MinReplicas: command.MinReplicas{Count: c.MinReplicasToWrite, MaxLag: c.MinReplicasMaxLag},
-		ReplTimeout: c.ReplTimeout, ClusterDatabases: c.ClusterDatabases,
+		ReplTimeout: c.ReplTimeout, ClusterDatabases: c.ClusterDatabases, HasOtherSecret: c.OtherSecret != "",
 	})
 	n.quorums.Store(&coordinator.Settings{
 		Quorum:     ring.Quorum{R: uint8(c.ReadQuorum), W: uint8(c.WriteQuorum)},

@@ -487,4 +487,5 @@ func infoKindred(w *infoWriter) {
 	writeStore(w)
 	writeCertificate(w)
 	writeHiddenKeys(w)
+	w.field("other_secret_set", flag(w.h.Settings().HasOtherSecret))
 }

@@ -174,6 +174,8 @@ type Config interface {
 type Settings struct {
 	// RequirePass is the default user's password while that user has no shared rules. Empty means no password.
 	RequirePass string
+	// HasOtherSecret says that other-secret is set.
+	HasOtherSecret bool
 	// ACLPubSubAll gives new users access to all channels.
 	ACLPubSubAll bool
 	// ReplTimeout is how long a Redis replica may stop acknowledging; 0 means no limit.

@@ -29,6 +29,10 @@ func TestSecretRotation(t *testing.T) {
 				t.Errorf("%s: warns of other-secret: %v", flags, got)
 			}
 		}
+		report := run(t, nil, "doctor", "-s", c.nodes[0].address(0)).out
+		if strings.Contains(report, "other-secret is set") != (len(flags) > 2) || strings.Contains(report, "93ab") {
+			t.Errorf("%s: doctor says:\n%s", flags, report)
+		}
 	}
 	for _, l := range loads {
 		l.verify(c.nodes[0].client())
