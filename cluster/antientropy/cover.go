@@ -19,22 +19,9 @@ import (
 // Cover makes a peer cover all versions that this node currently holds of the slots. It succeeds once the peer has them
 // on disk and confirms that it is a primary of the slots in the given ring version.
 func (r *Repairer) Cover(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64) error {
-	before, err := r.hold(ctx, peer, slots, version)
-	if err != nil {
-		return err
-	}
-	if err := r.compare(ctx, peer, slots, r.send); err != nil {
-		return err
-	}
-	after, err := r.hold(ctx, peer, slots, version)
-	if err == nil && after != before {
-		err = errRestarted
-	}
-	return err
+	b := Bracket{Call: func(kind uint8, request []byte) ([]byte, error) { return r.call(ctx, peer, kind, request) }}
+	return b.Do(slots, version, func() error { return r.compare(ctx, peer, slots, r.send) })
 }
-
-// errRestarted means that a peer reopened its store, so what it acknowledged earlier may be lost.
-var errRestarted = fmt.Errorf("%w: it has restarted", errPeerGone)
 
 // send sends this node's objects of the differing keys to the peer, a page at a time.
 func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Difference) error {
@@ -42,18 +29,49 @@ func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Differenc
 	return err
 }
 
-// hold makes a peer sync and confirm that it is a primary of the slots in the given ring version. It returns the epoch
-// of the peer's store.
-func (r *Repairer) hold(
-	ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64,
-) (epoch uint64, err error) {
-	response, err := r.call(ctx, peer, kindHold, appendSlots(binary.BigEndian.AppendUint64(nil, version), slots))
+// Bracket makes what a peer acknowledges durable, so that the sender may delete its own copy. A sync afterwards is not
+// enough, because the peer may have lost power and restarted in between. So its store's epoch is read before and after.
+// Consecutive calls of Do share the reading between them, and cost one sync each.
+type Bracket struct {
+	// Call sends a request to the peer's Repairer, and returns the response.
+	Call  func(kind uint8, request []byte) ([]byte, error)
+	epoch uint64 // as last read; 0 before that
+}
+
+// Do runs work. It succeeds if the peer then has on disk all that it has acknowledged meanwhile, and confirms that it
+// is a primary of the slots in the given ring version.
+func (b *Bracket) Do(slots *engine.SlotSet, version uint64, work func() error) error {
+	if b.epoch == 0 {
+		if err := b.hold(slots, version); err != nil {
+			return err
+		}
+	}
+	before := b.epoch
+	if err := work(); err != nil {
+		return err
+	}
+	if err := b.hold(slots, version); err != nil {
+		return err
+	}
+	if b.epoch != before {
+		return errRestarted
+	}
+	return nil
+}
+
+// errRestarted means that a peer reopened its store, so what it acknowledged earlier may be lost.
+var errRestarted = fmt.Errorf("%w: it has restarted", errPeerGone)
+
+// hold makes the peer sync and confirm that it is a primary of the slots in the given ring version, and reads the epoch
+// of its store.
+func (b *Bracket) hold(slots *engine.SlotSet, version uint64) error {
+	response, err := b.Call(kindHold, appendSlots(binary.BigEndian.AppendUint64(nil, version), slots))
 	if err != nil {
-		return 0, err
+		return err
 	}
 	reader := wire.NewReader(response)
-	epoch = reader.Uint64()
-	return epoch, reader.Err(ErrMalformed)
+	b.epoch = reader.Uint64()
+	return reader.Err(ErrMalformed)
 }
 
 // serveHold responds with the store's epoch, once all earlier merges are on disk.

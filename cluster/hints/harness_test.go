@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -169,8 +170,12 @@ func (w *harness) Up(id string) bool {
 	return w.up[ring.NodeID(id)]
 }
 
-// Call brings a replicate request to a node's store.
+// CallBy brings a request to a node's store.
 func (w *harness) CallBy(id string, kind uint8, _ uint64, payload []byte, _ time.Duration, done func(transport.Reply)) {
+	if antientropy.Handles(kind) { // a request to sync, which these stores always do
+		done(transport.Reply{Payload: binary.BigEndian.AppendUint64(nil, w.stores[ring.NodeID(id)].Epoch())})
+		return
+	}
 	payload = append([]byte(nil), payload...)
 	go func() {
 		time.Sleep(get(w, &w.takes)) // fake time

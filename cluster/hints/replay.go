@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -58,10 +59,14 @@ type triage struct {
 	aged    batch        // to expire: the owner is down and they are old
 }
 
+// brackets has the Bracket of each node that a pass has sent hints to.
+type brackets map[ring.NodeID]*antientropy.Bracket
+
 // replay makes one pass over the hints of an owner. It continues after failed batches, unless the owner is lost.
 func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 	var position engine.HintCursor
 	var g batchSizer
+	open := brackets{}
 	for more := true; more; {
 		if err := r.limiter.Wait(ctx); err != nil {
 			return err
@@ -76,13 +81,13 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 		if err := r.reassign(id, s.moved); err != nil {
 			failed = err
 		}
-		if err := r.deliver(ctx, id, &s.present); err != nil {
+		if err := r.deliver(ctx, id, &s.present, open); err != nil {
 			failed = err
 			if errors.Is(err, errGone) {
 				return err
 			}
 		}
-		if err := r.expire(ctx, id, &s.aged); err != nil {
+		if err := r.expire(ctx, id, &s.aged, open); err != nil {
 			failed = err
 		}
 		if pause := g.observe(time.Since(began), r.o.Settings().Rate); more {
@@ -140,15 +145,15 @@ func isGone(t *ring.Table, id ring.NodeID) bool {
 	return !ok || t.Nodes()[i].Gone()
 }
 
-// deliver sends hints to their owner, and releases those that it acknowledges.
-func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch) error {
+// deliver sends hints to their owner, and releases those that it has on disk.
+func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch, open brackets) error {
 	if len(l.items) == 0 {
 		return nil
 	}
 	if mutant.DropsHintsUnconfirmed {
 		r.release(id, l.items)
 	}
-	has, err := r.send(ctx, ring.NodeID(id), l)
+	has, err := r.send(ctx, ring.NodeID(id), l, open)
 	if err != nil {
 		return err
 	}
@@ -165,40 +170,63 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch) error
 	return nil
 }
 
-// send sends objects to a node as merges, and reports which of them it has acknowledged.
-func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *batch) (has []bool, err error) {
+// send sends objects to a node as merges, and reports which of them it has on disk.
+func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *batch, open brackets) (has []bool, err error) {
 	if !r.o.Checked(id) {
 		return nil, errGone
 	}
-	r.limiter.Spend(max(len(l.payload), len(l.items)*minCost))
+	if open[id] == nil {
+		open[id] = &antientropy.Bracket{
+			Call: func(kind uint8, request []byte) ([]byte, error) { return r.call(ctx, id, kind, 0, request) },
+		}
+	}
+	var statuses []byte
+	// No slots are named, because the owner may be only a future primary.
+	err = open[id].Do(&engine.SlotSet{}, l.ring, func() (err error) {
+		r.limiter.Spend(max(len(l.payload), len(l.items)*minCost))
+		statuses, err = r.call(ctx, id, coordinator.KindReplicate, l.ring, l.payload)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(statuses) != len(l.items) {
+		return nil, errRefused
+	}
+	for _, status := range statuses {
+		has = append(has, coordinator.Has(status))
+	}
+	return has, nil
+}
+
+// call sends a request that assumes a ring version, unless that is 0, and waits for the response.
+func (r *Replayer) call(
+	ctx context.Context, id ring.NodeID, kind uint8, version uint64, request []byte,
+) ([]byte, error) {
 	replies := make(chan transport.Reply, 1)
-	timeout := r.o.Settings().Timeout + transport.TransferTime(len(l.payload))
-	r.o.Peers.CallBy(string(id), coordinator.KindReplicate, l.ring, l.payload, timeout,
-		func(reply transport.Reply) { replies <- reply })
+	timeout := r.o.Settings().Timeout + transport.TransferTime(len(request))
+	r.o.Peers.CallBy(string(id), kind, version, request, timeout, func(reply transport.Reply) { replies <- reply })
 	var reply transport.Reply
 	select {
 	case reply = <-replies:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if reply.Err != nil {
+	switch {
+	case reply.Err != nil:
 		return nil, fmt.Errorf("%w: %w", errGone, reply.Err)
-	}
-	if reply.Status == coordinator.StatusOtherRing {
+	case reply.Status == coordinator.StatusOK:
+		return reply.Payload, nil
+	case reply.Status == coordinator.StatusOtherRing, string(reply.Payload) == antientropy.ErrNotShared.Error():
 		return nil, errOtherRing
-	}
-	if reply.Status != coordinator.StatusOK || len(reply.Payload) != len(l.items) {
+	default:
 		return nil, errRefused
 	}
-	for _, status := range reply.Payload {
-		has = append(has, coordinator.Has(status))
-	}
-	return has, nil
 }
 
-// expire sends the old hints of an unreachable owner to the other primaries, and drops those that W of them
-// acknowledge.
-func (r *Replayer) expire(ctx context.Context, id engine.Owner, l *batch) error {
+// expire sends the old hints of an unreachable owner to the other primaries, and drops those that W of them have on
+// disk.
+func (r *Replayer) expire(ctx context.Context, id engine.Owner, l *batch, open brackets) error {
 	if len(l.items) == 0 {
 		return nil
 	}
@@ -216,7 +244,7 @@ func (r *Replayer) expire(ctx context.Context, id engine.Owner, l *batch) error 
 		if len(mine.items) == 0 || !r.o.Peers.Up(string(n.ID)) {
 			continue
 		}
-		has, err := r.send(ctx, n.ID, mine)
+		has, err := r.send(ctx, n.ID, mine, open)
 		if ctx.Err() != nil {
 			return err
 		}
@@ -295,7 +323,8 @@ func (s *releaseTxn) Run(access *engine.Access) {
 	s.released = access.AckHint(s.key, s.owner, s.digest)
 }
 
-// adopt merges hints into this store, which is a primary of their slots, and counts it as a holder.
+// adopt merges hints into this store, which is a primary of their slots, and counts it as a holder. It needs no
+// sync: the merge precedes the release in the same log.
 func (r *Replayer) adopt(items []item, holders map[object.Key]int) {
 	tasks := r.run(len(items),
 		func(i int) (object.Slot, engine.Func) { return items[i].key.Slot(), adoptTxn{items[i].key} })
