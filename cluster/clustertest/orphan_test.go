@@ -162,6 +162,28 @@ func TestACutOffCoordinatorDoesNotUndoALaterDeletion(t *testing.T) {
 	}
 }
 
+// The coordinator rolls back, the others drop their lists, and it loses power before its next periodic sync.
+func TestARollbackSurvivesAPowerFailure(t *testing.T) {
+	onRepairedCluster(t, 3, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		set := c.begin(nodes[2], "SET k v")
+		c.isolateAfterCommit()
+		if reply := <-set; reply != "OK" {
+			t.Fatalf("SET: %s", reply)
+		}
+		c.wantWords(t, nodes[2], "DEL k", "(integer) 1")
+		time.Sleep(20 * time.Second) // of fake time
+		c.Net.HealAll()
+		c.Await("rolled back", func() bool { return c.holds(nodes[0], "k") == "-" })
+		c.resetLinks(c.Nodes[nodes[0]]) // so that the others send their lists at once
+		c.AwaitConnected()
+		time.Sleep(20 * hop) // of fake time, for the acknowledgements
+		c.Crash(nodes[0])
+		c.Start(nodes[0])
+		c.wantDeletedAfterRepair(t, "k")
+	})
+}
+
 // A write of k was retried, and its coordinator has acknowledged that. It later dies with another write of k.
 func TestAnEarlierRetryDoesNotRollBackPartOfATransaction(t *testing.T) {
 	onRepairedCluster(t, 3, func(t *testing.T, c *clients) {

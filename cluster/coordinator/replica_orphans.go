@@ -50,10 +50,10 @@ func (rep *replica) serveSuperseded(request *transport.Request) error {
 				rep.Logger.Warn("a possibly superseded write was not rolled back", "error", err)
 			}
 		}
-		rep.inDoubt.end(d)
-		if rep.running.closed() || rep.Store.Sync() != nil {
+		if rep.running.closed() || rep.Store.Sync() != nil { // once for all keys, and before they are unblocked
 			status = StatusRefused
 		}
+		rep.inDoubt.end(d)
 		request.Respond(status)
 	})
 	return nil
@@ -134,7 +134,7 @@ func (rep *replica) mayHaveOrphan(key object.Key) bool {
 		if !rep.replicated(&r) {
 			d := rep.inDoubt.block([]object.Key{key})
 			defer rep.inDoubt.end(d)
-			err = rep.rollBack(&r)
+			err = rep.rollBackDurably(&r)
 		}
 		rep.orphans.end(key, err == nil || errors.Is(err, errUnreplicated))
 	})

@@ -34,9 +34,18 @@ func (rep *replica) resolve(r *rollback) {
 		return
 	}
 	rep.stats.RolledBack.Add(1)
-	if err := rep.rollBack(r); err != nil {
+	if err := rep.rollBackDurably(r); err != nil {
 		rep.Logger.Warn("a superseded write could not be rolled back", "error", err)
 	}
+}
+
+// rollBackDurably rolls back and syncs. The key must be unblocked only afterwards: the other stores then drop it from
+// their lists, and nothing would remove a change that a power failure brought back.
+func (rep *replica) rollBackDurably(r *rollback) error {
+	if err := rep.rollBack(r); err != nil {
+		return err
+	}
+	return rep.Store.Sync()
 }
 
 // anyOtherIsMember reports whether one of the nodes, apart from this one, may still answer.

@@ -100,9 +100,13 @@ func TestOrphanOfAnEarlierRun(t *testing.T) {
 				t.Error("the store is sure of its last change, or not sure of what it has not changed")
 			}
 		}
+		c.Store.SetSync(engine.SyncNever)
 		time.Sleep(2 * time.Second) // of the bubble's fake clock
 		if c.replica.mayHaveOrphan(key) {
 			t.Error("the store is not sure although it has given up its change")
+		}
+		if !c.Store.Synced(c.Store.SyncMark()) {
+			t.Error("the rollback is not on disk")
 		}
 		wantTwo(t, c.Store, key)
 	})
