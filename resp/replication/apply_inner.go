@@ -63,11 +63,17 @@ func queuedErrors(errs []string, reply []byte) {
 	}
 }
 
-// ReadMark reads a key of the checkpoint database.
+// ReadMark reads a key of the checkpoint database. Of concurrent values it returns the newest, where GET may fail.
 func (c *LocalConn) ReadMark(name string) ([]byte, error) {
 	c.db = -1
 	c.client.Select(command.CheckpointDatabase)
-	value, _, ok := command.BulkOf(c.client.Run([][][]byte{{[]byte("GET"), []byte(name)}}))
+	n, rest, _ := command.Header(c.client.Run([][][]byte{words("SIBLINGS", name)}))
+	if n == 1 { // only the token
+		return nil, nil
+	}
+	_, rest, _ = command.BulkOf(rest)
+	_, newest, _ := command.Header(rest)
+	value, _, ok := command.BulkOf(newest)
 	if !ok {
 		return nil, errReplies
 	}
