@@ -64,8 +64,10 @@ type FollowProgress struct {
 	Slots   [][2]int `json:",omitempty"`
 	// Peers are the addresses of servers that may replace the master.
 	Peers []string `json:",omitempty"`
-	// Attempt is the FollowTarget.Attempt that this progress belongs to.
-	Attempt int `json:",omitempty"`
+	// Target and Attempt are the ID and the Attempt of the FollowTarget that this progress belongs to. Older nodes
+	// leave Target empty.
+	Target  string `json:",omitempty"`
+	Attempt int    `json:",omitempty"`
 	// Node does the work. Beat is its last heartbeat, in Unix milliseconds.
 	Node string
 	Beat int64

@@ -104,7 +104,8 @@ func (s *Follower) State() (*command.FollowTarget, []command.FollowProgress) {
 	return t, all
 }
 
-// saved returns the target, or nil, and the progress from which a node resumes.
+// saved returns the target, or nil, and the progress from which a node resumes. It omits that of an earlier target,
+// whose last heartbeat may be stored after the change. The supervisor finds the masters that are missing as a result.
 func (s *Follower) saved() (*command.FollowTarget, []command.FollowProgress) {
 	t := s.target()
 	if t == nil {
@@ -113,7 +114,7 @@ func (s *Follower) saved() (*command.FollowTarget, []command.FollowProgress) {
 	var all []command.FollowProgress
 	for _, setting := range s.o.Register.List(progressName) {
 		var p command.FollowProgress
-		if json.Unmarshal(setting.Value, &p) == nil {
+		if json.Unmarshal(setting.Value, &p) == nil && (p.Target == t.ID || p.Target == "") {
 			all = append(all, attempted(p, t))
 		}
 	}

@@ -60,7 +60,7 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 	t.ID = fmt.Sprint(time.Now().UnixNano())
 	changes := []metadata.Change{{Name: targetName, Value: encodeTarget(&t)}}
 	for _, m := range masters {
-		p := Progress{Address: m.address, Slots: m.slots, Peers: m.peers, Phase: command.FollowConnecting}
+		p := Progress{Target: t.ID, Address: m.address, Slots: m.slots, Peers: m.peers, Phase: command.FollowConnecting}
 		changes = append(changes, metadata.Change{Name: progressName + m.slots.name(), Value: encode(&p)})
 	}
 	return s.o.Register.Replace(prefix, changes...)

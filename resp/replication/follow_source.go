@@ -54,7 +54,7 @@ const (
 )
 
 func newFollower(s *Follower, t *Target, p Progress) *sourceFollower {
-	p.Node, p.Beat = s.o.Cluster.ID(), time.Now().UnixMilli()
+	p.Target, p.Node, p.Beat = t.ID, s.o.Cluster.ID(), time.Now().UnixMilli()
 	if p.Phase != command.FollowFailed {
 		p.Phase = command.FollowConnecting
 	}
