@@ -62,6 +62,8 @@ type FollowProgress struct {
 	// Address is the master's. Slots are its inclusive slot ranges in a Redis Cluster, nil for a standalone Redis.
 	Address string
 	Slots   [][2]int `json:",omitempty"`
+	// MasterID is the master's node ID in a Redis Cluster, by which that cluster is recognized. Older nodes omit it.
+	MasterID string `json:",omitempty"`
 	// Peers are the addresses of servers that may replace the master.
 	Peers []string `json:",omitempty"`
 	// Target and Attempt are the ID and the Attempt of the FollowTarget that this progress belongs to. Older nodes

@@ -47,21 +47,41 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 		return err
 	}
 	t.Replica = !first.master
-	if resumes {
-		t.ID, t.Attempt, t.Replace = current.ID, current.Attempt+1, current.Replace
-		if t.Address() == current.Address() && wasReplaced(first, all) {
-			t.Superseded, t.Replica = true, current.Replica
-		}
-		return s.o.Register.Set(targetName, encodeTarget(&t))
+	if !resumes {
+		return s.newSession(&t, masters, false)
 	}
+	if len(all) > 0 && all[0].Slots != nil && t.Redirect && t.Address() != current.Address() {
+		if err := probe.checkMember(ctx, first, all...); errors.Is(err, errForeign) {
+			return s.newSession(&t, masters, true)
+		} else if err != nil {
+			return err
+		}
+	}
+	t.ID, t.Attempt, t.Replace = current.ID, current.Attempt+1, current.Replace
+	if t.Address() == current.Address() && wasReplaced(first, all) {
+		t.Superseded, t.Replica = true, current.Replica
+	}
+	return s.o.Register.Set(targetName, encodeTarget(&t))
+}
+
+// newSession stores a target with fresh progress. One that is redirected overwrites the copy so far, and keeps the
+// record of what has happened to it, such as clients' writes.
+func (s *Follower) newSession(t *Target, masters []shard, redirected bool) error {
 	if err := s.o.Handler.ForgetRestore(); err != nil {
 		return err
 	}
 	t.ID = fmt.Sprint(time.Now().UnixNano())
-	changes := []metadata.Change{{Name: targetName, Value: encodeTarget(&t)}}
+	changes := []metadata.Change{{Name: targetName, Value: encodeTarget(t)}}
 	for _, m := range masters {
-		p := Progress{Target: t.ID, Address: m.address, Slots: m.slots, Peers: m.peers, Phase: command.FollowConnecting}
+		p := Progress{
+			Target: t.ID, Address: m.address, Slots: m.slots, MasterID: m.id, Peers: m.peers,
+			Phase: command.FollowConnecting, Overwrites: redirected,
+		}
 		changes = append(changes, metadata.Change{Name: progressName + m.slots.name(), Value: encode(&p)})
+	}
+	if redirected {
+		s.noteWrites()
+		return s.o.Register.Replace(progressName, changes...)
 	}
 	return s.o.Register.Replace(prefix, changes...)
 }

@@ -3,7 +3,9 @@ package replication
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -77,6 +79,25 @@ func (v *prober) masters(ctx context.Context, address string) (list []shard, mov
 		return nil, false, err
 	}
 	return mastersOf(nodes, address)
+}
+
+var errForeign = errors.New("the server is not a node of the followed Redis Cluster (--replace copies it)")
+
+// checkMember returns errForeign unless a server is in the Redis Cluster of some masters: it continues the stream of
+// one, or knows its node ID. Addresses prove nothing, since they change and are reused.
+func (v *prober) checkMember(ctx context.Context, s server, masters ...Progress) error {
+	if !s.clustered {
+		return errForeign
+	}
+	if slices.ContainsFunc(masters, func(p Progress) bool { return p.History != "" && s.continues(p.History) }) {
+		return nil
+	}
+	nodes, err := v.call(ctx, s.address, "CLUSTER", "NODES")
+	known := func(p Progress) bool { return p.MasterID == "" || strings.Contains(nodes, p.MasterID) }
+	if err == nil && !slices.ContainsFunc(masters, known) {
+		return errForeign
+	}
+	return err
 }
 
 // agreed reports whether each master of a Redis Cluster knows exactly these shards, and none moves a slot.

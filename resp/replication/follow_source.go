@@ -244,8 +244,8 @@ func (f *sourceFollower) handshake(ctx context.Context, m *sourceConn, address s
 	if err != nil {
 		return reply, err
 	}
-	if f.superseded(ctx, source) {
-		return reply, errSuperseded
+	if err := f.checkSource(ctx, source); err != nil {
+		return reply, err
 	}
 	if err := f.check(ctx, m, infoFields(info)); err != nil {
 		return reply, err
@@ -276,23 +276,30 @@ func (f *sourceFollower) handshake(ctx context.Context, m *sourceConn, address s
 
 var errSuperseded = errors.New("another server has replaced the master")
 
-// superseded reports whether a server that cannot continue the stream has a successor, which spares a snapshot.
-func (f *sourceFollower) superseded(ctx context.Context, source server) bool {
-	p := f.progress()
+// checkSource refuses a server that cannot continue the stream if it has a successor, which spares a snapshot, or if
+// it is not in the followed Redis Cluster.
+func (f *sourceFollower) checkSource(ctx context.Context, source server) error {
+	probe, p := f.s.newProber(f.target(), probeTimeout), f.progress()
+	defer probe.close()
+	if f.slots != nil {
+		if err := probe.checkMember(ctx, source, p); err != nil {
+			return err
+		}
+	}
 	switch {
 	case p.ReplID == "" || (source.continues(p.ReplID) && (source.master || f.target().Replica)):
-		return false
+		return nil
+	case f.slots != nil && source.master:
+		return nil
 	case f.slots != nil:
-		return !source.master // the supervisor finds the master of the slots
+		return errSuperseded // the supervisor finds the master of the slots
 	}
-	probe := f.s.newProber(f.target(), probeTimeout)
-	defer probe.close()
 	next, err := probe.successor(ctx, p)
 	if err != nil || next.address == source.address {
-		return false
+		return nil
 	}
 	f.relocate(source.address, next.address, next.peers)
-	return true
+	return errSuperseded
 }
 
 // position is a point in a stream. Without a replID it requests a snapshot.

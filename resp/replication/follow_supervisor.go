@@ -29,7 +29,7 @@ type supervisor struct {
 
 // supervise follows a target, from the progress of its masters, until the context ends.
 func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
-	v := &supervisor{s: s, probe: s.newProber(t, probeTimeout), informant: t.Address()}
+	v := &supervisor{s: s, probe: s.newProber(t, probeTimeout)}
 	defer v.probe.close()
 	for _, p := range all {
 		v.followers = append(v.followers, newFollower(s, t, p))
@@ -52,7 +52,7 @@ func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
 func (v *supervisor) refresh(ctx context.Context) {
 	if t := v.s.target(); t != nil && t.ID == v.probe.target.ID && t.Attempt != v.probe.target.Attempt {
 		v.probe.close()
-		v.probe.target, v.informant = t, t.Address()
+		v.probe.target = t
 		for _, f := range v.followers {
 			f.retarget(t)
 		}
@@ -73,6 +73,7 @@ func (v *supervisor) refresh(ctx context.Context) {
 		if j := slices.IndexFunc(shards, f.follows); j >= 0 {
 			matched++
 			f.relocate(before[i].Address, shards[j].address, shards[j].peers)
+			f.change(func(p *Progress) { p.MasterID = shards[j].id })
 		}
 	}
 	changed := matched != len(shards) || matched != len(v.followers)
@@ -84,7 +85,8 @@ func (v *supervisor) refresh(ctx context.Context) {
 	}
 }
 
-// discover returns the masters of the source, nil when no server answers.
+// discover returns the masters of the source, nil when no server answers. The target's address is asked last: it finds
+// a Redis Cluster whose nodes all have new addresses.
 func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []shard, moving bool) {
 	if len(all) == 1 && all[0].Slots == nil {
 		if found, err := v.probe.successor(ctx, all[0]); err == nil {
@@ -92,18 +94,21 @@ func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []sha
 		}
 		return shards, false
 	}
-	known := []string{v.informant}
+	var known []string
+	if v.informant != "" {
+		known = append(known, v.informant)
+	}
 	for _, p := range all {
 		known = append(append(known, p.Address), p.Peers...)
 	}
-	for _, address := range known {
+	for _, address := range append(known, v.probe.target.Address()) {
 		found, err := v.probe.server(ctx, address)
 		switch {
 		case err != nil:
-		case found.clustered:
+		case len(all) == 0:
+			shards, _ = v.probe.shards(ctx, found) // nil after an error
+		case v.probe.checkMember(ctx, found, all...) == nil:
 			shards, moving, _ = v.probe.masters(ctx, address) // nil after an error
-		case address == v.probe.target.Address():
-			shards, _ = v.probe.shards(ctx, found) // it asks nothing
 		}
 		if shards != nil {
 			v.informant = address
@@ -135,7 +140,7 @@ func (v *supervisor) reshard(ctx context.Context, shards []shard) {
 				p = before
 			}
 		}
-		p.Slots, p.Peers, p.Moving = s.slots, s.peers, false
+		p.Slots, p.MasterID, p.Peers, p.Moving = s.slots, s.id, s.peers, false
 		added = append(added, newFollower(v.s, t, p))
 	}
 	v.s.o.Logger.Info("the slots of the followed Redis have moved", "masters", len(shards), "changed", len(added))

@@ -53,6 +53,7 @@ type shard struct {
 	address string
 	slots   slotRanges
 	peers   []string
+	id      string // in a Redis Cluster
 }
 
 func sameShard(a, b shard) bool { return a.address == b.address && slices.Equal(a.slots, b.slots) }
@@ -60,14 +61,13 @@ func sameShard(a, b shard) bool { return a.address == b.address && slices.Equal(
 // mastersOf reads CLUSTER NODES: id, host:port@bus, flags, master, two times, epoch, link and ranges of slots. A master
 // that has failed counts while it has slots. moving says that the node asked is importing or migrating a slot.
 func mastersOf(nodes, asked string) (list []shard, moving bool, err error) {
-	var ids []string
 	replicas := map[string][]string{}
 	for line := range strings.Lines(nodes) {
 		words := strings.Fields(line)
 		if len(words) < 8 {
 			continue
 		}
-		s := shard{address: nodeAddress(words[1], asked)}
+		s := shard{address: nodeAddress(words[1], asked), id: words[0]}
 		if !slices.Contains(strings.Split(words[2], ","), "master") {
 			replicas[words[3]] = append(replicas[words[3]], s.address)
 			continue
@@ -84,14 +84,14 @@ func mastersOf(nodes, asked string) (list []shard, moving bool, err error) {
 			s.slots = append(s.slots, slots)
 		}
 		if s.slots != nil {
-			list, ids = append(list, s), append(ids, words[0])
+			list = append(list, s)
 		}
 	}
 	if len(list) == 0 {
 		return nil, false, errors.New("the Redis Cluster has no masters with slots")
 	}
-	for i, id := range ids {
-		list[i].peers = replicas[id]
+	for i, s := range list {
+		list[i].peers = replicas[s.id]
 	}
 	slices.SortFunc(list, func(a, b shard) int { return a.slots[0][0] - b.slots[0][0] })
 	return list, moving, nil
