@@ -100,20 +100,25 @@ func (v *prober) checkMember(ctx context.Context, s server, masters ...Progress)
 	return err
 }
 
-// agreed reports whether each master of a Redis Cluster knows exactly these shards, and none moves a slot.
-func (v *prober) agreed(ctx context.Context, shards []shard) bool {
+// poll asks each master of a Redis Cluster, because only the two between which a slot moves know of it. moving reports
+// that one moves a slot or knows other shards, and complete that all have answered.
+func (v *prober) poll(ctx context.Context, shards []shard) (moving, complete bool) {
+	complete = true
 	for _, s := range shards {
-		known, moving, err := v.masters(ctx, s.address)
-		if err != nil || moving || len(known) != len(shards) {
-			return false
+		if s.slots == nil {
+			break
 		}
-		for _, k := range known {
-			if !slices.ContainsFunc(shards, func(other shard) bool { return sameShard(k, other) }) {
-				return false
-			}
+		known, moves, err := v.masters(ctx, s.address)
+		unknown := func(k shard) bool {
+			return !slices.ContainsFunc(shards, func(other shard) bool { return sameShard(k, other) })
+		}
+		if err != nil {
+			complete = false
+		} else if moves || len(known) != len(shards) || slices.ContainsFunc(known, unknown) {
+			return true, false
 		}
 	}
-	return true
+	return false, complete
 }
 
 // successor returns the server to follow of a Redis that is not a cluster: the current one while it continues the

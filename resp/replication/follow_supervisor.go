@@ -61,12 +61,9 @@ func (v *supervisor) refresh(ctx context.Context) {
 	for i, f := range v.followers {
 		before[i] = f.progress()
 	}
-	shards, moving := v.discover(ctx, before)
+	shards := v.discover(ctx, before)
 	if shards == nil {
 		return
-	}
-	if moving || !slices.EqualFunc(shards, v.seen, sameShard) {
-		v.seen, v.seenAt = shards, time.Now()
 	}
 	matched := 0
 	for i, f := range v.followers {
@@ -76,23 +73,27 @@ func (v *supervisor) refresh(ctx context.Context) {
 			f.change(func(p *Progress) { p.MasterID = shards[j].id })
 		}
 	}
+	moving, complete := v.probe.poll(ctx, shards)
+	if moving || !slices.EqualFunc(shards, v.seen, sameShard) {
+		v.seen, v.seenAt = shards, time.Now()
+	}
 	changed := matched != len(shards) || matched != len(v.followers)
 	for _, f := range v.followers {
-		f.change(func(p *Progress) { p.Moving = moving || changed })
+		f.change(func(p *Progress) { p.Moving = moving || changed || (p.Moving && !complete) })
 	}
-	if changed && time.Since(v.seenAt) >= reshardedAfter && (shards[0].slots == nil || v.probe.agreed(ctx, shards)) {
+	if changed && complete && time.Since(v.seenAt) >= reshardedAfter {
 		v.reshard(ctx, shards)
 	}
 }
 
 // discover returns the masters of the source, nil when no server answers. The target's address is asked last: it finds
 // a Redis Cluster whose nodes all have new addresses.
-func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []shard, moving bool) {
+func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []shard) {
 	if len(all) == 1 && all[0].Slots == nil {
 		if found, err := v.probe.successor(ctx, all[0]); err == nil {
 			shards, _ = v.probe.shards(ctx, found) // nil after an error
 		}
-		return shards, false
+		return shards
 	}
 	var known []string
 	if v.informant != "" {
@@ -103,19 +104,15 @@ func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []sha
 	}
 	for _, address := range append(known, v.probe.target.Address()) {
 		found, err := v.probe.server(ctx, address)
-		switch {
-		case err != nil:
-		case len(all) == 0:
+		if err == nil && (len(all) == 0 || v.probe.checkMember(ctx, found, all...) == nil) {
 			shards, _ = v.probe.shards(ctx, found) // nil after an error
-		case v.probe.checkMember(ctx, found, all...) == nil:
-			shards, moving, _ = v.probe.masters(ctx, address) // nil after an error
 		}
 		if shards != nil {
 			v.informant = address
 			break
 		}
 	}
-	return shards, moving
+	return shards
 }
 
 // reshard replaces the followers whose slots have changed. A master that has only lost slots keeps its progress.
