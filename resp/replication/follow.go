@@ -58,6 +58,9 @@ type Follower struct {
 	// noting is held from clearing the handler's write flag until it is stored in the register, and guards evicted.
 	noting  sync.Mutex
 	evicted uint64 // the node's evictions that are accounted for
+	// flushing is held while the first snapshot of a Redis Cluster since start removes functions, and guards flushed.
+	flushing sync.Mutex
+	flushed  bool
 
 	mu      sync.Mutex // guards the fields below
 	id      string     // of the Target that this node follows, or empty
@@ -198,6 +201,7 @@ func (s *Follower) reconcile(ctx context.Context) {
 // start follows each master, from where the last node was.
 func (s *Follower) start(ctx context.Context, t *Target) {
 	_, all := s.saved()
+	s.flushed = false // no follower is running
 	inner, cancel := context.WithCancel(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -164,10 +164,10 @@ func (f *sourceFollower) begin(ctx context.Context, o ApplierOptions) (a *Applie
 const maxReasons = 10
 
 func (f *sourceFollower) refused(u *Unit, errText string) {
-	// Each master of a Redis Cluster is given the same functions, and replicates that.
-	repeated := strings.Contains(errText, "already exists") || strings.Contains(errText, "not found")
-	if repeated && command.EqualFold(u.Commands[0][0], "function") {
-		if f.slots != nil {
+	// Each master of a Redis Cluster is given the same libraries, and replicates that.
+	clashes := strings.Contains(errText, "already exists") || strings.Contains(errText, "not found")
+	if clashes && command.EqualFold(u.Commands[0][0], "function") {
+		if f.slots != nil && strings.HasPrefix(errText, "ERR Library ") {
 			return
 		}
 		errText += " (start again with --replace)"

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -70,10 +71,8 @@ func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from syncRe
 func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *sweep) error {
 	a, end := f.begin(ctx, ApplierOptions{})
 	defer end()
-	if stale != nil && f.slots == nil {
-		if err := a.Do(&Unit{Commands: [][][]byte{{[]byte("FUNCTION"), []byte("FLUSH")}}}); err != nil {
-			return err
-		}
+	if err := f.flushFunctions(a, stale != nil); err != nil {
+		return err
 	}
 	var units records
 	for {
@@ -102,6 +101,23 @@ func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *swee
 		f.skip(key.String())
 	}
 	return a.Wait()
+}
+
+// flushFunctions removes the functions that a snapshot replaces. The masters of a Redis Cluster may have different
+// ones, so only the first of their snapshots does, while the others wait.
+func (f *sourceFollower) flushFunctions(a *Applier, replaces bool) (err error) {
+	s := f.s
+	s.flushing.Lock()
+	defer s.flushing.Unlock()
+	_, all := s.saved()
+	later := s.flushed || slices.ContainsFunc(all, func(p Progress) bool { return p.Marks != "" })
+	if replaces && (f.slots == nil || !later) {
+		err = a.Do(&Unit{Commands: [][][]byte{words("FUNCTION", "FLUSH")}})
+	}
+	if err == nil {
+		s.flushed = f.slots != nil
+	}
+	return err
 }
 
 // removeStale removes the keys that the snapshot did not have, unless clients may have written some.
