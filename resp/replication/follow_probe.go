@@ -11,14 +11,15 @@ import (
 
 // prober queries servers about themselves over cached connections. It is not safe for concurrent use.
 type prober struct {
-	s       *Follower
-	target  *Target
-	timeout time.Duration // per request
-	conns   map[string]*sourceConn
+	s        *Follower
+	target   *Target
+	timeout  time.Duration // per request
+	conns    map[string]*sourceConn
+	failures map[string]error // why connections have failed, by address
 }
 
 func (s *Follower) newProber(t *Target, timeout time.Duration) *prober {
-	return &prober{s: s, target: t, timeout: timeout, conns: map[string]*sourceConn{}}
+	return &prober{s: s, target: t, timeout: timeout, conns: map[string]*sourceConn{}, failures: map[string]error{}}
 }
 
 func (v *prober) close() {
@@ -35,6 +36,7 @@ func (v *prober) call(ctx context.Context, address string, words ...string) (tex
 	m, kept := v.conns[address]
 	if !kept {
 		if m, err = v.s.connect(ctx, v.target, address); err != nil {
+			v.failures[address] = err
 			return "", err
 		}
 		v.conns[address] = m
@@ -52,6 +54,16 @@ func (v *prober) call(ctx context.Context, address string, words ...string) (tex
 		return v.call(ctx, address, words...)
 	}
 	return "", err
+}
+
+// unreachable describes the failed connections to some addresses, as a suffix for an error. It is empty if none has.
+func (v *prober) unreachable(addresses []string) (text string) {
+	for _, address := range addresses {
+		if err := v.failures[address]; err != nil {
+			text += "; " + address + ": " + err.Error()
+		}
+	}
+	return text
 }
 
 // server describes a server, unless it replicates from this cluster.

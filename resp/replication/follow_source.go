@@ -46,6 +46,8 @@ type sourceFollower struct {
 	units    int64 // of earlier appliers
 	// seenPeers are the latest peers, also those that have left the master since.
 	seenPeers []string
+	// peerErrors says why the supervisor could not ask the peers whether one has replaced the master.
+	peerErrors string
 }
 
 const (
@@ -179,6 +181,7 @@ func (f *sourceFollower) report(before Progress, err error) {
 			p.Phase = command.FollowConnecting
 			return
 		}
+		text += f.peerErrors
 		p.Phase, p.Error = command.FollowConnecting, text
 		failed = permanent(err)
 		if failed {
@@ -296,6 +299,10 @@ func (f *sourceFollower) checkSource(ctx context.Context, source server) error {
 	}
 	next, err := probe.successor(ctx, p)
 	if err != nil || next.address == source.address {
+		if text := probe.unreachable(p.Peers); text != "" {
+			f.s.o.Logger.Warn("the followed Redis may have failed over to a server that is unreachable",
+				"error", source.address+" does not continue the stream as a master"+text)
+		}
 		return nil
 	}
 	f.relocate(source.address, next.address, next.peers)

@@ -61,7 +61,11 @@ func (v *supervisor) refresh(ctx context.Context) {
 	for i, f := range v.followers {
 		before[i] = f.progress()
 	}
+	clear(v.probe.failures)
 	shards := v.discover(ctx, before)
+	for i, f := range v.followers {
+		f.change(func(*Progress) { f.peerErrors = v.probe.unreachable(before[i].Peers) })
+	}
 	if shards == nil {
 		return
 	}

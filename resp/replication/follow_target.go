@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"net"
 	"unicode/utf8"
 
 	"github.com/kindredkv/kindred/resp/command"
@@ -17,8 +18,38 @@ type (
 	Progress = command.FollowProgress
 )
 
-// tlsConfig returns the TLS configuration for a target.
-func (s *Follower) tlsConfig(t *Target) (*tls.Config, error) {
+// tlsConfig returns the TLS configuration for one server of a target. The server at the target's address must have a
+// certificate for that host. A server that was discovered may have one for its own host instead, or any that the
+// target's CA has issued: Redis announces IP addresses, which certificates rarely name.
+func (s *Follower) tlsConfig(t *Target, address string) (*tls.Config, error) {
+	c, err := s.targetTLS(t)
+	if err != nil || c.InsecureSkipVerify || address == t.Address() {
+		return c, err
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	c.InsecureSkipVerify = true
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		chain := state.PeerCertificates
+		options := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, cert := range chain[1:] {
+			options.Intermediates.AddCert(cert)
+		}
+		if _, err := chain[0].Verify(options); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+		}
+		if t.CA != "" || chain[0].VerifyHostname(t.Host) == nil {
+			return nil
+		}
+		return chain[0].VerifyHostname(host)
+	}
+	return c, nil
+}
+
+// targetTLS returns the TLS configuration for the target's own address.
+func (s *Follower) targetTLS(t *Target) (*tls.Config, error) {
 	if t.NodeTLS {
 		return s.o.TLS(t.Host)
 	}

@@ -35,7 +35,7 @@ func (s *Follower) dial(ctx context.Context, t *Target, address string) (net.Con
 	if !t.TLS {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
-	trust, err := s.tlsConfig(t)
+	trust, err := s.tlsConfig(t, address)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
@@ -74,4 +75,37 @@ func TestRepeatedFollowRemembersReplicas(t *testing.T) {
 	redisServerAt(t, master.port, t.TempDir(), "--requirepass", "new", "--repl-diskless-sync-delay", "0")
 	wantText(t, n.cli(0, "follow", "redis://:new@"+master.address(0), "--wait").out, replica.address(0))
 	n.client().want("2", "GET", "a")
+}
+
+// Each server has its own certificate. One that is refused is named.
+func TestFollowThroughFailoverWithTLS(t *testing.T) {
+	t.Parallel()
+	var certs, keys [2]string
+	var both string
+	for i, host := range []string{"127.0.0.1", "replica.example"} {
+		cert, key := testkit.PEM(t, host)
+		certs[i], keys[i], both = writeFile(t, string(cert)), writeFile(t, string(key)), both+string(cert)
+	}
+	authorities := writeFile(t, both)
+	start := func(i int) (server *node, port string) {
+		port = strconv.Itoa(freePort(t))
+		return source(t, testkit.Redis7, t.TempDir(), "--tls-port", port, "--tls-cert-file", certs[i], "--tls-key-file",
+			keys[i], "--tls-ca-cert-file", authorities, "--tls-auth-clients", "no", "--tls-replication", "yes"), port
+	}
+	master, port := start(0)
+	replica, replicaPort := start(1)
+	c, url := replica.client(), "rediss://127.0.0.1:"+port
+	c.all("REPLICAOF 127.0.0.1 " + port)
+	await(t, "the replica's link is up", func() bool { return c.field("master_link_status") == "up" })
+	trusting, wary := serve(t, t.TempDir()), serve(t, t.TempDir())
+	wantText(t, wary.cli(1, "follow", "rediss://127.0.0.1:"+replicaPort, "--redis-cacert", authorities).err, "x509")
+	trusting.cli(0, "follow", url, "--redis-cacert", authorities, "--wait")
+	wary.cli(0, "follow", url, "--redis-cacert", certs[0], "--wait")
+	master.kill()
+	c.all("REPLICAOF NO ONE\nSET a 1")
+	to, stuck := trusting.client(), wary.client()
+	await(t, "the new master is followed", func() bool { return to.do("GET", "a") == "1" })
+	await(t, "the error is shown", func() bool {
+		return strings.Contains(stuck.do("FOLLOW", "STATUS"), replicaPort+": tls: failed to verify certificate")
+	})
 }
