@@ -36,6 +36,7 @@ type selector struct {
 	allCommands   bool // every command is allowed
 	allKeys       bool
 	allChannels   bool
+	channelRule   bool // a rule has set the channels, so they do not come from acl-pubsub-default
 	startsWithAll bool // the command rules start with +@all
 	allowed       bits
 	firstArgs     map[int][]string // by command ID: lower-case first arguments that allow an otherwise denied command
@@ -67,9 +68,9 @@ func (s *selector) apply(c *Commands, rule string, lenient bool) error {
 	case "resetkeys":
 		s.allKeys, s.keys = false, nil
 	case "allchannels", "&*":
-		s.allChannels, s.channels = true, nil
+		s.allChannels, s.channels, s.channelRule = true, nil, true
 	case "resetchannels":
-		s.allChannels, s.channels = false, nil
+		s.allChannels, s.channels, s.channelRule = false, nil, true
 	case "allcommands", "+@all":
 		s.allowAll(c, true)
 	case "nocommands", "-@all":
@@ -147,7 +148,7 @@ func (s *selector) addChannels(pattern string) error {
 	case hasSpace(pattern):
 		return ErrSyntax
 	case !slices.Contains(s.channels, pattern):
-		s.channels = append(s.channels, pattern)
+		s.channels, s.channelRule = append(s.channels, pattern), true
 	}
 	return nil
 }

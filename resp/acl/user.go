@@ -36,7 +36,7 @@ func (c *Commands) NewUser(name string, allChannels bool) (*User, error) {
 // NewDefault returns the initial default user, which may do everything and needs no password.
 func (c *Commands) NewDefault() *User {
 	s := c.newSelector(true)
-	s.allKeys = true
+	s.allKeys, s.channelRule = true, true
 	s.allowAll(c, true)
 	return finished(&User{Name: Default, on: true, noPass: true, selectors: []*selector{s}})
 }
@@ -238,6 +238,20 @@ func (u *User) Rules() []Rules {
 // Text returns the user's rules as ACL LIST shows them after the name. Applying them recreates the same permissions and
 // passwords.
 func (u *User) Text() string { return u.text }
+
+// TextUnder returns the Text that the user's rules would have given under a value of acl-pubsub-default.
+func (u *User) TextUnder(allChannels bool) string {
+	other := *u
+	other.selectors = nil
+	for _, s := range u.selectors {
+		s = s.clone()
+		if !s.channelRule {
+			s.allChannels = allChannels
+		}
+		other.selectors = append(other.selectors, s)
+	}
+	return other.describe()
+}
 
 // Digest returns a hash of Text. The caller must not modify it.
 func (u *User) Digest() []byte { return u.digest[:] }

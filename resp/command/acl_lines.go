@@ -18,13 +18,27 @@ const linePrefix = "userline/"
 // lineName returns the name of the marker for a user with exactly these rules.
 func lineName(u *acl.User) string { return linePrefix + acl.HashPassword(u.Name+" "+u.Text()) }
 
+// missingMarkers returns the markers of a line that the cluster lacks, and the number that a line like it has. A line
+// whose channels come from acl-pubsub-default has a second marker, which is the same under both values.
+func missingMarkers(shared *metadata.Register, u *acl.User) (missing []metadata.Change, of int) {
+	names := []string{lineName(u)}
+	if none, all := u.TextUnder(false), u.TextUnder(true); none != all {
+		names = append(names, linePrefix+acl.HashPassword(u.Name+" "+none+"\n"+all))
+	}
+	for _, name := range names {
+		if _, seen := shared.Get(name); !seen {
+			missing = append(missing, metadata.Change{Name: name})
+		}
+	}
+	return missing, len(names)
+}
+
 // MarkFileUsers stores markers for users that are in a file.
 func MarkFileUsers(shared *metadata.Register, users []*acl.User) error {
 	var markers []metadata.Change
 	for _, u := range users {
-		if _, seen := shared.Get(lineName(u)); !seen {
-			markers = append(markers, metadata.Change{Name: lineName(u)})
-		}
+		missing, _ := missingMarkers(shared, u)
+		markers = append(markers, missing...)
 	}
 	if len(markers) == 0 {
 		return nil
@@ -48,8 +62,10 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 			}
 		}
 		for _, u := range users {
-			if _, seen := shared.Get(lineName(u)); !seen || h.replacesRequirePass(u) {
-				changes = append(changes, setUser(u), metadata.Change{Name: lineName(u)})
+			missing, of := missingMarkers(shared, u)
+			changes = append(changes, missing...)
+			if len(missing) == of || h.followsChannelDefault(u, shared) || h.replacesRequirePass(u) {
+				changes = append(changes, setUser(u))
 			} else if _, is := h.account(u.Name); is == nil || is.Text() != u.Text() {
 				h.Logger.Warn("ignoring the configured rules of a user: the cluster has already applied them and "+
 					"has changed them since", "user", u.Name)
@@ -67,6 +83,14 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 		h.warnOfUnlisted(users, shared)
 		return nil
 	})
+}
+
+// followsChannelDefault reports whether a line is read under a new acl-pubsub-default, and its user is still as the
+// line defined it under the previous one.
+func (h *Handler) followsChannelDefault(u *acl.User, shared *metadata.Register) bool {
+	_, seen := shared.Get(lineName(u))
+	is, _ := shared.Get(userPrefix + u.Name)
+	return !seen && (string(is) == u.TextUnder(false) || string(is) == u.TextUnder(true))
 }
 
 // passwordMarker returns the marker for a value of requirepass.

@@ -375,3 +375,59 @@ func TestTransactionsObeyUsers(t *testing.T) {
 		}
 	}
 }
+
+// A line without a channel rule is the same line under both values of acl-pubsub-default.
+func TestLinesApplyOnceUnderEitherChannelDefault(t *testing.T) {
+	const line, selector = "user app on >old ~* +@all", "user app on >old resetchannels (+get)"
+	for _, c := range []struct {
+		name, first, change, second string
+		all                         [2]bool // acl-pubsub-default at the two starts
+		want                        string  // the user's channels, or "none" without the old password
+	}{
+		{"deleted", line, "acl deluser app", line, [2]bool{false, true}, "none"},
+		{"new password", line, "acl setuser app <old >new", line, [2]bool{true, false}, "none"},
+		{"selector", selector, "acl deluser app", selector, [2]bool{false, true}, "none"},
+		{"unchanged user", line, "ping", line, [2]bool{true, false}, ""},
+		{"rule added", line, "acl deluser app", line + " &*", [2]bool{}, "&*"},
+		{"rule removed", line + " &*", "acl setuser app >new", line, [2]bool{}, ""},
+	} {
+		n, _, _ := twoNodes(t)
+		start := func(text string, all bool) {
+			users, err := n.Accounts.Commands.ParseFile("f", text, all)
+			if err == nil {
+				err = n.ConfiguredUsers(users)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		start(c.first, c.all[0])
+		n.run(n.session(), c.change)
+		start(c.second, c.all[1])
+		got := "none"
+		if u := n.User("app"); u.AcceptsPassword([]byte("old")) {
+			got = u.Rules()[0].Channels
+		}
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// Earlier versions stored only the marker of a user's text.
+func TestMarkersOfEarlierVersionsStayValid(t *testing.T) {
+	n, _, shared := twoNodes(t)
+	marker := "userline/" + acl.HashPassword("app on nopass sanitize-payload resetchannels -@all")
+	if err := shared.Set(marker, nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, all := range []bool{false, true} {
+		users, err := n.Accounts.Commands.ParseFile("f", "user app on nopass", all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := n.ConfiguredUsers(users); err != nil || n.User("app") != nil {
+			t.Errorf("allchannels %v: %v, error %v", all, command.UserLines(n.Users()), err)
+		}
+	}
+}
