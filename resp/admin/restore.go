@@ -141,9 +141,9 @@ func backupSettings(r *command.Request) {
 			leftOut = append(leftOut, rule.Pattern, string(rule.Placement))
 		}
 	}
-	switch err := shared.Apply(changes...); {
+	switch err := r.Handler.RestoreSettings(r.Session, changes); {
 	case err != nil:
-		r.Fail("ERR " + err.Error())
+		r.Fail(command.ErrorText(err))
 	case len(leftOut) > 0:
 		command.WriteStrings(r, leftOut)
 	default:

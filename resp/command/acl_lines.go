@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Each user definition in a configuration, as a `user` line or in an aclfile, is applied to the cluster only once. The
@@ -131,6 +132,23 @@ func (h *Handler) warnOfUnlisted(listed []*acl.User, shared *metadata.Register) 
 	if len(others) > 0 {
 		h.Logger.Warn("users that this node's files do not list remain until ACL DELUSER or ACL LOAD", "users", others)
 	}
+}
+
+// RestoreSettings applies the settings of a backup. A backup has no tombstones: where it has the marker of a user's
+// rules but not the user, that was deleted. A new cluster has created it again from the same line, so it is deleted.
+func (h *Handler) RestoreSettings(by *frontend.Session, changes []metadata.Change) error {
+	restored := map[string]bool{}
+	for _, c := range changes {
+		restored[c.Name] = true
+	}
+	return h.changeUsers(by, func(shared *metadata.Register) error {
+		for _, u := range h.Users() {
+			if u.Name != acl.Default && restored[lineName(u)] && !restored[userPrefix+u.Name] {
+				changes = append(changes, metadata.Change{Name: userPrefix + u.Name, Deleted: true})
+			}
+		}
+		return shared.Apply(changes...)
+	})
 }
 
 // SetPassword sets the default user's password on all nodes. An empty password means nopass.

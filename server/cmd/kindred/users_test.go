@@ -153,3 +153,14 @@ func TestAUserWhoseLineIsRemovedIsLogged(t *testing.T) {
 	n = serve(t, dir, "--aclfile", writeFile(t, "user kept on nopass\n"))
 	await(t, "the log names it alone", func() bool { return n.logged("users=[former]") })
 }
+
+func TestRestoreDeletesAUserWhoseLineRemains(t *testing.T) {
+	t.Parallel()
+	const file = "user fired on >pw ~* &* +@all\nuser kept on nopass\n"
+	lost, folder := serveFile(t, file), t.TempDir()
+	lost.client().want("1", "ACL", "DELUSER", "fired")
+	lost.cli(0, "backup", folder)
+	n := serveFile(t, file+"user later on nopass\n")
+	n.cli(0, "restore", folder, "--user", "fired", "--password", "pw")
+	n.client().want("[default kept later]", "ACL", "USERS")
+}
