@@ -28,6 +28,10 @@ func (n *Node) newRegister() (*metadata.Register, error) {
 	})
 }
 
+// HasMemberStore reports whether this node is a member with a complete store, which then has the shared settings that
+// it last knew.
+func (n *Node) HasMemberStore() bool { return n.peers.IsMember() && !n.peers.NeedsBootstrap() }
+
 // AwaitSeeds waits until this node knows of a peer, has dialed all its seeds, or ctx ends. It reports whether there is
 // a peer.
 func (n *Node) AwaitSeeds(ctx context.Context) bool {

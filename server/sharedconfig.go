@@ -33,6 +33,9 @@ func (sharedConfig) IsPublic(name string) bool {
 func (s sharedConfig) Set(pairs ...string) error {
 	for i := 0; i < len(pairs); i += 2 {
 		name, refusal := strings.ToLower(pairs[i]), s.node.cluster.Register().Refusal()
+		if name == "requirepass" && refusal == nil {
+			refusal = s.node.handler.CheckUsers()
+		}
 		if refusal != nil && (name == "requirepass" || slices.Contains(sharedDirectives, name)) {
 			return errors.New(command.ErrorText(refusal))
 		}

@@ -23,6 +23,7 @@ func (n *Node) shareUsers(stop context.Context, c *config.Config) error {
 		return err
 	}
 	n.cancelUsersWait = func() {}
+	n.handler.Accounts.Blank = !n.cluster.HasMemberStore()
 	n.handler.PresumeUsers(users)
 	n.handler.Share(n.cluster.Register())
 	ctx, cancel := context.WithTimeout(stop, usersTimeout)

@@ -86,6 +86,10 @@ func configSecrets(h *command.Handler, args [][]byte) func(int) bool {
 }
 
 func configRewrite(r *command.Request) {
+	if err := r.Handler.CheckUsers(); err != nil {
+		r.Fail(command.UsersFailed(err))
+		return
+	}
 	if err := command.MarkFileUsers(r.Handler.Accounts.Shared, r.Handler.RewrittenUsers()); err != nil {
 		r.Fail(command.UsersFailed(err))
 		return

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -24,7 +25,10 @@ type accounts struct {
 	Commands *acl.Commands
 	Log      acl.Log
 	Shared   *metadata.Register
-	lock     chan struct{} // serializes changes, which are read-modify-write
+	// Blank means that the node has started without a member's store, so it lacks the users until ConfiguredUsers.
+	// Set it before serving the first client.
+	Blank bool
+	lock  chan struct{} // serializes changes, which are read-modify-write
 
 	// named holds all users except the default one. It is copied on write.
 	named atomic.Pointer[map[string]*acl.Account]
@@ -364,8 +368,20 @@ func (h *Handler) logDenial(s *frontend.Session, why acl.Denied, from acl.Contex
 	}, h.Settings().ACLLogMaxLen)
 }
 
+// CheckUsers fails while this node lacks the cluster's users. A change would then replace theirs with rules that build
+// on none, and a saved file would lose its lines. Users that may merely be outdated can be changed.
+func (h *Handler) CheckUsers() error {
+	if a := &h.Accounts; a.Blank && !a.known.Load() {
+		return cmp.Or[error](a.Shared.Refusal(), usersUnknown{})
+	}
+	return nil
+}
+
 // changeUsers runs change under the lock on users. s is the requesting session, or nil.
 func (h *Handler) changeUsers(s *frontend.Session, change func(*metadata.Register) error) error {
+	if err := h.CheckUsers(); err != nil {
+		return err
+	}
 	a := &h.Accounts
 	a.lock <- struct{}{}
 	defer func() { <-a.lock }()

@@ -1,15 +1,22 @@
 package command
 
 import (
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-const (
-	errWrongPass    = "WRONGPASS invalid username-password pair or user is disabled."
-	errUsersUnknown = "CLUSTERDOWN this node has not met its cluster yet, and may not know the user"
-)
+const errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
+
+// usersUnknown is the ErrClusterDown of a node that has yet to receive the cluster's users.
+type usersUnknown struct{}
+
+func (usersUnknown) Error() string {
+	return "this node has not met its cluster yet, and may not know the user"
+}
+
+func (usersUnknown) Unwrap() error { return cluster.ErrClusterDown }
 
 // User returns the named user, or nil.
 func (h *Handler) User(name string) *acl.User {
@@ -23,7 +30,7 @@ func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	if !u.AcceptsPassword(password) {
 		r.Handler.logDenial(r.Session, acl.DeniedAuth, acl.TopLevel, string(r.Args[0]), user)
 		if !r.Handler.Accounts.known.Load() {
-			return errUsersUnknown
+			return ErrorText(usersUnknown{})
 		}
 		return errWrongPass
 	}

@@ -121,6 +121,10 @@ func aclSave(r *command.Request) {
 		r.Fail(errNoUserFile)
 		return
 	}
+	if err := h.CheckUsers(); err != nil {
+		r.Fail(command.UsersFailed(err))
+		return
+	}
 	users := h.Users()
 	err := command.MarkFileUsers(h.Accounts.Shared, users)
 	if err == nil {

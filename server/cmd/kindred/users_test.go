@@ -164,3 +164,39 @@ func TestRestoreDeletesAUserWhoseLineRemains(t *testing.T) {
 	n.cli(0, "restore", folder, "--user", "fired", "--password", "pw")
 	n.client().want("[default kept later]", "ACL", "USERS")
 }
+
+// A change that builds on no users would replace the cluster's, and a saved file would lose its lines.
+func TestNodeWithoutTheUsersDoesNotChangeThem(t *testing.T) {
+	t.Parallel()
+	const line = "user app on >first ~* +@all\n"
+	seed, file := &node{port: freePort(t)}, writeFile(t, line)
+	n := serve(t, "", append(joining(seed), "--aclfile", file)...)
+	c := n.client()
+	for _, command := range [][]string{
+		{"ACL", "SETUSER", "app", ">second"}, {"ACL", "DELUSER", "app"}, {"ACL", "SAVE"}, {"ACL", "LOAD"},
+		{"CONFIG", "REWRITE"}, {"CONFIG", "SET", "requirepass", "x"},
+	} {
+		wantText(t, c.do(command...), "-CLUSTERDOWN this node has not met its cluster")
+	}
+	c.want("[requirepass ]", "CONFIG", "GET", "requirepass")
+	if text, err := os.ReadFile(file); string(text) != line {
+		t.Fatalf("the file is %q, %v", text, err)
+	}
+	launchProgram(t, binary, seed.port, "")
+	await(t, "it has the user", func() bool { return c.do("ACL", "USERS") == "[app default]" })
+	c.want("1", "ACL", "DELUSER", "app")
+}
+
+func TestMemberThatRestartsAloneLocksAUserOut(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	a := serve(t, dir)
+	b := serve(t, t.TempDir(), joining(a)...)
+	awaitMembers(t, a, b)
+	a.client().want("OK", "ACL", "SETUSER", "app", "on", "nopass")
+	b.kill()
+	a.kill()
+	a = launchProgram(t, binary, a.port, dir)
+	a.ready()
+	a.client().want("1", "ACL", "DELUSER", "app")
+}
