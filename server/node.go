@@ -156,7 +156,7 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		Hold: func() { n.cluster.Hold() }, Release: func() { n.cluster.Release() },
 		NodeNumber: func() int { return n.cluster.Number(frontend.NodeNumbers) },
 	})
-	n.handler.Clients, n.live.Users = n.clients, n.handler.RewrittenUsers
+	n.handler.Clients = n.clients
 	if n.cluster, err = n.join(c); err != nil {
 		return fail(n.explainJoin(c, err))
 	}

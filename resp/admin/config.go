@@ -90,11 +90,12 @@ func configRewrite(r *command.Request) {
 		r.Fail(command.UsersFailed(err))
 		return
 	}
-	if err := command.MarkFileUsers(r.Handler.Accounts.Shared, r.Handler.RewrittenUsers()); err != nil {
+	users := r.Handler.RewrittenUsers()
+	if err := command.MarkFileUsers(r.Handler.Accounts.Shared, users); err != nil {
 		r.Fail(command.UsersFailed(err))
 		return
 	}
-	if err := r.Handler.Config.Rewrite(); err != nil {
+	if err := r.Handler.Config.Rewrite(users); err != nil {
 		r.Fail(err.Error())
 		return
 	}

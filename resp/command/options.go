@@ -18,6 +18,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -166,8 +167,8 @@ type Config interface {
 	Set(pairs ...string) error
 	// IsPublic reports whether a directive exists, and its value is no secret.
 	IsPublic(name string) bool
-	// Rewrite writes the configuration to its file.
-	Rewrite() error
+	// Rewrite writes the configuration and users to its file.
+	Rewrite(users []*acl.User) error
 }
 
 // Settings are the directives that affect commands. A Settings is immutable.

@@ -23,6 +23,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -488,7 +489,7 @@ func (f *fakeConfig) Set(pairs ...string) error {
 
 func (f *fakeConfig) IsPublic(name string) bool { return name == "maxmemory" }
 
-func (f *fakeConfig) Rewrite() error {
+func (f *fakeConfig) Rewrite([]*acl.User) error {
 	return errors.New("ERR The server is running without a config file")
 }
 

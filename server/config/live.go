@@ -8,15 +8,12 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/internal/glob"
-	"github.com/kindredkv/kindred/resp/acl"
 )
 
 // Live is the configuration of a running node. All methods are safe for concurrent use.
 type Live struct {
 	snapshot atomic.Pointer[Config]
 	file     string // absolute; empty: none
-	// Users, if not nil, returns the users that Rewrite writes to the file. Set it before the first Rewrite.
-	Users func() []*acl.User
 
 	mu          sync.Mutex // guards subscribers and guard; serializes changes and their notifications
 	subscribers []*func(Change)

@@ -32,7 +32,7 @@ appendfsync   always`
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Rewrite(); err != nil {
+	if err := l.Rewrite(nil); err != nil {
 		t.Fatal(err)
 	}
 	const want = `# my node
@@ -57,7 +57,7 @@ zone a
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o640 {
 		t.Errorf("mode of the file: %v, %v", info.Mode(), err)
 	}
-	if err := l.Rewrite(); err != nil {
+	if err := l.Rewrite(nil); err != nil {
 		t.Fatal(err)
 	}
 	if again, err := os.ReadFile(file); err != nil || string(again) != want {
@@ -91,11 +91,11 @@ func TestRewriteAddsOnlyWhatIsNeeded(t *testing.T) {
 }
 
 func TestRewriteErrors(t *testing.T) {
-	if err := NewLive(Default(), "").Rewrite(); err != ErrNoFile {
+	if err := NewLive(Default(), "").Rewrite(nil); err != ErrNoFile {
 		t.Errorf("without a file: %v", err)
 	}
 	missing := filepath.Join(t.TempDir(), "gone", "k.conf")
-	err := NewLive(Default(), missing).Rewrite()
+	err := NewLive(Default(), missing).Rewrite(nil)
 	if err == nil || err.Error() != "ERR Rewriting config file: no such file or directory" {
 		t.Errorf("without its directory: %v", err)
 	}
@@ -105,7 +105,7 @@ func TestRewriteMakesMissingFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "k.conf")
 	c := Default()
 	c.Zone = "a"
-	if err := NewLive(c, file).Rewrite(); err != nil {
+	if err := NewLive(c, file).Rewrite(nil); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(file); err != nil || !strings.Contains(string(got), "zone a\n") {
@@ -122,7 +122,7 @@ func TestRewriteFollowsLinks(t *testing.T) {
 	if err := os.Symlink("real.conf", link); err != nil {
 		t.Fatal(err)
 	}
-	if err := NewLive(Default(), link).Rewrite(); err != nil {
+	if err := NewLive(Default(), link).Rewrite(nil); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(filepath.Join(dir, "real.conf")); err != nil || string(got) != "zone \"\"\n" {

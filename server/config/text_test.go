@@ -81,7 +81,7 @@ func TestRewriteOfUTF16(t *testing.T) {
 	if err := l.Set("timeout", "5"); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Rewrite(); err != nil {
+	if err := l.Rewrite(nil); err != nil {
 		t.Fatal(err)
 	}
 	const want = "# f\u00fcr mich\r\nport 7000\r\n\n" + generated + "\ntimeout 5\n"

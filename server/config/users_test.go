@@ -111,8 +111,8 @@ func TestUserFileEncodings(t *testing.T) {
 func TestRewriteKeepsQuotes(t *testing.T) {
 	users := load(t, `user "o'brien" on >x "~o'brien:*" "&\"a\"" ~a\* "(+get ~it's)"`).Users
 	live := NewLive(Default(), filepath.Join(t.TempDir(), "kindred.conf"))
-	live.Users = func() []*acl.User { return users }
-	if err := errors.Join(live.Set("requirepass", "«secret»", "serial-keys", "it's:*"), live.Rewrite()); err != nil {
+	err := errors.Join(live.Set("requirepass", "«secret»", "serial-keys", "it's:*"), live.Rewrite(users))
+	if err != nil {
 		t.Fatal(err)
 	}
 	loaded, err := Load([]string{live.File()}, nil)

@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/acl"
 )
 
 // TestUsers starts a node with users from its configuration file, changes them, and restarts it with both the old file
@@ -199,4 +201,30 @@ func TestMemberThatRestartsAloneLocksAUserOut(t *testing.T) {
 	a = launchProgram(t, binary, a.port, dir)
 	a.ready()
 	a.client().want("1", "ACL", "DELUSER", "app")
+}
+
+// A line without a marker would undo a later ACL DELUSER at the next start.
+func TestRewriteMarksTheLinesThatItWrites(t *testing.T) {
+	t.Parallel()
+	file := writeFile(t, "")
+	port := freePort(t)
+	n := launch(t, port, "", append([]string{file}, basics(port, t.TempDir())...)...)
+	n.ready()
+	c, other := n.client(), n.client()
+	c.want("OK", "ACL", "SETUSER", "app")
+	for i := range 50 {
+		var change sync.WaitGroup
+		change.Go(func() {
+			for _, key := range []string{"~a", "~b"} {
+				other.do("ACL", "SETUSER", "app", "resetkeys", key+strconv.Itoa(i))
+			}
+		})
+		c.want("OK", "CONFIG", "REWRITE")
+		change.Wait()
+		text, err := os.ReadFile(file)
+		_, line, _ := strings.Cut(string(text), "user ")
+		if !strings.Contains(c.do("BACKUP", "SETTINGS"), "userline/"+acl.HashPassword(strings.TrimSpace(line))) {
+			t.Fatalf("no marker for %q; error %v", line, err)
+		}
+	}
 }
