@@ -30,6 +30,9 @@ type candidate struct {
 	// Settings are its users, functions and rules. Changed means that it has ever had a shared setting.
 	Settings []metadata.Setting
 	Changed  bool
+	// NextID is the id that it gets if it becomes a region. It is the least of its nodes' random proposals, so that
+	// overlapping calls of Add choose the same one on any node. Earlier releases leave it empty.
+	NextID string
 }
 
 // inspect checks that all nodes of this cluster are ready for links.
@@ -45,6 +48,9 @@ func (s *Service) inspect() (*candidate, error) {
 	}
 	for _, a := range p.answers {
 		c.Keys, c.Tombstones = c.Keys+a.Keys, c.Tombstones+a.Tombstones
+		if a.NextID != "" {
+			c.NextID = min(cmp.Or(c.NextID, a.NextID), a.NextID)
+		}
 	}
 	switch {
 	case c.Name == "":
@@ -89,7 +95,7 @@ func (s *Service) Add(ctx context.Context, address string) (name string, err err
 	}
 	var changes []metadata.Change
 	if own.ID == "" {
-		first := member{id: rand.Text(), name: own.Name, addresses: own.Addresses}
+		first := member{id: cmp.Or(own.NextID, rand.Text()), name: own.Name, addresses: own.Addresses}
 		changes = append(first.settings(), setting(selfSetting, first.id))
 	}
 	if len(own.Others) == 0 { // its last link may have ended while it was loading or leaving, or under another name
@@ -106,7 +112,7 @@ func (s *Service) Add(ctx context.Context, address string) (name string, err err
 	if err := s.o.Register.Apply(changes...); err != nil {
 		return "", err
 	}
-	added := member{id: rand.Text(), name: c.Name, added: s.now(), addresses: c.Addresses}
+	added := member{id: cmp.Or(c.NextID, rand.Text()), name: c.Name, added: s.now(), addresses: c.Addresses}
 	join := request{Method: methodJoin, Node: added.id, Changes: added.settings(), Body: s.shared.Export()}
 	if _, err := s.call(ctx, newcomer, join); err != nil {
 		return "", fmt.Errorf("%s: %w", address, err)

@@ -1,6 +1,7 @@
 package region_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 )
@@ -58,4 +59,29 @@ func TestAddWaitsForTombstonesToBeReaped(t *testing.T) {
 		w.settle()
 		b.expect("GET k", "kept")
 	})
+}
+
+// Overlapping commands, on one node or two, must not give a region two ids.
+func TestOverlappingAdds(t *testing.T) {
+	for _, c := range []struct{ node, regions int }{{0, 2}, {1, 2}, {0, 3}, {1, 3}} {
+		simulate(t, func(w *world) {
+			a := w.start(2)
+			for range c.regions - 1 {
+				w.start(2)
+			}
+			var both sync.WaitGroup
+			both.Go(func() { a.at(0, "REGION ADD "+w.sites[1].address()) })
+			both.Go(func() { a.at(c.node, "REGION ADD "+w.sites[c.regions-1].Nodes[1].Host+":18379") })
+			both.Wait()
+			if members := a.Nodes[0].Register().List("region/member/"); len(members) != c.regions {
+				w.t.Errorf("%+v: the members are %s", c, members)
+				return
+			}
+			a.expect("SET k v", "OK")
+			w.settle()
+			for _, s := range w.sites {
+				s.expect("GET k", "v")
+			}
+		})
+	}
 }

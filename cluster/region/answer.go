@@ -47,7 +47,7 @@ func (s *Service) answer(q *question) (a *answer, err error) {
 	case opClock:
 	case opStatus:
 		a.Positions, a.Name, a.Address = s.checkpoint.positions(), s.o.Settings().Name, s.address()
-		a.Keys, a.Tombstones = s.o.Store.LiveKeys(), s.o.Store.Tombstones(nil)
+		a.Keys, a.Tombstones, a.NextID = s.o.Store.LiveKeys(), s.o.Store.Tombstones(nil), s.nextID
 	case opJournal:
 		s.seal()
 		a.body, a.UpTo, a.Journal = s.o.Journal.Read(q.Since, pageBytes)

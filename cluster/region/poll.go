@@ -74,6 +74,7 @@ type answer struct {
 	Positions  positions       `json:",omitzero"`
 	Name       string          `json:",omitzero"`
 	Address    string          `json:",omitzero"`
+	NextID     string          `json:",omitzero"`
 	Keys       int64           `json:",omitzero"`
 	Tombstones int64           `json:",omitzero"`
 	body       []byte

@@ -8,6 +8,7 @@ package region
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"sync"
@@ -94,6 +95,7 @@ type Options struct {
 type Service struct {
 	o        Options
 	started  time.Time
+	nextID   string           // proposed as the region's id; not stored, so that a copy proposes another
 	shared   *metadata.Subset // the settings that cross regions
 	topology atomic.Pointer[topology]
 	changed  signal // of the topology
@@ -116,7 +118,7 @@ func New(o Options) (*Service, error) {
 		o.Settings = func() Settings { return Settings{} }
 	}
 	o.Interval = cmp.Or(o.Interval, 50*time.Millisecond)
-	s := &Service{o: o, started: time.Now(), shared: o.Register.Subset(sharedPrefixes...)}
+	s := &Service{o: o, started: time.Now(), nextID: rand.Text(), shared: o.Register.Subset(sharedPrefixes...)}
 	s.topology.Store(&topology{})
 	s.subscriptions.homes, s.subscriptions.streams = map[topic]string{}, map[string]*topicStream{}
 	if err := s.checkpoint.load(o.Store); err != nil {
