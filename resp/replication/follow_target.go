@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
-	"net"
 	"unicode/utf8"
 
 	"github.com/kindredkv/kindred/resp/command"
@@ -18,17 +17,13 @@ type (
 	Progress = command.FollowProgress
 )
 
-// tlsConfig returns the TLS configuration for one server of a target. The server at the target's address must have a
-// certificate for that host. A server that was discovered may have one for its own host instead, or any that the
-// target's CA has issued: Redis announces IP addresses, which certificates rarely name.
+// tlsConfig returns the TLS configuration for one server of a target. Its certificate must name the target's host. A
+// discovered server may instead have any that the target's own CA has issued: Redis announces IP addresses, which
+// certificates rarely name. A public one for its own host is not enough, since any client can publish a Sentinel hello.
 func (s *Follower) tlsConfig(t *Target, address string) (*tls.Config, error) {
 	c, err := s.targetTLS(t)
-	if err != nil || c.InsecureSkipVerify || address == t.Address() {
+	if err != nil || c.InsecureSkipVerify || t.CA == "" || address == t.Address() {
 		return c, err
-	}
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
 	}
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(state tls.ConnectionState) error {
@@ -40,10 +35,7 @@ func (s *Follower) tlsConfig(t *Target, address string) (*tls.Config, error) {
 		if _, err := chain[0].Verify(options); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
 		}
-		if t.CA != "" || chain[0].VerifyHostname(t.Host) == nil {
-			return nil
-		}
-		return chain[0].VerifyHostname(host)
+		return nil
 	}
 	return c, nil
 }

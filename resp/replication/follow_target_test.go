@@ -2,11 +2,7 @@ package replication
 
 import (
 	"bytes"
-	"crypto/tls"
-	"crypto/x509"
 	"testing"
-
-	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 func TestTargetEncoding(t *testing.T) {
@@ -21,22 +17,9 @@ func TestTargetEncoding(t *testing.T) {
 	}
 }
 
-// Without a CA of the user's, a discovered server needs a trusted certificate for its own host or that of the target.
-func TestCertificateOfDiscoveredServer(t *testing.T) {
-	for host, want := range map[string]bool{"redis.example": true, "192.0.2.1": true, "other.example": false} {
-		cert, roots := testkit.Certificate(t, host)
-		for _, pool := range []*x509.CertPool{roots, x509.NewCertPool()} {
-			s := &Follower{o: FollowerOptions{TLS: func(host string) (*tls.Config, error) {
-				return &tls.Config{ServerName: host, RootCAs: pool}, nil
-			}}}
-			trust, err := s.tlsConfig(&Target{Host: "redis.example", Port: 6379, NodeTLS: true}, "192.0.2.1:6379")
-			if err != nil {
-				t.Fatal(err)
-			}
-			err = trust.VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert.Leaf}})
-			if (err == nil) != (want && pool == roots) {
-				t.Errorf("%s, trusted %v: %v", host, pool == roots, err)
-			}
-		}
+func TestWithoutACAEveryServerNeedsTheTargetsName(t *testing.T) {
+	trust, err := new(Follower).tlsConfig(&Target{Host: "redis.example", Port: 6379}, "192.0.2.1:6379")
+	if err != nil || trust.InsecureSkipVerify || trust.ServerName != "redis.example" {
+		t.Errorf("a discovered server is verified with %+v, %v", trust, err)
 	}
 }
