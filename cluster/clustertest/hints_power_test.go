@@ -54,6 +54,26 @@ func TestAHintOutlivesAPowerFailureOfItsOwner(t *testing.T) {
 	}
 }
 
+// The transaction runs on the hint, and its owner acknowledges the result without a sync.
+func TestATransactionKeepsAHintWithAnOlderWrite(t *testing.T) {
+	withOnlyCopyInHint(t, 1, func(t *testing.T, c *clients, primaries []int, holder int) {
+		rate := c.hintRate.Swap(0)
+		c.Start(primaries[0])
+		c.AwaitConnected()
+		time.Sleep(15 * time.Second) // of fake time, until the owner coordinates
+		line := "multi;append k x;set " + c.keyOn(holder, primaries[0]) + " 1;exec"
+		if got, _ := c.repeat(holder, 0, line); got != "OK QUEUED QUEUED (integer) 2 OK" {
+			t.Fatalf("%s: %s", line, got)
+		}
+		time.Sleep(150 * time.Millisecond) // of fake time, until a fresh hint would be released
+		c.Crash(primaries[0])
+		c.hintRate.Store(rate)
+		c.Start(primaries[0])
+		c.Await("without hints", func() bool { return c.Nodes[holder].Store.HintStats().Keys == 0 })
+		c.wantWords(t, primaries[0], "GET k", "vx")
+	})
+}
+
 // The first primary stays down. The second gets the expired hint in its place.
 func TestAnExpiredHintOutlivesAPowerFailureOfItsRecipient(t *testing.T) {
 	for after := range 5 {

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -13,6 +14,10 @@ import (
 // hintReleaseDelay keeps a hint for the transactions that have read a primary before it had the change.
 const hintReleaseDelay = 100 * time.Millisecond
 
+// maxUnsyncedAge is the age of the oldest write that is released on an acknowledgement without a sync. It is what a
+// power failure may cost. A hint with an older write is left to the replay.
+const maxUnsyncedAge = time.Second
+
 // deliveredHint is a change of a hint, with the owners that have acknowledged it.
 type deliveredHint struct {
 	engine.Task
@@ -23,8 +28,14 @@ type deliveredHint struct {
 // Run releases the hint from those owners, unless it has changed again.
 func (h *deliveredHint) Run(access *engine.Access) {
 	digest := h.change.Object().Context.Digest()
-	for _, owner := range h.owners {
-		access.AckHint(h.change.Key, owner, digest)
+	hint := access.Hint(h.change.Key)
+	if hint == nil {
+		return
+	}
+	for _, debt := range hint.Debts {
+		if slices.Contains(h.owners, debt.Owner) && access.Now()-debt.Since <= maxUnsyncedAge.Milliseconds() {
+			access.AckHint(h.change.Key, debt.Owner, digest)
+		}
 	}
 }
 
