@@ -174,6 +174,9 @@ func (b *batch) resolveUnshared() {
 		for i := range open {
 			c.replica.resolve(&open[i])
 		}
+		if slices.ContainsFunc(open, func(r rollback) bool { return r.superseded }) {
+			_ = c.Store.Sync() // an error stops the node
+		}
 		c.replica.settleUnshared(unshared)
 		c.replica.inDoubt.end(d)
 	})

@@ -134,7 +134,7 @@ func (rep *replica) mayHaveOrphan(key object.Key) bool {
 		if !rep.replicated(&r) {
 			d := rep.inDoubt.block([]object.Key{key})
 			defer rep.inDoubt.end(d)
-			err = rep.rollBackDurably(&r)
+			err = errors.Join(rep.rollBack(&r), rep.Store.Sync()) // before the key is unblocked: see resolve
 		}
 		rep.orphans.end(key, err == nil || errors.Is(err, errUnreplicated))
 	})

@@ -17,7 +17,8 @@ import (
 )
 
 // resolve finds out whether a change was superseded and, if so, rolls it back. It is kept if all who could tell
-// have left the ring.
+// have left the ring. The caller must sync before it unblocks the key: the other stores then drop it from their lists,
+// and nothing would remove a change that a power failure brought back.
 func (rep *replica) resolve(r *rollback) {
 	for !r.superseded {
 		known := false
@@ -34,18 +35,9 @@ func (rep *replica) resolve(r *rollback) {
 		return
 	}
 	rep.stats.RolledBack.Add(1)
-	if err := rep.rollBackDurably(r); err != nil {
+	if err := rep.rollBack(r); err != nil {
 		rep.Logger.Warn("a superseded write could not be rolled back", "error", err)
 	}
-}
-
-// rollBackDurably rolls back and syncs. The key must be unblocked only afterwards: the other stores then drop it from
-// their lists, and nothing would remove a change that a power failure brought back.
-func (rep *replica) rollBackDurably(r *rollback) error {
-	if err := rep.rollBack(r); err != nil {
-		return err
-	}
-	return rep.Store.Sync()
 }
 
 // anyOtherIsMember reports whether one of the nodes, apart from this one, may still answer.
