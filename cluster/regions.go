@@ -46,8 +46,8 @@ type batchRoute struct {
 }
 
 func (n *Node) batchRouteOf(c *Command) batchRoute {
-	if c.Forwarded != nil {
-		return batchRoute{home: c.Forwarded.Home, regions: c.Quorum.Regions}
+	if c.Forwarded != nil { // its commands must stay in one run, because each run sends all of them
+		return batchRoute{home: c.Forwarded.Home}
 	}
 	use := region.Use{Keys: c.Keys, Writes: c.Mode&Write != 0, Serial: n.isSerial(c), Regions: int(c.Quorum.Regions)}
 	home, err := n.regions.Route(use)

@@ -118,3 +118,16 @@ func TestForwardedScriptInvalidatesItsKeys(t *testing.T) {
 		}
 	})
 }
+
+// Neighboring commands share one request to their home, even if their quorums differ in REGIONS.
+func TestForwardedCommandsRunOnceWhenRegionsChange(t *testing.T) {
+	simulate(t, func(w *world) {
+		home, far := w.homeAndFar(1)
+		const incr = "QUORUM REGIONS 1 -- EVAL return(redis.call('incr',KEYS[1])) 1 h:n"
+		got := far.replies("QUORUM REGIONS 2; " + incr + "; PUBLISH h:c done; " + incr + "; MGET h:n h:m")
+		if want := "+OK\r\n:1\r\n:0\r\n:2\r\n*2\r\n$1\r\n2\r\n$-1\r\n"; got != want {
+			w.t.Errorf("got %q, want %q", got, want)
+		}
+		home.expect("GET h:n", "2")
+	})
+}
