@@ -283,6 +283,25 @@ func TestPipelinedSubscriptionsShareRoundTrips(t *testing.T) {
 	})
 }
 
+func TestExecAwaitsItsSubscriptions(t *testing.T) {
+	withDistantNodes(t, func(t *testing.T, c *clients) {
+		c.repeat(1, 0, "publish other 1")
+		time.Sleep(10 * roundTrip) // fake time, until node 1 follows the subscriptions of node 0
+		for name, m := range map[string]pubsub.Message{
+			"subscribe":  {Kind: pubsub.Channel, Channel: []byte("a")},
+			"psubscribe": {Kind: pubsub.Channel, Channel: []byte("b")},
+			"ssubscribe": {Kind: pubsub.Shard, Channel: []byte("c")},
+		} {
+			s := c.session(0)
+			s.raw(batchOf([][]string{{"multi"}, {name, string(m.Channel)}, {"exec"}}))
+			if n, _ := c.Nodes[1].Channels().Receivers(m); n != 1 {
+				t.Errorf("the reply of EXEC has overtaken %s", name)
+			}
+			s.handler.Closed(s.Session)
+		}
+	})
+}
+
 func TestMessagesBypassACutLink(t *testing.T) {
 	for _, mode := range []memnet.Mode{memnet.Reset, memnet.Silent} {
 		synctest.Test(t, func(t *testing.T) {

@@ -232,7 +232,7 @@ func (r *Request) RunLocal() {
 		spec.Local(r)
 		return
 	}
-	if spec.Quick != nil {
+	if spec.Quick != nil && !spec.Pushes {
 		replied := spec.Quick(r)
 		if replied {
 			return

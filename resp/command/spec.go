@@ -103,7 +103,8 @@ type Spec struct {
 	// Quick, if set, is a non-blocking fast path for MayWait. If it returns false, MayWait continues with the same
 	// request.
 	Quick func(*Request) bool
-	// Pushes says that the replies are push messages, which CLIENT REPLY OFF does not suppress.
+	// Pushes says that the replies are push messages, which CLIENT REPLY OFF does not suppress. The Quick
+	// of such a command leaves it to the pipeline to wait until other nodes know of the subscriptions.
 	Pushes bool
 	// IsScript marks EVAL, FCALL and their variants. Their MayWait runs as a transaction, although they have the
 	// NoScript flag.
