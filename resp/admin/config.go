@@ -22,7 +22,7 @@ func configSpec() command.Spec {
 			},
 			{
 				Name: "resetstat", Arity: 2, Flags: flags, Tips: everywhere, Group: "server", Since: "2.0.0",
-				Complexity: "O(1)", Summary: "Resets the statistics.", Local: configResetStat,
+				Complexity: "O(1)", Summary: "Resets the statistics.", MayWait: configResetStat,
 			},
 			{
 				Name: "rewrite", Arity: 2, Flags: flags, Tips: everywhere, Group: "server", Since: "2.8.0",

@@ -28,7 +28,7 @@ func latencySpec() command.Spec {
 				Name: "histogram", Arity: -2, Flags: flags, Tips: nodes("special"), Group: "server", Since: "7.0.0",
 				Usage:      "[<command> ...]",
 				Complexity: "O(N) where N is the number of commands with latency information being retrieved.",
-				Summary:    "Returns cumulative latency histograms of commands.", Local: latencyHistogram,
+				Summary:    "Returns cumulative latency histograms of commands.", MayWait: latencyHistogram,
 			},
 			{
 				Name: "history", Arity: 3, Flags: flags, Tips: nodes("special"), Group: "server",

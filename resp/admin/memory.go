@@ -20,7 +20,7 @@ func memorySpec() command.Spec {
 		Subcommands: []command.Spec{
 			{
 				Name: "doctor", Arity: 2, Tips: shards("special"), Group: "server", Since: "4.0.0", Complexity: "O(1)",
-				Summary: "Returns a report on the node's memory.", Local: memoryDoctor,
+				Summary: "Returns a report on the node's memory.", MayWait: memoryDoctor,
 			},
 			{
 				Name: "malloc-stats", Arity: 2, Tips: shards("special"), Group: "server",
@@ -35,7 +35,7 @@ func memorySpec() command.Spec {
 			},
 			{
 				Name: "stats", Arity: 2, Tips: shards("special"), Group: "server", Since: "4.0.0", Complexity: "O(1)",
-				Summary: "Returns what the node's memory is used for.", Local: memoryStats,
+				Summary: "Returns what the node's memory is used for.", MayWait: memoryStats,
 			},
 			{
 				Name: "usage", Arity: -3, Flags: command.ReadOnly, FirstKey: 2, LastKey: 2, KeyStep: 1,

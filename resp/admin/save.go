@@ -35,12 +35,12 @@ func saveSpecs() []command.Spec {
 			Name: "bgsave", Usage: "[SCHEDULE]",
 			Arity: -1, Complexity: "O(1)",
 			Summary: "Writes this node's data to an RDB file in the background. LASTSAVE shows when it is done.",
-			Local:   bgSave,
+			MayWait: bgSave,
 		}),
 		row(command.Spec{
 			Name: "bgrewriteaof", Arity: 1, Complexity: "O(1)",
 			Summary: "Compacts this node's files in the background, which frees the space of deleted data.",
-			Local:   bgRewrite,
+			MayWait: bgRewrite,
 		}),
 		{
 			Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,

@@ -15,16 +15,16 @@ func CommandlogSpec() Spec {
 		Summary: "A container for commands about slow and large commands.",
 		Subcommands: []Spec{
 			sub(Spec{
-				Name: "get", Arity: 4, Usage: "<count> " + kinds, Local: commandlogGet,
+				Name: "get", Arity: 4, Usage: "<count> " + kinds, MayWait: commandlogGet,
 				Complexity: "O(N) where N is the number of entries returned",
 				Summary:    "Returns the latest entries of a log, -1 for all.",
 			}, "nondeterministic_output"),
 			sub(Spec{
-				Name: "len", Arity: 3, Usage: kinds, Local: commandlogLen, Complexity: "O(1)",
+				Name: "len", Arity: 3, Usage: kinds, MayWait: commandlogLen, Complexity: "O(1)",
 				Summary: "Returns the number of entries in a log.",
 			}, "response_policy:agg_sum", "nondeterministic_output"),
 			sub(Spec{
-				Name: "reset", Arity: 3, Usage: kinds, Local: commandlogReset,
+				Name: "reset", Arity: 3, Usage: kinds, MayWait: commandlogReset,
 				Complexity: "O(N) where N is the number of entries in the log", Summary: "Empties a log.",
 			}, "response_policy:all_succeeded"),
 			HelpSpec("8.1.0", "server", 0),

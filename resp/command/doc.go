@@ -9,7 +9,8 @@
 //     and depends only on its arguments and its engine.Access.
 //   - Merge, with Run: the keys may span slots. The command is then split into one part per slot, and Merge combines
 //     the replies.
-//   - Local: a command about the connection or this node. It runs inline and never blocks.
+//   - Local: a command about the connection or this node. It runs inline and never blocks. It may overtake the keyed
+//     commands before it, so one that observes the store or the statistics of commands uses MayWait.
 //   - MayWait: a command that may block, such as SCAN over the cluster. It runs after all earlier commands of its
 //     pipeline. With Run, it handles keys in several slots. Quick, NeedsMayWait and IsScript refine this.
 //   - Block: a command that waits for other clients, such as BLPOP.

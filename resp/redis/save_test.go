@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/admin"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // fakeDumps keeps the last file.
@@ -137,4 +138,23 @@ func TestSaves(t *testing.T) {
 	n.Dumps = nil
 	expect("save", admin.ErrNoDirectory)
 	expect("bgsave", admin.ErrNoDirectory)
+}
+
+// Commands that look at the store follow the earlier writes of their pipeline.
+func TestStoreCommandsFollowEarlierWrites(t *testing.T) {
+	for _, line := range []string{"bgsave", "bgrewriteaof", "memory stats", "memory doctor", "info memory"} {
+		n, dumps := newSaving(t)
+		var found []bool
+		look := func() {
+			o, _ := n.cluster.store.Peek(object.Key{Name: "k"})
+			found = append(found, o != nil)
+		}
+		s, store := n.session(), n.Store
+		n.Compact, n.Store = look, func() command.StoreFacts { look(); return store() }
+		n.run(s, "set k "+strings.Repeat("v", 8<<10), line) // too large to run in place
+		dumps.running.Wait()
+		if len(found) == 0 || !found[len(found)-1] {
+			t.Errorf("%s has overtaken the write: %v", line, found)
+		}
+	}
 }

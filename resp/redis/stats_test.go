@@ -254,3 +254,23 @@ func TestForwardedRequestsAreReportedAtTheirOrigin(t *testing.T) {
 		t.Errorf("the origin shows %q, and its peer %q", *atFull, *atPeer)
 	}
 }
+
+func TestStatisticsCommandsFollowTheirPipeline(t *testing.T) {
+	for _, tt := range []struct{ lines, want string }{
+		{"config resetstat;info commandstats", ""},
+		{"slowlog reset;slowlog get", ""},
+		{"commandlog reset slow;slowlog get", ""},
+		{"slowlog get", "incr"},
+		{"slowlog len", ":1\r\n:1\r\n"},
+		{"commandlog get 9 slow", "incr"},
+		{"commandlog len slow", ":1\r\n:1\r\n"},
+		{"latency histogram", "incr"},
+	} {
+		n := newKeyspace(t)
+		n.settings.SlowlogSlowerThan = 0
+		got := n.run(n.session(), strings.Split("incr k;"+tt.lines, ";")...)
+		if !strings.Contains(got, tt.want) || (tt.want == "" && strings.Contains(got, "incr")) {
+			t.Errorf("%s: %q", tt.lines, got)
+		}
+	}
+}
