@@ -161,6 +161,7 @@ func hello(r *command.Request) {
 		s.Update(func() { s.Name = o.name })
 	}
 	s.SetProto(proto)
+	r.Reply.Proto = proto // in EXEC, this is not the session's writer
 	replyHello(r)
 }
 

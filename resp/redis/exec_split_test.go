@@ -60,3 +60,20 @@ func TestAnAbortedExecKeepsTheSelectedDatabase(t *testing.T) {
 		n.expect(t, s, "exec", "{}", "get k", "1")
 	}
 }
+
+// As in Redis, the protocol changes with the reply of HELLO.
+func TestHelloInATransaction(t *testing.T) {
+	for _, tt := range []struct{ from, to, head, tail string }{
+		{"2", "3", "*3\r\n$-1\r\n%7\r\n", "_\r\n_\r\n"},
+		{"3", "2", "*3\r\n_\r\n*14\r\n", "$-1\r\n$-1\r\n"},
+	} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, "hello "+tt.from, "multi", "get k", "hello "+tt.to, "get k")
+		got := n.run(s, "exec", "get k")
+		if !strings.HasPrefix(got, tt.head) || !strings.Contains(got, "proto\r\n:"+tt.to) ||
+			!strings.HasSuffix(got, "*0\r\n"+tt.tail) {
+			t.Errorf("from %s to %s: %q", tt.from, tt.to, got)
+		}
+	}
+}
