@@ -265,17 +265,13 @@ func (h *Handler) Users() []*acl.User {
 	return out
 }
 
-// Permit returns why the session's user may not run a command, or "" if it may. Denials go to ACL LOG. It is for
-// commands that run on a client's behalf, such as those of a script.
-func (h *Handler) Permit(s *frontend.Session, args [][]byte, from acl.Context) string {
-	spec := h.table.Find(args)
-	if spec == nil {
-		return ""
-	}
-	return h.Authorize(s, spec, args, from)
+// Authorize returns why the session's user may not run a command, or "" if it may. Denials go to ACL LOG.
+func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
+	return h.AuthorizeCopy(s, s, spec, args, from)
 }
 
-func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
+// AuthorizeCopy is Authorize for a private copy of a session. ACL LOG describes the original.
+func (h *Handler) AuthorizeCopy(s, original *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
 	u := h.userOf(s)
 	if u == nil {
 		return errUserGone
@@ -291,7 +287,7 @@ func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from
 	if why != acl.DeniedCommand {
 		object = string(args[at])
 	}
-	h.logDenial(s, why, from, object, u.Name)
+	h.logDenial(original, why, from, object, u.Name)
 	return refusalText(why, u.Name, object, false)
 }
 

@@ -6,7 +6,6 @@ import (
 	"runtime"
 
 	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
 )
@@ -94,7 +93,7 @@ func (h *scriptHost) checkCall(spec *command.Spec, args [][]byte) string {
 	if refusal := h.slots.Refusal(spec, args); refusal != "" {
 		return refusal
 	}
-	if refusal := h.r.Handler.Authorize(h.r.Session, spec, args, acl.Script); refusal != "" {
+	if refusal := transaction.Of(h.r).AuthorizeInScript(spec, args); refusal != "" {
 		return "ERR ACL failure in script: " + refusal
 	}
 	return ""

@@ -303,6 +303,26 @@ func TestLogOfRefusals(t *testing.T) {
 	}
 }
 
+// A script runs on a private copy of its client's session.
+func TestLogOfRefusalsInScripts(t *testing.T) {
+	const denied = "redis.pcall([[get]], [[a]]) "
+	for _, lines := range []string{
+		"eval '" + denied + "redis.call([[incr]], [[b]]) return redis.call([[get]], [[a]])' 0",
+		"eval '" + denied + "for i = 1, 3e6 do end redis.call([[incr]], [[b]])' 1 b",
+		"multi;eval '" + denied + "redis.call([[incr]], [[b]])' 0;exec",
+	} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, "acl setuser bob on nopass +@all ~b*", "auth bob x", "client setname me")
+		n.run(s, strings.Split(lines, ";")...)
+		log := n.reply(t, s, batchOf("acl log")).([]any)
+		if entry := fmt.Sprint(log); len(log) != 1 || !strings.Contains(entry, " reason key context lua object a ") ||
+			!strings.Contains(entry, " laddr=127.0.0.1:6379 fd=0 name=me ") {
+			t.Errorf("%s: %s", lines, entry)
+		}
+	}
+}
+
 // A client is disconnected if its user loses permission for one of its subscriptions. Other clients are not.
 func TestSubscribersObeyChangedRules(t *testing.T) {
 	n := newKeyspace(t)

@@ -161,7 +161,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
 	a.txn.Quorum, a.txn.Func, a.txn.By = r.Quorum, b, r.Handler.Author(from)
 	a.txn.Keys, a.txn.OnCommit, a.txn.Extend, b.scripting = a.keyBuf[:0], a.onCommit, a.onExtend, &a.scripting
-	a.scripting.seed = rand.Uint64()
+	a.scripting.client, a.scripting.seed = from, rand.Uint64()
 	return a
 }
 

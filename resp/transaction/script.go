@@ -2,10 +2,12 @@ package transaction
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
@@ -86,6 +88,12 @@ func (s *Txn) RunScript(call *script.Call, run func()) {
 	s.boundReplies(0)
 }
 
+// AuthorizeInScript returns why the user may not call a command, or "". Each run adds its denials to ACL LOG, so that
+// those of a script that never commits are not lost.
+func (s *Txn) AuthorizeInScript(spec *command.Spec, args [][]byte) string {
+	return s.h.AuthorizeCopy(s.session, cmp.Or(s.scripting.client, s.session), spec, args, acl.Script)
+}
+
 // RejectInScript counts a command that a script may not call.
 func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec, "").Rejected++ }
 
@@ -134,6 +142,7 @@ func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.q
 
 // scripting is the state shared by a transaction's scripts, which run sequentially.
 type scripting struct {
+	client   *frontend.Session // the original of Txn.session; nil at a coordinator
 	queries  queryCache
 	followed bool // has waited for the subscriptions of other nodes
 	// seeds gives scripts the same random numbers and members in every run, so that they name the same keys.
@@ -150,7 +159,7 @@ type scripting struct {
 // clear resets the state when the transaction has ended.
 func (s *scripting) clear() {
 	s.queries, s.request, s.began = queryCache{}, command.Request{}, time.Time{}
-	s.followed = false
+	s.client, s.followed = nil, false
 	s.args.Clear()
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil
