@@ -35,8 +35,6 @@ type ScanRequest struct {
 	Expired bool
 	// Quorum's unset parts default to the node's settings.
 	Quorum ring.Quorum
-	// NeedsQuorum fails the scan, like a read, if fewer than R nodes can be reached. Otherwise it reads those that can.
-	NeedsQuorum bool
 }
 
 // ScanResult is one page of a scan. A key that exists throughout the scan is returned at least once.

@@ -61,7 +61,7 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 	if err != nil {
 		return nil, 0, err
 	}
-	if (r.NeedsQuorum && len(readers) < k.readStores(choice)) || k.lacksPrimaries(readers, choice) {
+	if k.lacksPrimaries(readers, choice) {
 		return nil, 0, k.peers.Down()
 	}
 	r.Expired = r.Expired && k.peers.AllSpeak(transport.VersionClusterAdmin)

@@ -86,7 +86,7 @@ func (s *Master) Sync(r *command.Request) {
 		return
 	}
 	// The replica may be the only complete copy now, and may flush it once a snapshot begins.
-	if _, err := s.h.Cluster.Scan(r.Ctx, keyspace.ScanRequest{Count: 1, NeedsQuorum: true}); err != nil {
+	if _, err := s.h.Cluster.Scan(r.Ctx, keyspace.ScanRequest{Count: 1, Quorum: strict}); err != nil {
 		refuseForNow(r, err)
 		return
 	}

@@ -88,7 +88,7 @@ func (s *stream) scanFlushed(ctx context.Context) (ok bool) {
 }
 
 func (s *stream) scanSurvivors(ctx context.Context, db uint8) error {
-	scan := keyspace.ScanRequest{DB: db, Count: readBatch, NeedsQuorum: true}
+	scan := keyspace.ScanRequest{DB: db, Count: readBatch, Quorum: strict}
 	for {
 		found, err := s.h.Cluster.Scan(ctx, scan)
 		if err != nil {

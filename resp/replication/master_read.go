@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/object"
@@ -15,6 +16,10 @@ import (
 
 // Up to readBatch keys are read at once, and about readBytes. The first batch has firstBatch keys.
 const readBatch, firstBatch, readBytes = 512, 8, 8 << 20
+
+// strict is the quorum of all scans and reads for a replica. A fallback has only hints, so the replica would lose the
+// keys that it lacks.
+var strict = ring.Quorum{Strict: ring.Strict}
 
 // reader reads keys in batches whose size follows that of the latest values.
 type reader struct{ keys int }
@@ -45,6 +50,7 @@ func (r *reader) read(c command.Cluster, keys []object.Key, mode cluster.Mode) [
 	batch := make([]*cluster.Command, len(keys))
 	for i, key := range keys {
 		batch[i] = keyspace.KeyCommand("kindred.replicate", key, mode)
+		batch[i].Quorum = strict
 	}
 	done := make(chan struct{})
 	if len(batch) > 0 && !c.Execute(batch, func() { close(done) }) {

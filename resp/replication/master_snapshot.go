@@ -110,7 +110,7 @@ func (s *snapshot) write(ctx context.Context, w io.Writer) error {
 }
 
 func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error {
-	scan := keyspace.ScanRequest{DB: s.mapping.Stored(uint8(db)), Count: readBatch, NeedsQuorum: true}
+	scan := keyspace.ScanRequest{DB: s.mapping.Stored(uint8(db)), Count: readBatch, Quorum: strict}
 	for seen := (scanDedup{}); ; {
 		found, err := s.h.Cluster.Scan(ctx, scan)
 		if err != nil {
