@@ -76,6 +76,9 @@ func (s *stream) scanFlushed(ctx context.Context) (ok bool) {
 				continue
 			}
 			if err := s.scanSurvivors(ctx, db); err != nil {
+				if ctx.Err() == nil {
+					s.warn(err)
+				}
 				return false
 			}
 		}

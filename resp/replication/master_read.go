@@ -36,17 +36,17 @@ func (r *reader) adapt(keys, bytes int) {
 
 // value is a key as a quorum has it.
 type value struct {
-	changelog.Change            // without an effect
+	changelog.Change            // without an effect until fetch
 	deadline         int64      // Unix milliseconds; 0: none
 	payload          rdb.Pieces // as DUMP gives it; empty if the key does not exist
 	err              error      // why it could not be read
 	command          *cluster.Command
 }
 
-// read reads keys, each with its version. With cluster.Paged, long values arrive in pieces, and the caller must drop
-// them.
-func (r *reader) read(c command.Cluster, keys []object.Key, mode cluster.Mode) []value {
-	mode |= cluster.Read | cluster.Idempotent | cluster.NoTouch
+// read reads keys, each with its version. Long values arrive in pieces, since they may exceed a message between nodes.
+// The caller must drop the values.
+func (r *reader) read(c command.Cluster, keys []object.Key) []value {
+	const mode = cluster.Read | cluster.Idempotent | cluster.NoTouch | cluster.Paged
 	batch := make([]*cluster.Command, len(keys))
 	for i, key := range keys {
 		batch[i] = keyspace.KeyCommand("kindred.replicate", key, mode)
@@ -101,14 +101,20 @@ func (v *value) parse(reply []byte, remainder cluster.Remainder) error {
 	return nil
 }
 
-// change replaces whatever a replica has of the key. The payload must be in one piece.
-func (v *value) change() changelog.Change {
-	c, name := v.Change, []byte(v.Key.Name)
-	if v.payload.Size == 0 {
-		c.Effect = encodeCommand([]byte("DEL"), name)
-		return c
+// fetch reads the remaining pieces, and sets the effect that replaces whatever a replica has of the key.
+func (v *value) fetch() error {
+	if v.err != nil {
+		return v.err
 	}
-	c.Effect = encodeCommand(
-		[]byte("RESTORE"), name, number(v.deadline), v.payload.First, []byte("REPLACE"), []byte("ABSTTL"))
-	return c
+	name := []byte(v.Key.Name)
+	if v.payload.Size == 0 {
+		v.Effect = encodeCommand([]byte("DEL"), name)
+		return nil
+	}
+	payload, err := v.payload.Whole()
+	if err != nil {
+		return err
+	}
+	v.Effect = encodeCommand([]byte("RESTORE"), name, number(v.deadline), payload, []byte("REPLACE"), []byte("ABSTTL"))
+	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/object"
@@ -129,7 +128,7 @@ func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error
 func (s *snapshot) writeKeys(f *rdb.File, db int, keys []object.Key) error {
 	for len(keys) > 0 {
 		n := min(len(keys), s.reader.limit())
-		if err := s.writeValues(f, db, s.reader.read(s.h.Cluster, keys[:n], cluster.Paged)); err != nil {
+		if err := s.writeValues(f, db, s.reader.read(s.h.Cluster, keys[:n])); err != nil {
 			return err
 		}
 		keys = keys[n:]

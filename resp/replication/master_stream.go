@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -22,6 +23,8 @@ const (
 	maxHold = time.Second
 	// pingEvery is the keepalive interval of an idle stream.
 	pingEvery = 10 * time.Second
+	// warnEvery is the interval of warnings about reads that keep failing.
+	warnEvery = time.Minute
 )
 
 var (
@@ -42,6 +45,7 @@ type stream struct {
 	// These belong to the goroutine that sends.
 	out                output
 	heldSince, flushed time.Time
+	warned             time.Time
 	reader             reader
 	// longestRead is the size of the largest key that was sent again. Like the snapshot, that does not count towards
 	// the output limit: the replica would be disconnected for it after every snapshot.
@@ -216,20 +220,34 @@ func (s *stream) readStale() (ok bool) {
 	if len(keys) == 0 {
 		return true
 	}
-	values := s.reader.read(s.h.Cluster, keys, 0)
-	s.mirrorMu.Lock()
-	defer s.mirrorMu.Unlock()
+	values := s.reader.read(s.h.Cluster, keys)
+	defer drop(values)
 	ok = true
 	for i := range values {
+		v := &values[i]
+		if v.err = v.fetch(); v.err != nil {
+			s.warn(fmt.Errorf("key %.100q: %w", v.Key.Name, v.err))
+			ok = false
+		}
+	}
+	s.mirrorMu.Lock()
+	defer s.mirrorMu.Unlock()
+	for i := range values {
 		if v := &values[i]; v.err == nil {
-			c := v.change()
-			s.longestRead = max(s.longestRead, int64(len(c.Effect)))
-			s.mirror.gotRead(c)
+			s.longestRead = max(s.longestRead, int64(len(v.Effect)))
+			s.mirror.gotRead(v.Change)
 		} else {
 			s.mirror.failedRead(v.Key)
-			ok = false
 		}
 	}
 	s.pollSoon.raise()
 	return ok
+}
+
+// warn logs why a read or a scan has failed, at most once in warnEvery.
+func (s *stream) warn(err error) {
+	if now := s.h.Now(); now.Sub(s.warned) >= warnEvery {
+		s.warned = now
+		s.h.Logger.Warn("failed to read keys that a replica lacks; retrying", "error", err)
+	}
 }
