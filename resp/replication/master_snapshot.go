@@ -171,17 +171,21 @@ func (s *snapshot) writeKey(f *rdb.File, db int, v *value) error {
 
 // scanDedup drops the duplicates of a scan, because Redis rejects a file with a key twice. A scan goes slot by slot, so
 // only the names of the last slot are kept.
-type scanDedup map[string]bool
+type scanDedup map[object.Slot]map[string]bool
 
 func (o scanDedup) of(db uint8, names []string) (keys []object.Key) {
 	last := object.Slot(0)
 	for _, name := range names {
-		last = max(last, object.SlotOf(name))
-		if !o[name] {
-			o[name] = true
+		slot := object.SlotOf(name)
+		last = max(last, slot)
+		if o[slot] == nil {
+			o[slot] = map[string]bool{}
+		}
+		if !o[slot][name] {
+			o[slot][name] = true
 			keys = append(keys, object.Key{DB: db, Name: name})
 		}
 	}
-	maps.DeleteFunc(o, func(name string, _ bool) bool { return object.SlotOf(name) < last })
+	maps.DeleteFunc(o, func(slot object.Slot, _ map[string]bool) bool { return slot < last })
 	return keys
 }
