@@ -19,8 +19,8 @@ func (m *model) marker(store int, marker keyspace.FlushMarker) {
 
 // Whatever is written during flushes, which may overlap, the replica ends with what the stores have.
 func TestMirrorIsExactAcrossFlushes(t *testing.T) {
-	for seed := range uint64(3000) {
-		r, m := rand.New(rand.NewPCG(seed, 0)), &model{t: t, mirror: newMirror()}
+	for seed := range uint64(6000) {
+		r, m := rand.New(rand.NewPCG(seed, 0)), &model{t: t, mirror: newMirror(), slow: seed&1 != 0}
 		var running [2]*keyspace.FlushMarker // by the store that began it
 		toggle := func(store int) {
 			if running[store] == nil {

@@ -126,7 +126,8 @@ func (m *mirror) shed(limit int64) error {
 			return errFarBehind
 		}
 		for i := 0; r.Kind != changelog.Message && i < len(r.Changes); i++ {
-			m.invalidate(r.Changes[i].Key, r.Changes[i].After.Time)
+			// A read in progress may lack a merge or a rollback whose time is not after its own.
+			m.invalidate(r.Changes[i].Key, math.MaxInt64)
 		}
 	}
 	for _, r := range reads {

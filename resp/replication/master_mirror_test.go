@@ -25,7 +25,13 @@ type model struct {
 	mirror  *mirror
 	replica [2]uint64
 	reads   int
+	// slow makes some records fill the queue, and the replica take nothing in some rounds. dropped is set once that has
+	// ended the stream.
+	slow, dropped bool
 }
+
+// filler is an effect of which the queue holds one.
+var filler = make([]byte, maxQueued/2)
 
 // Key 0 is small and is described whole. Key 1 is large.
 func modelChange(key int, set uint64) changelog.Change {
@@ -56,6 +62,16 @@ func (m *model) merge(from, to, key int) {
 	}
 }
 
+// rollBack undoes the newest write of a key at a store, unless another store has it.
+func (m *model) rollBack(store, key int) {
+	set := m.stores[store][key]
+	newest := uint64(1) << bits.Len64(set) >> 1
+	if set != 0 && (m.stores[(store+1)%3][key]|m.stores[(store+2)%3][key])&newest == 0 {
+		m.log(store, changelog.Revert, modelChange(key, set))
+		m.stores[store][key] &^= newest
+	}
+}
+
 func (m *model) change(c *changelog.Change) {
 	if c.Partial && causal.Digest(m.replica[c.Key.DB]) != c.Before {
 		m.t.Fatalf("a change of %b is sent to a replica that has %b", c.Before, m.replica[c.Key.DB])
@@ -72,10 +88,21 @@ func (m *model) full() bool     { return false }
 func (m *model) round(r *rand.Rand, between func()) {
 	var all []feed.LogBatch
 	for _, store := range r.Perm(len(m.logs)) {
+		for _, record := range m.logs[store] {
+			if m.slow && record.Kind != changelog.Message && r.IntN(2) == 0 {
+				record.Changes[0].Effect = filler
+			}
+		}
 		all, m.logs[store] = append(all, feed.LogBatch{Records: m.logs[store]}), nil
 		between()
 	}
 	m.mirror.receive(all, true)
+	if err := m.mirror.shed(0); err != nil {
+		m.dropped = true
+	}
+	if m.slow && r.IntN(3) == 0 {
+		return
+	}
 	m.mirror.advance(m)
 	for flushed := range m.mirror.unscanned {
 		for db := range m.replica {
@@ -99,21 +126,25 @@ func (m *model) finish(r *rand.Rand) {
 		m.merge(i/2%3, (i/2+1)%3, i%2)
 		m.round(r, func() {})
 	}
+	m.slow = false
 	for range 20 {
 		m.round(r, func() {})
 	}
-	if m.replica != m.stores[0] || !m.mirror.settled() {
+	if !m.dropped && (m.replica != m.stores[0] || !m.mirror.settled()) {
 		m.t.Fatalf("the replica has %b, the stores have %b", m.replica, m.stores)
 	}
 }
 
 func TestMirrorIsExactUnderConcurrentWrites(t *testing.T) {
-	for seed := range uint64(3000) {
-		r, m := rand.New(rand.NewPCG(seed, 0)), &model{t: t, mirror: newMirror()}
+	for seed := range uint64(12000) {
+		r, m := rand.New(rand.NewPCG(seed, 0)), &model{t: t, mirror: newMirror(), slow: seed&1 != 0}
+		rollsBack := seed&2 != 0
 		for limit := 1 + r.IntN(50); m.writes < limit; {
 			m.round(r, func() {
 				if r.IntN(2) == 0 {
 					m.write(r.IntN(3), r.IntN(2))
+				} else if rollsBack {
+					m.rollBack(r.IntN(3), r.IntN(2))
 				}
 				for range r.IntN(5) {
 					m.merge(r.IntN(3), r.IntN(3), r.IntN(2))
@@ -156,6 +187,27 @@ func TestMirrorShedsWhatASlowReplicaHasNotTaken(t *testing.T) {
 		t.Fatalf("%d bytes are queued, %v", m.mirror.queue.bytes, err)
 	}
 	m.finish(r)
+}
+
+// A merge or a rollback changes a key without giving it a later time than its read has.
+func TestMirrorRereadsAfterSheddingDuringARead(t *testing.T) {
+	for name, kind := range map[string]changelog.Kind{"merge": changelog.Merge, "rollback": changelog.Revert} {
+		m, read, report := newMirror(), modelChange(1, 0b10), modelChange(1, 0b11)
+		m.invalidate(read.Key, read.After.Time)
+		m.toRead(1)
+		m.gotRead(read)
+		report.Effect = make([]byte, maxQueued)
+		record := changelog.Record{Kind: kind, Time: report.After.Time, Changes: []changelog.Change{report}}
+		m.receive([]feed.LogBatch{{Records: []changelog.Record{record}}}, true)
+		if err := m.shed(0); err != nil {
+			t.Fatal(err)
+		}
+		m.receive(nil, true)
+		m.advance(&countingSink{room: 1})
+		if len(m.toRead(1)) != 1 {
+			t.Errorf("the key is not read again after a %s", name)
+		}
+	}
 }
 
 // countingSink counts changes, and is full after some in each round.
@@ -217,10 +269,8 @@ func TestMirrorRereadsAWriteThatWasRolledBack(t *testing.T) {
 	r, m := rand.New(rand.NewPCG(1, 0)), &model{t: t, mirror: newMirror()}
 	m.write(0, 1)
 	m.finish(r)
-	kept := m.stores[0][1]
 	m.write(0, 1)
-	m.log(0, changelog.Revert, modelChange(1, m.stores[0][1]))
-	m.stores[0][1] = kept
+	m.rollBack(0, 1)
 	m.finish(r)
 }
 
