@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -14,11 +15,7 @@ var errPeerGone = errors.New("the peer does not answer")
 
 // call sends a request to a peer and waits for the response. The bytes of both are charged to the throttle.
 func (r *Repairer) call(ctx context.Context, to ring.NodeID, kind uint8, request []byte) ([]byte, error) {
-	timeout := r.o.Settings().Timeout
-	if kind < kindObjects {
-		timeout *= compareTimeout
-	}
-	timeout += transport.TransferTime(len(request))
+	timeout := Timeout(kind, r.o.Settings().Timeout) + transport.TransferTime(len(request))
 	replies := make(chan transport.Reply, 1)
 	r.o.Peers.Call(string(to), kind, request, timeout, func(reply transport.Reply) { replies <- reply })
 	select {
@@ -45,4 +42,12 @@ const frameOverhead = 60
 func (r *Repairer) spend(n int) {
 	r.stats.bytes.Add(uint64(n))
 	r.limiter.Spend(n)
+}
+
+// Timeout returns how long a request of any kind may take. Comparisons read much, and a hold waits for up to two syncs.
+func Timeout(kind uint8, usual time.Duration) time.Duration {
+	if Handles(kind) && (kind < kindObjects || kind == kindHold) {
+		return 5 * usual
+	}
+	return usual
 }

@@ -135,6 +135,4 @@ const (
 	maxComparedPerRepair = 1000
 	// retryMin and retryMax bound the exponential backoff after a failed exchange.
 	retryMin, retryMax = time.Second, time.Minute
-	// compareTimeout multiplies Timeout for comparison requests, which carry no objects.
-	compareTimeout = 5
 )

@@ -42,6 +42,7 @@ type harness struct {
 	sent      map[ring.NodeID]int
 	bytes     int
 	takes     time.Duration // what a message takes
+	syncTakes time.Duration // a request to sync times out if this is too long
 	lose      int
 	meanwhile func()
 }
@@ -171,8 +172,14 @@ func (w *harness) Up(id string) bool {
 }
 
 // CallBy brings a request to a node's store.
-func (w *harness) CallBy(id string, kind uint8, _ uint64, payload []byte, _ time.Duration, done func(transport.Reply)) {
+func (w *harness) CallBy(
+	id string, kind uint8, _ uint64, payload []byte, timeout time.Duration, done func(transport.Reply),
+) {
 	if antientropy.Handles(kind) { // a request to sync, which these stores always do
+		if get(w, &w.syncTakes) > timeout {
+			done(transport.Reply{Err: transport.ErrTimeout})
+			return
+		}
 		done(transport.Reply{Payload: binary.BigEndian.AppendUint64(nil, w.stores[ring.NodeID(id)].Epoch())})
 		return
 	}

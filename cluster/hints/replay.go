@@ -204,7 +204,7 @@ func (r *Replayer) call(
 	ctx context.Context, id ring.NodeID, kind uint8, version uint64, request []byte,
 ) ([]byte, error) {
 	replies := make(chan transport.Reply, 1)
-	timeout := r.o.Settings().Timeout + transport.TransferTime(len(request))
+	timeout := antientropy.Timeout(kind, r.o.Settings().Timeout) + transport.TransferTime(len(request))
 	r.o.Peers.CallBy(string(id), kind, version, request, timeout, func(reply transport.Reply) { replies <- reply })
 	var reply transport.Reply
 	select {

@@ -37,6 +37,21 @@ func TestHintsReachTheirOwnerWhenItIsBack(t *testing.T) {
 	})
 }
 
+func TestHintsReachAnOwnerWithASlowDisk(t *testing.T) {
+	withHarness(t, func(w *harness) {
+		w.mu.Lock()
+		w.syncTakes = 4 * w.settings.Timeout
+		w.mu.Unlock()
+		w.keep(w.keys(1)[0], "v", w.ids[0])
+		w.arrive(w.ids[0])
+		w.r.Returned(w.ids[0])
+		time.Sleep(soon) // fake time
+		if w.left() != 0 {
+			t.Error("the hint is not delivered")
+		}
+	})
+}
+
 func TestAHintStaysUntilEveryOwnerHasConfirmed(t *testing.T) {
 	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
