@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -38,6 +39,8 @@ func (n *Node) copyMetadata(from ring.NodeID, slots *engine.SlotSet) error {
 	return n.consensus.CopyFrom(from, slots)
 }
 
+var errReplayElsewhere = errors.New("the key has its home in another region, which must follow the Redis instead")
+
 // batchRoute is how a run of a batch's commands is executed.
 type batchRoute struct {
 	home    string
@@ -51,6 +54,9 @@ func (n *Node) batchRouteOf(c *Command) batchRoute {
 	}
 	use := region.Use{Keys: c.Keys, Writes: c.Mode&Write != 0, Serial: n.isSerial(c), Regions: int(c.Quorum.Regions)}
 	home, err := n.regions.Route(use)
+	if home != "" && c.Mode&Replay != 0 { // its checkpoint and its lease are in this region
+		return batchRoute{refusal: errReplayElsewhere}
+	}
 	return batchRoute{home, c.Quorum.Regions, err}
 }
 

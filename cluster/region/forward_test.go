@@ -131,3 +131,19 @@ func TestForwardedCommandsRunOnceWhenRegionsChange(t *testing.T) {
 		home.expect("GET h:n", "2")
 	})
 }
+
+// A follower's checkpoints are in its own region, so it could not tell whether a forwarded write has taken effect.
+func TestReplayIsNotForwarded(t *testing.T) {
+	simulate(t, func(w *world) {
+		home, far := w.homeAndFar(1)
+		client := far.handler(far.Nodes[0]).NewInner("follow")
+		client.Replay()
+		for _, commands := range []string{"INCR h:n", "MULTI; INCR h:n; EXEC", "MULTI; INCR h:n; INCR h:m; EXEC"} {
+			if got := string(client.Run(batchOf(commands))); !strings.Contains(got, "-ERR ") ||
+				!strings.Contains(got, "key has its home in") {
+				w.t.Errorf("%s: %q", commands, got)
+			}
+		}
+		home.expect("GET h:n", "nil")
+	})
+}

@@ -16,7 +16,7 @@ import (
 // returns "" for one that runs here, or that the cluster will refuse.
 func HomeOf(r *command.Request) (home string, commands [][][]byte) {
 	regions := r.Handler.Cluster.Regions()
-	if !regions.Routes() || r.Session.RemoteAddr == command.PeerAddress {
+	if !regions.Routes() || r.Session.RemoteAddr == command.PeerAddress || r.Session.Replay {
 		return "", nil
 	}
 	commands = Forwardable(r)
