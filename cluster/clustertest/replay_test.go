@@ -3,6 +3,7 @@ package clustertest
 import (
 	"bytes"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,5 +49,28 @@ func TestReplayedWriteOfAFailedNodeDoesNotReturn(t *testing.T) {
 		c.Net.HealAll()
 		c.AwaitConnected()
 		c.wantEnd(0, "quorum r 3 -- get k", "2")
+	})
+}
+
+// Transactions that wait for the same keys share a run, in which only the follower's may see expired keys.
+func TestAClientBesideAReplaySeesNoExpiredKey(t *testing.T) {
+	withTrio(t, func(c trio) {
+		var clients sync.WaitGroup
+		c.want(0, "set {k}gone v px 100", "OK")
+		time.Sleep(200 * time.Millisecond) // fake time; it is removed a second after its deadline
+		for i := range 20 {
+			clients.Go(func() {
+				time.Sleep(time.Duration(i)) // fake time, for a fixed order
+				if i%2 == 0 {
+					c.replay(0, time.Minute, "multi;incr k;incr b;exec")
+					return
+				}
+				got, _ := c.repeat(c.nodes[0], 0, "quorum strict;multi;incr k;incr b;get {k}gone;exec")
+				if !strings.HasSuffix(got, "(nil)") {
+					c.t.Errorf("an expired key is read: %s", got)
+				}
+			})
+		}
+		clients.Wait()
 	})
 }

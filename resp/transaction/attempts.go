@@ -72,9 +72,7 @@ func (b *txnFunc) run(access *engine.Access) {
 	b.scripting.seeds.Seed(b.scripting.seed, 0)
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
-	if b.session.Replay {
-		access.Replay()
-	}
+	access.SetReplay(b.session.Replay) // other transactions may have run on this Access
 	if b.session.Late() && !b.runner.txn.ReadOnly {
 		b.Abort(cluster.ErrLate)
 		return
