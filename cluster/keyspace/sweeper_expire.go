@@ -8,7 +8,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/pubsub"
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -157,10 +156,12 @@ func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) (unfinis
 		return false
 	}
 	batch := make([]*coordinator.Command, len(keys))
-	// An old hint could confirm a deadline that was extended. So only primaries count, if one of them can be spared.
-	var quorum ring.Quorum
-	if q := w.peers.Settings().Quorum; int(max(q.R, q.W)) < len(w.peers.Ring().Primaries(0)) {
-		quorum.Strict = ring.Strict
+	// This store or an old hint may have a deadline that was extended since. So the quorums must overlap,
+	// and only primaries count if one of them can be spared.
+	usual, replicas := w.peers.Settings().Quorum, len(w.peers.Ring().Primaries(0))
+	quorum := usual.Overlapping(replicas).Or(usual)
+	if int(max(quorum.R, quorum.W)) >= replicas {
+		quorum.Strict = usual.Strict
 	}
 	for i, key := range keys {
 		batch[i] = ExpireCommand(key)

@@ -68,6 +68,16 @@ func (c Quorum) Within(n int) Quorum {
 	return c
 }
 
+// Overlapping returns the strict quorum whose reads see its own earlier writes, given the default c and n replicas.
+// It is for work that would destroy data if it acted on an outdated key. R and W are set only if c's are too low.
+func (c Quorum) Overlapping(n int) Quorum {
+	if int(c.R)+int(c.W) > n {
+		return Quorum{Strict: Strict}
+	}
+	majority := uint8(n/2 + 1)
+	return Quorum{R: max(c.R, majority), W: max(c.W, majority), Strict: Strict}
+}
+
 // Serves reports whether a node that reaches up of all nodes, itself included, should receive clients. It should if
 // sloppy quorums allow both reads and writes. If they allow only one of the two, it should if it reaches a majority,
 // because then no other node can do better.

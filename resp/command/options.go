@@ -228,6 +228,9 @@ func (s *Settings) Quorum() ring.Quorum {
 	return ring.Quorum{R: uint8(s.ReadQuorum), W: uint8(s.WriteQuorum)}
 }
 
+// OverlappingQuorum is the quorum for commands that the node runs for a copy or a restore, whatever its clients use.
+func (s *Settings) OverlappingQuorum() ring.Quorum { return s.Quorum().Overlapping(s.Replicas) }
+
 // ShutdownMode holds the options of SHUTDOWN.
 type ShutdownMode struct {
 	// Now skips waiting for commands and clients; Force stops even when the store cannot be flushed.

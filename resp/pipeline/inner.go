@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -19,12 +18,16 @@ type Inner struct {
 	s *frontend.Session
 }
 
-// NewInner returns an in-process client that MONITOR shows under name.
-func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession(name)} }
+// NewInner returns an in-process client that MONITOR shows under name. Its quorums are strict and overlap, so that each
+// command sees and supersedes those before it, even if another node coordinates it.
+func (h *Handler) NewInner(name string) *Inner {
+	s := h.InnerSession(name)
+	s.Quorum = h.Settings().OverlappingQuorum()
+	return &Inner{h, s}
+}
 
-// Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master. They use strict
-// quorums, so that each one supersedes the one before it, even if another node coordinates it.
-func (i *Inner) Replay() { i.s.Replay, i.s.Quorum.Strict = true, ring.Strict }
+// Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master.
+func (i *Inner) Replay() { i.s.Replay = true }
 
 // SetDeadline sets the source of the time after which writes are refused with TRYAGAIN instead of started. Any
 // goroutine may call it.

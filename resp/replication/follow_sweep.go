@@ -45,6 +45,7 @@ func (w *sweep) sweep(ctx context.Context) error {
 			continue
 		}
 		request := keyspace.ScanRequest{DB: h.Cluster.Databases().Stored(uint8(db)), Count: sweepBatch, Expired: true}
+		request.Quorum = h.Settings().OverlappingQuorum()
 		for more := true; more; more = request.Cursor != 0 {
 			found, err := h.Cluster.Scan(ctx, request)
 			if err != nil {

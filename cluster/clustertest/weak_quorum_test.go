@@ -1,0 +1,66 @@
+package clustertest
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/backup"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// These tests cover work that must not act on an outdated key, although clients use R=1 and W=1.
+
+func withWeakQuorums(t *testing.T, nodes, replicas int, test func(c trio)) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.Replicas, config.Settings.Quorum = nodes, replicas, ring.Quorum{R: 1, W: 1}
+		c := newClients(t, config)
+		defer c.Close()
+		test(trio{c, t, c.preferred("k")})
+	})
+}
+
+func TestReplaySeesTheWritesThatAPrimaryHasMissed(t *testing.T) {
+	withWeakQuorums(t, 3, 3, func(c trio) {
+		c.Stop(c.nodes[0])
+		time.Sleep(15 * time.Second) // fake time
+		c.replay(1, time.Minute, "set k v;rpush {k}q x")
+		c.Start(c.nodes[0])
+		c.AwaitConnected()
+		time.Sleep(5 * time.Second) // fake time, until it coordinates
+		if got := c.replay(1, time.Minute, "del k;lpop {k}q"); got != ":1\r\n$1\r\nx\r\n" {
+			c.t.Errorf("the replies are %q", got)
+		}
+	})
+}
+
+func TestAFlushInATransactionNeedsThePrimaries(t *testing.T) {
+	withWeakQuorums(t, 2, 1, func(c trio) {
+		c.want(0, "set k v", "OK")
+		line := "multi;flushdb;set " + c.keyOn(c.nodes[1], c.nodes[0]) + " 1;exec"
+		c.Stop(c.nodes[0])
+		time.Sleep(15 * time.Second) // fake time
+		if got, _ := c.repeat(c.nodes[1], 0, line); !strings.Contains(got, "CLUSTERDOWN") {
+			c.t.Errorf("%s: %s", line, got)
+		}
+	})
+}
+
+// A fallback has no key, so it would take the backup's value, which is then the newest.
+func TestARestoreKeepsTheKeysOfANodeThatIsDown(t *testing.T) {
+	withWeakQuorums(t, 2, 1, func(c trio) {
+		c.want(0, "set k old", "OK")
+		encoding := object.Append(nil, c.raw(c.nodes[0], "k"))
+		record := backup.Record{Form: backup.Whole, Key: object.Key{Name: "k"}, Size: len(encoding), Object: encoding}
+		c.want(0, "set k new", "OK")
+		c.Stop(c.nodes[0])
+		time.Sleep(15 * time.Second) // fake time
+		got := flat(c.do(c.nodes[1], []string{"BACKUP", "WRITE", "KEEP", string(record.Append(nil))}))
+		if !strings.Contains(got, "CLUSTERDOWN") {
+			c.t.Errorf("written, kept and refused: %s", got)
+		}
+	})
+}
