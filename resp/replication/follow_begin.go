@@ -65,8 +65,13 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 }
 
 // newSession stores a target with fresh progress. One that is redirected overwrites the copy so far, and keeps the
-// record of what has happened to it, such as clients' writes.
+// record of what has happened to it. It is refused once clients have written, as its snapshots would be.
 func (s *Follower) newSession(t *Target, masters []shard, redirected bool) error {
+	if redirected {
+		if err := s.mayReplace(); err != nil {
+			return err
+		}
+	}
 	if err := s.o.Handler.ForgetRestore(); err != nil {
 		return err
 	}
@@ -80,7 +85,6 @@ func (s *Follower) newSession(t *Target, masters []shard, redirected bool) error
 		changes = append(changes, metadata.Change{Name: progressName + m.slots.name(), Value: encode(&p)})
 	}
 	if redirected {
-		s.noteWrites()
 		return s.o.Register.Replace(progressName, changes...)
 	}
 	return s.o.Register.Replace(prefix, changes...)

@@ -56,8 +56,8 @@ func (s *Follower) positions(ctx context.Context, t *Target, all []Progress) (go
 		}
 		goals, followed = append(goals, goal), append(followed, shard{address: p.Address, slots: p.Slots})
 	}
-	moving, complete := probe.poll(ctx, followed)
-	if moving || !complete || goals[0].clustered != (all[0].Slots != nil) {
+	_, _, complete := probe.poll(ctx, followed)
+	if !complete || goals[0].clustered != (all[0].Slots != nil) {
 		return nil, nil
 	}
 	return goals, nil

@@ -113,24 +113,28 @@ func (v *prober) checkMember(ctx context.Context, s server, masters ...Progress)
 }
 
 // poll asks each master of a Redis Cluster, because only the two between which a slot moves know of it. moving reports
-// that one moves a slot or knows other shards, and complete that all have answered.
-func (v *prober) poll(ctx context.Context, shards []shard) (moving, complete bool) {
+// that one moves a slot or divides the slots differently, disputed that one has another master for the same slots, as
+// during a failover, and complete that all have answered and agree.
+func (v *prober) poll(ctx context.Context, shards []shard) (moving, disputed, complete bool) {
 	complete = true
 	for _, s := range shards {
 		if s.slots == nil {
 			break
 		}
 		known, moves, err := v.masters(ctx, s.address)
-		unknown := func(k shard) bool {
-			return !slices.ContainsFunc(shards, func(other shard) bool { return sameShard(k, other) })
-		}
 		if err != nil {
 			complete = false
-		} else if moves || len(known) != len(shards) || slices.ContainsFunc(known, unknown) {
-			return true, false
+			continue
+		}
+		for _, k := range known {
+			i := slices.IndexFunc(shards, func(other shard) bool { return slices.Equal(k.slots, other.slots) })
+			if i < 0 || moves || len(known) != len(shards) {
+				return true, false, false
+			}
+			disputed = disputed || k.address != shards[i].address
 		}
 	}
-	return false, complete
+	return false, disputed, complete && !disputed
 }
 
 // successor returns the server to follow of a Redis that is not a cluster: the current one while it continues the

@@ -25,6 +25,8 @@ type supervisor struct {
 	seen      []shard
 	seenAt    time.Time
 	informant string
+	// moving means that slots were seen to move, and that not all masters have confirmed the end since.
+	moving bool
 }
 
 // supervise follows a target, from the progress of its masters, until the context ends.
@@ -33,7 +35,9 @@ func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
 	defer v.probe.close()
 	for _, p := range all {
 		v.followers = append(v.followers, newFollower(s, t, p))
+		v.moving = v.moving || p.Moving
 	}
+	v.preferTarget()
 	v.launch(ctx, v.followers)
 	for {
 		v.refresh(ctx)
@@ -48,11 +52,20 @@ func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
 	}
 }
 
+// preferTarget makes the node that the user has named the informant, since a master that is cut off from its cluster
+// does not know of its failover. Without node IDs, another server at that address could not be told apart.
+func (v *supervisor) preferTarget() {
+	if !slices.ContainsFunc(v.followers, func(f *sourceFollower) bool { return f.progress().MasterID == "" }) {
+		v.informant = v.probe.target.Address()
+	}
+}
+
 // refresh finds the masters and updates the followers to match. Followers report unreachable masters themselves.
 func (v *supervisor) refresh(ctx context.Context) {
 	if t := v.s.target(); t != nil && t.ID == v.probe.target.ID && t.Attempt != v.probe.target.Attempt {
 		v.probe.close()
 		v.probe.target = t
+		v.preferTarget()
 		for _, f := range v.followers {
 			f.retarget(t)
 		}
@@ -77,21 +90,22 @@ func (v *supervisor) refresh(ctx context.Context) {
 			f.change(func(p *Progress) { p.MasterID = shards[j].id })
 		}
 	}
-	moving, complete := v.probe.poll(ctx, shards)
-	if moving || !slices.EqualFunc(shards, v.seen, sameShard) {
+	moving, disputed, complete := v.probe.poll(ctx, shards)
+	if moving || disputed || !slices.EqualFunc(shards, v.seen, sameShard) {
 		v.seen, v.seenAt = shards, time.Now()
 	}
 	changed := matched != len(shards) || matched != len(v.followers)
+	v.moving = moving || changed || (v.moving && !complete)
 	for _, f := range v.followers {
-		f.change(func(p *Progress) { p.Moving = moving || changed || (p.Moving && !complete) })
+		f.change(func(p *Progress) { p.Moving = v.moving || disputed })
 	}
 	if changed && complete && time.Since(v.seenAt) >= reshardedAfter {
 		v.reshard(ctx, shards)
 	}
 }
 
-// discover returns the masters of the source, nil when no server answers. The target's address is asked last: it finds
-// a Redis Cluster whose nodes all have new addresses.
+// discover returns the masters of the source, nil when no server answers. The target's address is the last resort:
+// it finds a Redis Cluster whose nodes all have new addresses.
 func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []shard) {
 	if len(all) == 1 && all[0].Slots == nil {
 		if found, err := v.probe.successor(ctx, all[0]); err == nil {
@@ -145,7 +159,7 @@ func (v *supervisor) reshard(ctx context.Context, shards []shard) {
 		added = append(added, newFollower(v.s, t, p))
 	}
 	v.s.o.Logger.Info("the slots of the followed Redis have moved", "masters", len(shards), "changed", len(added))
-	v.followers = append(kept, added...)
+	v.followers, v.moving = append(kept, added...), false
 	v.launch(ctx, added)
 }
 

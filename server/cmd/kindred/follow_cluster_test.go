@@ -139,3 +139,60 @@ func TestFollowReplacesFunctionsFromARedisCluster(t *testing.T) {
 	load(clients[0], "rival", "g")
 	wantText(t, n.cli(2, "follow", "--wait").err, "Function g already exists")
 }
+
+// replaceUnaware has the replica of a redisCluster take over from its master, which does not learn of it.
+func replaceUnaware(clients []*client) {
+	master, other, replica := clients[0], clients[1], clients[2]
+	id := replica.do("CLUSTER", "MYID")
+	await(master.t, "the replica is known", func() bool {
+		return strings.Contains(other.do("CLUSTER", "NODES"), "slave")
+	})
+	master.all("CLUSTER FORGET " + id)
+	replica.all("CLUSTER FAILOVER TAKEOVER")
+	await(master.t, "the takeover is known", func() bool { return strings.Contains(other.do("CLUSTER", "SLOTS"), id) })
+	await(master.t, "the replica takes writes", func() bool { return replica.do("SET", "a", "new") == "OK" })
+}
+
+// A master that is cut off from its cluster does not report its own failover.
+func TestFollowAsksTheNamedNodeFirst(t *testing.T) {
+	t.Parallel()
+	nodes, clients := redisCluster(t)
+	named, redirected := serve(t, t.TempDir()), serve(t, t.TempDir())
+	named.cli(0, "follow", nodes[1].url(), "--wait")
+	redirected.cli(0, "follow", nodes[0].url(), "--wait")
+	replaceUnaware(clients)
+	redirected.client().want("OK", "REPLICAOF", "127.0.0.1", strconv.Itoa(nodes[1].port))
+	for _, to := range []*client{named.client(), redirected.client()} {
+		await(t, "the new master is followed", func() bool { return to.do("GET", "a") == "new" })
+	}
+}
+
+// Masters that disagree about a failover hold up the end only while they do.
+func TestFollowStopsAfterADisputedFailover(t *testing.T) {
+	t.Parallel()
+	nodes, clients := redisCluster(t)
+	n := serve(t, t.TempDir())
+	n.cli(0, "follow", nodes[0].url(), "--wait")
+	replaceUnaware(clients)
+	awaitProbes(clients[1], 2)
+	to := n.client()
+	wantText(t, to.do("REPLICAOF", "NO", "ONE"), "has not caught up")
+	nodes[1].kill()
+	nodes[0].kill()
+	to.want("OK", "REPLICAOF", "127.0.0.1", strconv.Itoa(nodes[2].port))
+	await(t, "the new master is followed", func() bool { return to.do("GET", "a") == "new" })
+	await(t, "following ends", func() bool { return to.do("REPLICAOF", "NO", "ONE") == "OK" })
+}
+
+func TestFollowKeepsItsProgressWhenAnotherClusterIsRefused(t *testing.T) {
+	t.Parallel()
+	master, other := masterOfSlots(t, t.TempDir(), "0 16383"), masterOfSlots(t, t.TempDir(), "0 16383")
+	from, n := formCluster(master)[0], serve(t, t.TempDir())
+	n.cli(0, "follow", master.url(), "--wait")
+	to := n.client()
+	to.all("SET own 1")
+	wantText(t, to.do("REPLICAOF", "127.0.0.1", strconv.Itoa(other.port)), "clients have written")
+	from.all("SET a 1")
+	n.cli(0, "follow", "--wait")
+	to.want("[1 1]", "MGET", "a", "own")
+}
