@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"net"
 	"unicode/utf8"
 
 	"github.com/kindredkv/kindred/resp/command"
@@ -17,13 +18,23 @@ type (
 	Progress = command.FollowProgress
 )
 
-// tlsConfig returns the TLS configuration for one server of a target. Its certificate must name the target's host. A
-// discovered server may instead have any that the target's own CA has issued: Redis announces IP addresses, which
-// certificates rarely name. A public one for its own host is not enough, since any client can publish a Sentinel hello.
+// tlsConfig returns the TLS configuration for one server of a target.
 func (s *Follower) tlsConfig(t *Target, address string) (*tls.Config, error) {
 	c, err := s.targetTLS(t)
-	if err != nil || c.InsecureSkipVerify || t.CA == "" || address == t.Address() {
-		return c, err
+	if err == nil && !t.NodeTLS {
+		TrustServer(c, t.Address(), address)
+	}
+	return c, err
+}
+
+// TrustServer makes c verify the server at address, of a Redis that the user has named by the address named. Its
+// certificate must have that host. A discovered server may instead have any that the user's own CA, c.RootCAs, has
+// issued: Redis announces IP addresses, which certificates rarely name. A public one for its own host is not enough,
+// since any client can publish a Sentinel hello.
+func TrustServer(c *tls.Config, named, address string) {
+	c.ServerName, _, _ = net.SplitHostPort(named) // no connection is made to a malformed one
+	if c.InsecureSkipVerify || c.RootCAs == nil || address == named {
+		return
 	}
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(state tls.ConnectionState) error {
@@ -37,15 +48,14 @@ func (s *Follower) tlsConfig(t *Target, address string) (*tls.Config, error) {
 		}
 		return nil
 	}
-	return c, nil
 }
 
-// targetTLS returns the TLS configuration for the target's own address.
+// targetTLS returns the TLS configuration with the target's certificates.
 func (s *Follower) targetTLS(t *Target) (*tls.Config, error) {
 	if t.NodeTLS {
 		return s.o.TLS(t.Host)
 	}
-	c := &tls.Config{ServerName: t.Host, InsecureSkipVerify: t.Insecure, MinVersion: tls.VersionTLS12}
+	c := &tls.Config{InsecureSkipVerify: t.Insecure, MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/replication"
 )
 
 // RedisSource is the Redis that compare reads, with the flags that follow has for it.
@@ -59,9 +61,10 @@ func (s *RedisSource) login(timeout time.Duration) (address string, how *ClientF
 	}, nil
 }
 
-// dialRedis connects to a Redis. It never sends the password that the environment has for Kindred.
-func dialRedis(how *ClientFlags, address string) (*client, error) {
-	open, err := how.dialer()
+// dialRedis connects to a server of the Redis whose URL has the address named. It never sends the password that the
+// environment has for Kindred.
+func dialRedis(how *ClientFlags, named, address string) (*client, error) {
+	open, err := how.dialer(func(c *tls.Config) { replication.TrustServer(c, named, address) })
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +92,7 @@ func (s *RedisSource) connectMasters(timeout time.Duration) (*masters, error) {
 	if err != nil {
 		return nil, err
 	}
-	first, err := dialRedis(how, address)
+	first, err := dialRedis(how, address, address)
 	if err != nil {
 		return nil, err
 	}
@@ -116,8 +119,8 @@ func (s *RedisSource) connectMasters(timeout time.Duration) (*masters, error) {
 	if err != nil {
 		return nil, fmt.Errorf("CLUSTER SLOTS of %s: %w", address, err)
 	}
-	for _, address := range addresses {
-		c, err := dialRedis(how, address)
+	for _, master := range addresses {
+		c, err := dialRedis(how, address, master)
 		if err != nil {
 			all.close()
 			return nil, err

@@ -95,7 +95,7 @@ func (a *ClientFlags) connectTo(address string) (*client, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, fmt.Errorf("%s is not HOST:PORT", address)
 	}
-	open, err := a.dialer()
+	open, err := a.dialer(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +130,8 @@ func (c *steadyConn) Write(b []byte) (n int, err error) {
 // dialFunc opens a connection, with or without TLS.
 type dialFunc func(network, address string) (net.Conn, error)
 
-func (a *ClientFlags) dialer() (dialFunc, error) {
+// dialer returns how to connect. adjust, unless it is nil, may change the TLS configuration.
+func (a *ClientFlags) dialer(adjust func(*tls.Config)) (dialFunc, error) {
 	dialer := &net.Dialer{Timeout: a.Timeout}
 	if !a.TLS {
 		return dialer.Dial, nil
@@ -138,6 +139,9 @@ func (a *ClientFlags) dialer() (dialFunc, error) {
 	trust, err := a.tlsConfig()
 	if err != nil {
 		return nil, err
+	}
+	if adjust != nil {
+		adjust(trust)
 	}
 	return (&tls.Dialer{NetDialer: dialer, Config: trust}).Dial, nil
 }

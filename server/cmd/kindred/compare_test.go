@@ -216,3 +216,18 @@ func TestCompareLogsIn(t *testing.T) {
 		}
 	}
 }
+
+// The masters of a Redis Cluster announce IP addresses, which their certificates do not name.
+func TestCompareWithRedisClusterOverTLS(t *testing.T) {
+	t.Parallel()
+	cert, key := testkit.PEM(t, "localhost")
+	ca, port := writeFile(t, string(cert)), strconv.Itoa(freePort(t))
+	master := masterOfSlots(t, t.TempDir(), "0 16383", "--tls-port", port, "--tls-cert-file", ca,
+		"--tls-key-file", writeFile(t, string(key)), "--tls-ca-cert-file", ca, "--tls-auth-clients", "no",
+		"--tls-cluster", "yes", "--cluster-announce-ip", "127.0.0.1")
+	c, n := master.client(), serve(t, t.TempDir())
+	await(t, "the cluster is up", func() bool { return c.do("SET", "a", "1") == "OK" })
+	n.client().all("SET a 1")
+	n.cli(0, "compare", "rediss://localhost:"+port, "--redis-cacert", ca)
+	wantText(t, n.cli(1, "compare", "rediss://127.0.0.1:"+port, "--redis-cacert", ca).err, "x509")
+}
