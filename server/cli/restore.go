@@ -268,7 +268,8 @@ func (r *restorer) prepare(node *client, all []*archive.Manifest) (err error) {
 	}
 	switch occupied, err := r.hasKeys(); {
 	case err != nil:
-		return fmt.Errorf("cannot tell whether the cluster is empty: %w\n%s", err, keepOrReplace)
+		return fmt.Errorf("cannot tell whether the cluster is empty: %w\n%s; if it is empty, use --keep --settings",
+			err, keepOrReplace)
 	case occupied:
 		return errors.New("the cluster has keys: " + keepOrReplace)
 	}

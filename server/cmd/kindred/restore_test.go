@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"net"
 	"os"
@@ -208,5 +209,30 @@ func TestRestoreRefusesAClusterThatItCannotCount(t *testing.T) {
 	c.all("QUORUM STRICT")
 	b.kill()
 	await(t, "keys cannot be counted", func() bool { return strings.Contains(c.do("DBSIZE"), "CLUSTERDOWN") })
-	wantText(t, a.cli(1, "restore", folder).err, "cannot tell whether the cluster is empty", "CLUSTERDOWN")
+	wantText(t, a.cli(1, "restore", folder).err, "cannot tell whether the cluster is empty", "CLUSTERDOWN",
+		"if it is empty, use --keep --settings")
+}
+
+func TestRestoreNeedsTheClientPortToCount(t *testing.T) {
+	t.Parallel()
+	n, folder := serve(t, ""), t.TempDir()
+	n.cli(0, "backup", folder)
+	listed, closed := []byte(strconv.Itoa(n.port)+"\r"), []byte(strconv.Itoa(freePort(t))+"\r")
+	server := proxy(t, &node{port: n.port + clusterPort}, func(in, out net.Conn) {
+		go forward(in, out, func(replies []byte) []byte { return bytes.ReplaceAll(replies, listed, closed) })
+		forward(out, in, func(request []byte) []byte { return request })
+	})
+	wantText(t, run(t, nil, "restore", folder, "-s", server).err, "cannot tell whether", "use the client port")
+}
+
+func TestRestoreByAUserWhoMayNotCount(t *testing.T) {
+	t.Parallel()
+	n, folder := serve(t, ""), t.TempDir()
+	c := n.client()
+	c.all("ACL SETUSER operator on >pw +@admin +info +ring\nSELECT 3\nSET k v")
+	n.cli(0, "backup", folder)
+	restore := []string{"restore", folder, "--user", "operator", "--password", "pw"}
+	wantText(t, n.cli(1, restore...).err, "the cluster has keys")
+	c.all("FLUSHALL")
+	wantText(t, n.cli(0, restore...).out, "1 key written")
 }
