@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -20,11 +21,8 @@ func redisServer(t *testing.T, dir string, args ...string) *node {
 
 func redisServerAt(t *testing.T, port int, dir string, args ...string) *node {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip(err)
-	}
 	n := &node{t: t, port: port, log: &output{}, done: make(chan struct{})}
-	n.cmd = exec.Command("redis-server",
+	n.cmd = exec.Command(testkit.Redis7.Path(t),
 		append([]string{"--port", strconv.Itoa(port), "--dir", dir, "--save", ""}, args...)...)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
 	n.start()
