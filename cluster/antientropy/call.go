@@ -44,9 +44,9 @@ func (r *Repairer) spend(n int) {
 	r.limiter.Spend(n)
 }
 
-// Timeout returns how long a request of any kind may take. Comparisons read much, and a hold waits for up to two syncs.
+// Timeout returns how long a request of any kind may take. Comparisons read much, and holds and polls wait for syncs.
 func Timeout(kind uint8, usual time.Duration) time.Duration {
-	if Handles(kind) && (kind < kindObjects || kind == kindHold) {
+	if Handles(kind) && (kind < kindObjects || kind == kindHold || kind == kindAgree) {
 		return 5 * usual
 	}
 	return usual

@@ -126,7 +126,7 @@ func (p harnessPeers) Up(id string) bool {
 	return !w.down[ring.NodeID(id)] && !w.down[p.from.id]
 }
 
-func (p harnessPeers) Call(id string, kind uint8, payload []byte, _ time.Duration, done func(transport.Reply)) {
+func (p harnessPeers) Call(id string, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 	w := p.from.w
 	w.mu.Lock()
 	meet := w.intercept
@@ -135,8 +135,10 @@ func (p harnessPeers) Call(id string, kind uint8, payload []byte, _ time.Duratio
 		err := error(transport.ErrNotSent)
 		if p.Up(id) {
 			err = nil
-			if meet != nil {
-				err = meet(p.from.id, ring.NodeID(id), kind)
+			if began := time.Now(); meet != nil {
+				if err = meet(p.from.id, ring.NodeID(id), kind); time.Since(began) > timeout {
+					err = transport.ErrTimeout
+				}
 			}
 		}
 		if err != nil {

@@ -256,6 +256,25 @@ func TestHeldBack(t *testing.T) {
 	}
 }
 
+func TestReapingWaitsForASlowDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newHarness(t, 3, true)
+		first, _, _ := w.coordinator("k")
+		w.everywhere("k", first.set("k", "v"))
+		w.everywhere("k", first.del("k"))
+		old()
+		w.intercept = func(_, _ ring.NodeID, kind uint8) error {
+			if kind == kindAgree {
+				time.Sleep(3 * first.o.Settings().Timeout) // of fake time, for the sync before a vote
+			}
+			return nil
+		}
+		if first.reapOnce(); w.tombstones() != 0 {
+			t.Errorf("%d tombstones are left", w.tombstones())
+		}
+	})
+}
+
 // TestReapingBrokenOffReturnsTombstonesOnly drops the last phase's request to one node. The tombstone may come back,
 // the value may not, and in the end both are gone.
 func TestReapingBrokenOffReturnsTombstonesOnly(t *testing.T) {
