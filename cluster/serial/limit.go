@@ -2,8 +2,10 @@ package serial
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -20,6 +22,9 @@ func (s *Service) maxChanges() int {
 }
 
 var errTooLarge = errors.New("a serial write may change at most 32 MiB")
+
+// errTooLargeTogether ends an attempt of several transactions. Each is then run alone, if there is still time.
+var errTooLargeTogether = fmt.Errorf("%w: too many large transactions use these slots", coordinator.ErrClusterDown)
 
 // oversized returns the key that makes the outcome of Store.Propose too large for an entry, if there is one.
 func (s *Service) oversized(changes []engine.Proposal, err error) (key object.Key, found bool) {

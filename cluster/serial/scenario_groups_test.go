@@ -115,6 +115,7 @@ func TestOrdinaryScenarios(t *testing.T) {
 		"a read from before the term does not count":      {three, earlyRead},
 		"waiting transactions join, and read again":       {three, lateJoin},
 		"a joined slot is not awaited out of order":       {three, lateJoinOutOfOrder},
+		"transactions that are large together run alone":  {three, largeTogether},
 		"a large write is left to the coordinator":        {three, unorderedWrite},
 		"a delta on a failed leader's write is abandoned": {three, baseAtFailedLeader},
 		"a patch of a replaced string is abandoned":       {three, patchOfReplacedString},

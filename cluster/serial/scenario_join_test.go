@@ -2,6 +2,7 @@ package serial
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transaction"
@@ -65,6 +66,23 @@ func lateJoin(s script) {
 	s.wantReplies(second, "leaderless")
 	s.wantReplies(third, "second", "")
 	s.wantReplies(s.begin(4, getA, step{get, keyB, ""}), "third", "third")
+}
+
+// The transactions wait for the same slot, and their changes exceed the limit only together.
+func largeTogether(s script) {
+	large := strings.Repeat("x", maxOrdinaryChanges*2/3)
+	unlock := s.hold(keyA)
+	all := []*startedTxn{
+		s.begin(3, getA, step{get, keyB, ""}),
+		s.begin(3, getA, step{swap, keyB, large}),
+		s.begin(3, getA, step{swap, neighbour, large}),
+	}
+	s.want(leaderOfA, unlock, statusOK)
+	for _, txn := range all {
+		if <-txn.ended; txn.Err != nil {
+			s.t.Errorf("the transaction on %v ends with %v", txn.Keys, txn.Err)
+		}
+	}
 }
 
 // lateJoinOutOfOrder has two attempts that each lock one slot of a group, and are then joined by a job on the other.

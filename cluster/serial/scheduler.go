@@ -158,8 +158,9 @@ func (s *Service) startJobs(first *job) {
 		}
 		jobs, err := s.runTxns(s.scheduler.joined(first), true)
 		refused := errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrUnordered)
-		for i := 0; refused && i < len(jobs); i++ { // the cause may be a slot of another job
-			if j := jobs[i]; j.txn.Err == nil && hasFewerSlots(j, jobs) && !s.tooLate(j) {
+		large := errors.Is(err, errTooLargeTogether)
+		for i := 0; refused && i < len(jobs); i++ { // the cause may be a change or a slot of another job
+			if j := jobs[i]; j.txn.Err == nil && (large || hasFewerSlots(j, jobs)) && !s.tooLate(j) {
 				_, own := s.runTxns(jobs[i:i+1], false)
 				j.txn.Err, j.ranAlone = cmp.Or(j.txn.Err, own), true
 			}

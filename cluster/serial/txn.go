@@ -169,9 +169,10 @@ func (a *attempt) execute() (err error) {
 		if a.missedPage() {
 			return errConflict
 		}
-		if key, found := a.s.oversized(a.Changes, err); found {
-			uses := func(txn *transaction.Txn) bool { return slices.Contains(txn.Keys, key) }
-			a.refused, err = a.txns[max(0, slices.IndexFunc(a.txns, uses))], errTooLarge
+		if _, found := a.s.oversized(a.Changes, err); found && len(a.txns) > 1 {
+			return errTooLargeTogether
+		} else if found {
+			a.refused, err = a.txns[0], errTooLarge
 		}
 		if a.s.leavesUnordered(err) {
 			err = coordinator.ErrUnordered
