@@ -157,6 +157,7 @@ func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 	var keys, args lua.Value
 	f, err := w.callback(l, name)
 	if err == nil {
+		w.state.SetSeed(c.Seed) // loading the library has reset both
 		w.state.Quota(c.Quota)
 		err = w.state.Guard(func() { keys, args = w.list(c.Keys), w.list(c.Args) })
 	}

@@ -109,3 +109,20 @@ redis.register_function('json', function(keys, args) return cjson.encode(args) e
 		}
 	}
 }
+
+// The first call loads the library into its interpreter.
+func TestEveryCallOfAFunctionUsesItsSeed(t *testing.T) {
+	loader := NewEngine(limited).Start()
+	defer loader.Close()
+	l, err := loader.Load("#!lua name=lib\nredis.register_function('f', function() return math.random(1e9) end)",
+		fixedHost{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	run, call := NewEngine(limited).Start(), &Call{Proto: 2, Host: fixedHost{}, Seed: 1}
+	defer run.Close()
+	first, second := string(run.Function(l, "f", call, nil)), string(run.Function(l, "f", call, nil))
+	if first != second || first[0] != ':' {
+		t.Errorf("the replies are %q and %q", first, second)
+	}
+}
