@@ -43,14 +43,15 @@ type function struct {
 	library *script.Library
 }
 
-// loadTimeout limits how long a library's code may take to register its functions.
-const loadTimeout = 500 * time.Millisecond
+// loadTimeout limits how long a library's code may take to register its functions. One that the cluster has accepted
+// gets reloadTimeout, because this node may be slower or paused, and would lack it until the next change.
+const loadTimeout, reloadTimeout = 500 * time.Millisecond, time.Minute
 
 // loadLibrary compiles a library.
-func (s *scripts) loadLibrary(code string, host script.Host) (*script.Library, error) {
+func (s *scripts) loadLibrary(code string, host script.Host, timeout time.Duration) (*script.Library, error) {
 	run := s.engine.Start()
 	defer run.Close()
-	timer := time.AfterFunc(loadTimeout, func() { run.Stop("FUNCTION LOAD timeout") })
+	timer := time.AfterFunc(timeout, func() { run.Stop("FUNCTION LOAD timeout") })
 	defer timer.Stop()
 	return run.Load(code, host)
 }
@@ -81,7 +82,7 @@ func (s *scripts) reload(old *loadedLibraries, host script.Host) *loadedLibrarie
 		_, replaced := s.replaced.LoadAndDelete(setting.Name)
 		if l == nil || replaced || l.Code != string(setting.Value) {
 			var err error
-			l, err = s.loadLibrary(string(setting.Value), host)
+			l, err = s.loadLibrary(string(setting.Value), host, reloadTimeout)
 			if err != nil {
 				s.logger.Error("failed to load a function library; its functions are unavailable on this node",
 					"setting", setting.Name, "error", err)
@@ -166,7 +167,7 @@ func (s *scripts) addLibraries(
 	var changes []metadata.Change
 	var names []string
 	for _, code := range codes {
-		l, err := s.loadLibrary(code, host)
+		l, err := s.loadLibrary(code, host, loadTimeout)
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -109,4 +110,19 @@ func TestLibrariesAreSentToEveryNode(t *testing.T) {
 	both("OK", "function", "flush")
 	both(missing, "function", "delete", "lib")
 	both("lib", "function", "load", code)
+}
+
+// The library stands for one that a faster node has accepted.
+func TestAnAcceptedLibraryMayLoadSlowly(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it must compute for longer than FUNCTION LOAD allows")
+	}
+	n, _, shared := twoNodes(t)
+	const code = "#!lua name=slow\nfor i = 1, 3e8 do end redis.register_function('f', function() return 1 end)"
+	if err := shared.Set(eval.FunctionPrefix+"slow", []byte(code)); err != nil {
+		t.Fatal(err)
+	}
+	if got := n.reply(t, n.session(), batchOf("fcall f 0")); got != int64(1) {
+		t.Errorf("the reply is %v", got)
+	}
 }
