@@ -42,7 +42,8 @@ type Txn struct {
 	Splits bool
 	// NeedsLocks is set for a read whose keys must still be unchanged while Func runs.
 	NeedsLocks bool
-	// Alone keeps it from sharing a run with others, whose aborts would repeat a side effect of Func.
+	// Alone keeps it from sharing a run with others, whose aborts would repeat a side effect of Func, or which
+	// must not inherit what Func declares to its Access.
 	Alone  bool
 	Quorum ring.Quorum
 	// By identifies the client, as in coordinator.Command.

@@ -72,11 +72,11 @@ func (access *Access) IsFallback() bool { return access.opts.AnyFallback && !acc
 // Now returns the task's time in Unix milliseconds, which is constant for the whole task.
 func (access *Access) Now() int64 { return access.opts.Now }
 
-// SetReplay declares whether the next commands of a writing function come from a replication stream. No key or field
-// counts as expired for those, because the stream has explicit removals.
-func (access *Access) SetReplay(on bool) { access.replays = on && !access.opts.ReadOnly }
+// Replay declares that the remaining commands of a writing function come from a replication stream. No key or field
+// counts as expired for them, because the stream has explicit removals.
+func (access *Access) Replay() { access.replays = !access.opts.ReadOnly }
 
-// Replays reports whether SetReplay is in effect.
+// Replays reports whether Replay is in effect.
 func (access *Access) Replays() bool { return access.replays }
 
 // ExpiryTime is the Unix millisecond up to which deadlines have passed: Now, or 0 after Replay. A command

@@ -147,7 +147,7 @@ func (h *Handler) RunAdmitted(
 		return
 	}
 	if c.Mode&cluster.Replay != 0 {
-		access.SetReplay(true)
+		access.Replay()
 	}
 	call := h.calls.Get().(*Call)
 	call.Access, call.Args, call.DB, call.Reply.Buf, call.Reply.Proto = access, c.Args, c.DB, c.Reply, c.Proto

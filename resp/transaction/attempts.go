@@ -72,7 +72,9 @@ func (b *txnFunc) run(access *engine.Access) {
 	b.scripting.seeds.Seed(b.scripting.seed, 0)
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
-	access.SetReplay(b.session.Replay) // other transactions may have run on this Access
+	if b.session.Replay {
+		access.Replay()
+	}
 	if b.session.Late() && !b.runner.txn.ReadOnly {
 		b.Abort(cluster.ErrLate)
 		return
@@ -257,7 +259,8 @@ func (a *runner) extend() {
 func (a *runner) run() (completed bool, err error) {
 	for {
 		a.chooseKeys()
-		a.txn.Alone, a.fn.mayShareRun = a.fn.wantsOwnRun, !a.fn.wantsOwnRun
+		a.txn.Alone = a.fn.wantsOwnRun || a.r.Session.Replay // Access.Replay applies to a whole run
+		a.fn.mayShareRun = !a.txn.Alone
 		if !a.r.Handler.Cluster.RunTxn(&a.txn, a.onRan) {
 			return false, nil
 		}
