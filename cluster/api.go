@@ -80,6 +80,9 @@ func (n *Node) ViewLocal(funcs iter.Seq[engine.Func]) bool {
 // Standalone reports whether the store has no peers, which ViewLocal requires.
 func (n *Node) Standalone() bool { return n.store.Standalone() }
 
+// OverlappingQuorum returns a strict quorum whose reads see its writes, whatever the configured one is.
+func (n *Node) OverlappingQuorum() ring.Quorum { return n.peers.OverlappingQuorum() }
+
 // Hold queues subsequent commands until Release, so that they share commits and messages. Every Hold must be followed
 // promptly by one Release.
 func (n *Node) Hold() { n.coordinator.Hold() }

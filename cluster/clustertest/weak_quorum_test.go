@@ -64,3 +64,29 @@ func TestARestoreKeepsTheKeysOfANodeThatIsDown(t *testing.T) {
 		}
 	})
 }
+
+// Two of three primaries overlap, however many replicas a larger cluster would have.
+func TestReplayContinuesOnFewerNodesThanReplicas(t *testing.T) {
+	withWeakQuorums(t, 3, 5, func(c trio) {
+		c.Stop(c.nodes[2])
+		time.Sleep(15 * time.Second) // fake time
+		if got := c.replay(0, time.Minute, "incr k"); got != ":1\r\n" {
+			c.t.Errorf("the reply is %q", got)
+		}
+	})
+}
+
+func TestExpiryWaitsQuietlyForItsQuorum(t *testing.T) {
+	withWeakQuorums(t, 2, 2, func(c trio) {
+		c.Stop(c.nodes[1])
+		time.Sleep(15 * time.Second) // fake time
+		c.want(0, "set k v px 100", "OK")
+		time.Sleep(time.Minute) // fake time
+		c.want(0, "get k", "(nil)")
+		if refused := c.Nodes[c.nodes[0]].Stats().ClusterDown; refused > 0 {
+			c.t.Errorf("%d commands were refused", refused)
+		}
+		c.Start(c.nodes[1])
+		c.Await("removed", func() bool { return c.Nodes[c.nodes[0]].Store.LiveKeys() == 0 })
+	})
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -90,9 +91,13 @@ func (w *Sweeper) expirePass() (err error) {
 	return nil
 }
 
-// mayExpire reports whether a pass may go on. By a clock that is far ahead, live keys have expired.
+// mayExpire reports whether a pass may go on. By a clock that is far ahead, live keys have expired. Without enough
+// nodes for a quorum, it would have every key refused.
 func (w *Sweeper) mayExpire() bool {
-	return w.peers.Context().Err() == nil && !w.KeepsExpired() && !w.peers.RefusedAsAhead()
+	up, _, _ := w.peers.ReachableMembers()
+	quorum := w.peers.OverlappingQuorum()
+	return w.peers.Context().Err() == nil && !w.KeepsExpired() && !w.peers.RefusedAsAhead() &&
+		up >= int(max(quorum.R, quorum.W))
 }
 
 // expirePace sizes the batches of a pass. Many keys that expire together are removed slowly. But while keys are overdue
@@ -156,12 +161,10 @@ func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) (unfinis
 		return false
 	}
 	batch := make([]*coordinator.Command, len(keys))
-	// This store or an old hint may have a deadline that was extended since. So the quorums must overlap,
-	// and only primaries count if one of them can be spared.
-	usual, replicas := w.peers.Settings().Quorum, len(w.peers.Ring().Primaries(0))
-	quorum := usual.Overlapping(replicas).Or(usual)
-	if int(max(quorum.R, quorum.W)) >= replicas {
-		quorum.Strict = usual.Strict
+	// This store or an old hint may have a deadline that was extended since. Hints count if no primary can be spared.
+	quorum := w.peers.OverlappingQuorum()
+	if int(max(quorum.R, quorum.W)) == len(w.peers.Ring().Primaries(0)) {
+		quorum.Strict = ring.Sloppy
 	}
 	for i, key := range keys {
 		batch[i] = ExpireCommand(key)

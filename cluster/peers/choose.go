@@ -45,6 +45,11 @@ func (p *Peers) ReachableMembers() (up, all int, quorum ring.Quorum) {
 	return p.CountReachable(members), len(members), p.Settings().Quorum.Within(len(primaries))
 }
 
+// OverlappingQuorum returns Quorum.Overlapping of the configured quorum, for the current ring.
+func (p *Peers) OverlappingQuorum() ring.Quorum {
+	return p.Settings().Quorum.Overlapping(len(p.Ring().Primaries(0)))
+}
+
 // PrimaryOf returns the first reachable primary of a slot that is not in tried, or "" if there is none.
 func (p *Peers) PrimaryOf(table *ring.Table, slot object.Slot, tried []ring.NodeID) ring.NodeID {
 	return p.FirstOf(table.Primaries(slot), tried, math.MaxInt64)

@@ -68,14 +68,15 @@ func (c Quorum) Within(n int) Quorum {
 	return c
 }
 
-// Overlapping returns the strict quorum whose reads see its own earlier writes, given the default c and n replicas.
-// It is for work that would destroy data if it acted on an outdated key. R and W are set only if c's are too low.
+// Overlapping is Within, but strict, and raises R and W to a majority unless they overlap. It is for work that would
+// destroy data if it acted on an outdated key.
 func (c Quorum) Overlapping(n int) Quorum {
-	if int(c.R)+int(c.W) > n {
-		return Quorum{Strict: Strict}
+	c = c.Within(n)
+	if majority := uint8(n/2 + 1); int(c.R)+int(c.W) <= n {
+		c.R, c.W = max(c.R, majority), max(c.W, majority)
 	}
-	majority := uint8(n/2 + 1)
-	return Quorum{R: max(c.R, majority), W: max(c.W, majority), Strict: Strict}
+	c.Strict = Strict
+	return c
 }
 
 // Serves reports whether a node that reaches up of all nodes, itself included, should receive clients. It should if

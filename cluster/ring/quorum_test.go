@@ -69,7 +69,7 @@ func TestOverlapping(t *testing.T) {
 		for r := 1; r <= n; r++ {
 			for w := 1; w <= n; w++ {
 				usual := Quorum{R: uint8(r), W: uint8(w)}
-				got := usual.Overlapping(n).Or(usual)
+				got := usual.Overlapping(n)
 				raised := got.R != usual.R || got.W != usual.W
 				if int(got.R+got.W) <= n || got.Strict != Strict || got.Validate(n) != nil || raised != (r+w <= n) {
 					t.Errorf("%+v of %d: %+v", usual, n, got)

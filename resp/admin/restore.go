@@ -62,7 +62,7 @@ func backupWrite(r *command.Request) {
 		}
 		c := r.Command(importCommand(&record, keep)...)
 		c.DB, c.Silent = r.Databases.Stored(record.Key.DB), true
-		c.Quorum = c.Quorum.Or(r.Settings().OverlappingQuorum()) // a fallback would take every key for absent
+		c.Quorum = c.Quorum.Or(r.Handler.Cluster.OverlappingQuorum()) // a fallback would take every key for absent
 		commands, continues, all = append(commands, c),
 			append(continues, record.Form != backup.Whole && record.Form != backup.First), rest
 	}

@@ -41,6 +41,8 @@ type Cluster interface {
 	// RunTxn runs a transaction on keys of any slots. It returns true if it has completed; otherwise done is called
 	// once, later, from another goroutine.
 	RunTxn(s *cluster.Txn, done func()) bool
+	// OverlappingQuorum is for the commands that this node runs for a copy or a restore, whatever its clients use.
+	OverlappingQuorum() ring.Quorum
 	// ValidatesReads reports whether a read-only transaction on so many keys first tries to run without locks.
 	ValidatesReads(choice ring.Quorum, keys int) bool
 	// ReportUses tells the coordinators of some keys, which decide on their eviction, that a transaction has used them.
@@ -227,9 +229,6 @@ type Settings struct {
 func (s *Settings) Quorum() ring.Quorum {
 	return ring.Quorum{R: uint8(s.ReadQuorum), W: uint8(s.WriteQuorum)}
 }
-
-// OverlappingQuorum is the quorum for commands that the node runs for a copy or a restore, whatever its clients use.
-func (s *Settings) OverlappingQuorum() ring.Quorum { return s.Quorum().Overlapping(s.Replicas) }
 
 // ShutdownMode holds the options of SHUTDOWN.
 type ShutdownMode struct {

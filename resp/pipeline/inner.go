@@ -20,11 +20,7 @@ type Inner struct {
 
 // NewInner returns an in-process client that MONITOR shows under name. Its quorums are strict and overlap, so that each
 // command sees and supersedes those before it, even if another node coordinates it.
-func (h *Handler) NewInner(name string) *Inner {
-	s := h.InnerSession(name)
-	s.Quorum = h.Settings().OverlappingQuorum()
-	return &Inner{h, s}
-}
+func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession(name)} }
 
 // Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master.
 func (i *Inner) Replay() { i.s.Replay = true }
@@ -38,7 +34,7 @@ func (i *Inner) Select(db uint8) { i.s.DB = db }
 
 // Run runs commands, and returns their replies in RESP2. They are valid until the next run.
 func (i *Inner) Run(batch [][][]byte) []byte {
-	i.s.Out.Buf = i.s.Out.Buf[:0]
+	i.s.Out.Buf, i.s.Quorum = i.s.Out.Buf[:0], i.h.Cluster.OverlappingQuorum()
 	done := make(chan struct{})
 	if !i.h.Serve(i.s, batch, func() { close(done) }) {
 		<-done

@@ -124,6 +124,8 @@ func (c *fakeCluster) SerialStatus() cluster.SerialStatus          { return clus
 
 func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 
+func (c *fakeCluster) OverlappingQuorum() ring.Quorum { return ring.Quorum{Strict: ring.Strict} }
+
 func (c *fakeCluster) LeavesRegion([]*cluster.Command) bool { return false }
 func (c *fakeCluster) ConfirmRegions(uint8) error           { return nil }
 

@@ -45,7 +45,7 @@ func (w *sweep) sweep(ctx context.Context) error {
 			continue
 		}
 		request := keyspace.ScanRequest{DB: h.Cluster.Databases().Stored(uint8(db)), Count: sweepBatch, Expired: true}
-		request.Quorum = h.Settings().OverlappingQuorum()
+		request.Quorum = h.Cluster.OverlappingQuorum()
 		for more := true; more; more = request.Cursor != 0 {
 			found, err := h.Cluster.Scan(ctx, request)
 			if err != nil {
@@ -65,7 +65,8 @@ func (w *sweep) remove(db int, names []string) error {
 	var gone []Command
 	for _, name := range names {
 		key := []byte(name)
-		if _, kept := slices.BinarySearch(w.seen, hashOfKey(db, key)); !kept && w.slots.hasKey(key) {
+		_, kept := slices.BinarySearch(w.seen, hashOfKey(db, key))
+		if !kept && w.slots.hasKey(key) && !w.h.Cluster.Regions().LivesElsewhere(key) {
 			gone = append(gone, Command{Database: db, Args: [][]byte{[]byte("DEL"), key}})
 		}
 	}

@@ -269,7 +269,8 @@ func (s *Txn) listKeys(of, except flushes, limit int64) (list queryResult) {
 			dbs = append(dbs, uint8(db))
 		}
 	}
-	counts, err := s.h.Cluster.CountEach(context.Background(), dbs, keyspace.Whole, s.flushQuorum())
+	strict := ring.Quorum{Strict: ring.Strict} // like a plain flush, it needs a primary of every slot
+	counts, err := s.h.Cluster.CountEach(context.Background(), dbs, keyspace.Whole, strict)
 	if err != nil {
 		return queryResult{err: err}
 	}
@@ -290,15 +291,12 @@ func (s *Txn) listKeys(of, except flushes, limit int64) (list queryResult) {
 	return list
 }
 
-// flushQuorum is strict like that of a plain flush: a fallback lists only its hints.
-func (s *Txn) flushQuorum() ring.Quorum { return s.quorum.Max(ring.Quorum{Strict: ring.Strict}) }
-
 // listPageSize is the number of keys requested per scan.
 const listPageSize = 1000
 
 // appendKeysOf omits the checkpoints of a followed Redis, which could make a flush in its stream exceed the limit.
 func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.Key, error) {
-	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.flushQuorum()}
+	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.quorum}
 	for {
 		page, err := s.h.Cluster.Scan(context.Background(), request)
 		if err != nil {
