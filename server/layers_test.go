@@ -38,8 +38,8 @@ var layers = []string{
 	"cluster/clustertest",
 	"cluster",
 	"cluster/keyspace cluster/region",
-	"cluster/barrier cluster/metadata cluster/rebalance cluster/route cluster/serial",
-	"cluster/antientropy cluster/hints cluster/outlier cluster/peers cluster/transaction",
+	"cluster/barrier cluster/hints cluster/metadata cluster/rebalance cluster/route cluster/serial",
+	"cluster/antientropy cluster/outlier cluster/peers cluster/transaction",
 	"cluster/blocking cluster/coordinator cluster/feed cluster/membership",
 	"cluster/journal cluster/pubsub",
 	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/ring " +
