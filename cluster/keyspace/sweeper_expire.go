@@ -95,7 +95,7 @@ func (w *Sweeper) expirePass() (err error) {
 // nodes for a quorum, it would have every key refused.
 func (w *Sweeper) mayExpire() bool {
 	up, _, _ := w.peers.ReachableMembers()
-	quorum := w.peers.OverlappingQuorum()
+	quorum := w.peers.OverlappingQuorum().Within(len(w.peers.Ring().Primaries(0)))
 	return w.peers.Context().Err() == nil && !w.KeepsExpired() && !w.peers.RefusedAsAhead() &&
 		up >= int(max(quorum.R, quorum.W))
 }
@@ -163,7 +163,7 @@ func (w *Sweeper) removeExpired(keys []object.Key, execute executeFunc) (unfinis
 	batch := make([]*coordinator.Command, len(keys))
 	// This store or an old hint may have a deadline that was extended since. Hints count if no primary can be spared.
 	quorum := w.peers.OverlappingQuorum()
-	if int(max(quorum.R, quorum.W)) == len(w.peers.Ring().Primaries(0)) {
+	if int(max(quorum.R, quorum.W)) >= len(w.peers.Ring().Primaries(0)) {
 		quorum.Strict = ring.Sloppy
 	}
 	for i, key := range keys {

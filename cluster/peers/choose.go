@@ -45,9 +45,11 @@ func (p *Peers) ReachableMembers() (up, all int, quorum ring.Quorum) {
 	return p.CountReachable(members), len(members), p.Settings().Quorum.Within(len(primaries))
 }
 
-// OverlappingQuorum returns Quorum.Overlapping of the configured quorum, for the current ring.
+// OverlappingQuorum returns Quorum.Overlapping of the configured quorum, for the larger of the ring's two
+// placements. Clamped to the other, it still overlaps.
 func (p *Peers) OverlappingQuorum() ring.Quorum {
-	return p.Settings().Quorum.Overlapping(len(p.Ring().Primaries(0)))
+	table := p.Ring()
+	return p.Settings().Quorum.Overlapping(max(len(table.Primaries(0)), len(table.Next(0))))
 }
 
 // PrimaryOf returns the first reachable primary of a slot that is not in tried, or "" if there is none.
