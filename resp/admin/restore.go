@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/backup"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/region"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -46,6 +47,10 @@ func backupWrite(r *command.Request) {
 	if len(r.Args) > 4 {
 		all = slices.Concat(r.Args[3:]...)
 	}
+	quorum := ring.Quorum{Strict: ring.Strict} // a fallback would take every key for absent
+	if keep {
+		quorum = r.Handler.Cluster.OverlappingQuorum() // and so might a primary that has been down
+	}
 	var commands []*cluster.Command
 	var continues []bool // the record continues a key
 	for len(all) > 0 {
@@ -62,7 +67,7 @@ func backupWrite(r *command.Request) {
 		}
 		c := r.Command(importCommand(&record, keep)...)
 		c.DB, c.Silent = r.Databases.Stored(record.Key.DB), true
-		c.Quorum = c.Quorum.Or(r.Handler.Cluster.OverlappingQuorum()) // a fallback would take every key for absent
+		c.Quorum = c.Quorum.Or(quorum)
 		commands, continues, all = append(commands, c),
 			append(continues, record.Form != backup.Whole && record.Form != backup.First), rest
 	}
