@@ -83,10 +83,10 @@ func (b *txnFunc) run(access *engine.Access) {
 }
 
 // A transaction that still finds new keys fails after keySearchTimeout, but not before minRuns runs: with many keys,
-// each run is slow.
+// each run is slow, and a flush takes six with its rehearsals.
 const (
 	keySearchTimeout = 10 * time.Second
-	minRuns          = 5
+	minRuns          = 10
 )
 
 // runner repeats a transaction function until a run uses only locked keys. Runners are pooled, so that a transaction
