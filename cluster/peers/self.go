@@ -41,21 +41,29 @@ func (p *Peers) MarkBootstrapped() { p.needsBootstrap.Store(false) }
 // IsStandalone reports whether no other node is known.
 func (p *Peers) IsStandalone() bool { return p.standalone.Load() }
 
-// storeIsStandalone reports whether this node is the only one in the cluster and its store is complete.
-func (p *Peers) storeIsStandalone(records []membership.Record) bool {
-	if p.journaled.Load() {
-		return false
-	}
-	return !p.needsBootstrap.Load() && !slices.ContainsFunc(records, func(r membership.Record) bool {
+// storeIsStandalone reports whether this node is the only one in the cluster and its store is complete. mu must be held.
+func (p *Peers) storeIsStandalone() bool {
+	return p.alone && !p.journaled.Load() && !p.needsBootstrap.Load()
+}
+
+// expectPeers ends the store's standalone mode if the records require it, and keeps SetJournaled from resuming it.
+func (p *Peers) expectPeers(records []membership.Record) {
+	p.mu.Lock()
+	p.alone = !slices.ContainsFunc(records, func(r membership.Record) bool {
 		return (r.ID == p.Self) == (r.State == ring.Removed)
 	})
+	standalone := p.storeIsStandalone()
+	p.mu.Unlock()
+	if !standalone {
+		p.options.Store.SetStandalone(false)
+	}
 }
 
 // SetJournaled says whether writes leave the cluster. Even a single store then needs tombstones and deltas.
 func (p *Peers) SetJournaled(on bool) {
 	p.mu.Lock()
 	p.journaled.Store(on)
-	if p.started.Load() && p.storeIsStandalone(p.records) {
+	if p.started.Load() && p.storeIsStandalone() {
 		p.options.Store.SetStandalone(true)
 	}
 	p.mu.Unlock()

@@ -15,9 +15,7 @@ func (p *Peers) Ring() *ring.Table { return p.table.Load() }
 
 // Changed applies the member records. They alone determine the ring, regardless of which nodes are up.
 func (p *Peers) Changed(records []membership.Record, mismatch error) {
-	if !p.storeIsStandalone(records) {
-		p.options.Store.SetStandalone(false) // before any peer is served from it
-	}
+	p.expectPeers(records) // before any is served
 	p.applyRecords(records, mismatch)
 	if p.options.OnUpdate != nil {
 		p.options.OnUpdate(records, mismatch)
@@ -59,7 +57,7 @@ func (p *Peers) applyRecords(records []membership.Record, mismatch error) {
 		p.mismatch.Store(nil)
 	}
 	p.applyBacklog()
-	if p.started.Load() && p.storeIsStandalone(records) {
+	if p.started.Load() && p.storeIsStandalone() {
 		p.options.Store.SetStandalone(true)
 	}
 	p.notifyLocked()
