@@ -110,7 +110,7 @@ func (s *Store) SetStandalone(standalone bool) {
 	}
 }
 
-// Standalone reports whether no other store holds any of this store's data.
+// Standalone reports whether no other store holds any of this store's data, and it has no hints.
 func (s *Store) Standalone() bool { return s.base.Standalone() }
 
 // SetShared sets the function that reports whether other regions write a key too.

@@ -87,9 +87,7 @@ func (w *Sweeper) AwaitRoom() {
 }
 
 // purges reports whether eviction has no replica to inform, and so leaves no tombstones.
-func (w *Sweeper) purges() bool {
-	return len(w.peers.Ring().Nodes()) == 1 && !w.keyspace.coordinator.Journal.On()
-}
+func (w *Sweeper) purges() bool { return w.store.Standalone() }
 
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed meanwhile:
 // under volatile-ttl, a concurrent eviction chooses the same keys.

@@ -69,8 +69,9 @@ type Base struct {
 	repairedAt  atomic.Int64 // see SetAway
 }
 
-// Standalone reports whether no other store holds any of this store's data.
-func (b *Base) Standalone() bool { return b.standalone.Load() }
+// Standalone reports whether no other store holds any of this store's data. Its own hints count as another store,
+// since the last node of a cluster has yet to merge them.
+func (b *Base) Standalone() bool { return b.standalone.Load() && b.Hints.keys.Load() == 0 }
 
 // SetStandalone sets the flag and returns its previous value.
 func (b *Base) SetStandalone(standalone bool) (before bool) { return b.standalone.Swap(standalone) }
