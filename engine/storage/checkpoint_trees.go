@@ -94,5 +94,5 @@ func (c *checkpoint) prepareTrees(trees []*tree) {
 	}
 	c.unlock(c.db.allLatches())
 	c.db.disk.Overlap(len(dropped), func(i int) { dropped[i].LastStored() })
-	c.db.disk.Overlap(len(behind), func(i int) { c.redo(behind[i]) })
+	c.db.disk.Overlap(len(behind), func(i int) { c.redo(behind[i], true) })
 }

@@ -28,7 +28,7 @@ func (db *DB) GetAhead(key *Key, arena *mem.Arena[byte], ahead *ReadAhead) (Reco
 			t := d.openTree(slot, id)
 			if t.redo != nil {
 				p.Unlock()
-				d.redo(t)
+				d.redo(t, false)
 				continue
 			}
 			r.Tree = t.Pin()

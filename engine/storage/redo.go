@@ -62,10 +62,12 @@ func (t *tree) applyRedo() {
 	t.redo = nil
 }
 
-// redo applies the redo of a tree, if it has one. The caller holds no latch, and the pages are read without one.
-func (d *dataset) redo(t *tree) {
+// redo applies the redo of a tree, if it has one. The caller holds no latch, and the pages are read without one. Only
+// a checkpoint can rely on the rows of a cleared dataset, since the next one deletes them.
+func (d *dataset) redo(t *tree, forCheckpoint bool) {
+	due := func() bool { return t.redo != nil && (forCheckpoint || !d.cleared) }
 	p := d.lockTree(t)
-	if pending := t.redo; pending != nil {
+	if pending := t.redo; due() {
 		keys := lookups{tree: t.Pin()}
 		p.Unlock()
 		pending.applyTo(&keys, 0)
@@ -74,7 +76,7 @@ func (d *dataset) redo(t *tree) {
 		p = d.lockTree(t)
 	}
 	defer p.Unlock()
-	if t.redo != nil {
+	if due() {
 		t.applyRedo()
 	}
 }

@@ -131,3 +131,25 @@ func TestTreesAreRecoveredOnDemand(t *testing.T) {
 		})
 	}
 }
+
+func TestAReaderOvertakenByClearDoesNotReadDeletedPages(t *testing.T) {
+	m, fs := newModel(t, 5, true), disktest.NewCrashable()
+	m.db = open(t, fs, 1, func(o *Options) { o.CacheBytes, o.CheckpointBytes = 1<<30, 1<<30 })
+	createTree(t, m.db, 1000, 10)
+	must(t, m.db.Checkpoint())
+	b := m.db.NewBatch()
+	b.EditTree(0, 1000)
+	b.Delete("5")
+	must(t, b.Commit())
+	m.reopen(fs, func() {
+		d := m.db.data.Load()
+		tree := d.openTree(0, 1000)
+		if tree.redo == nil || tree.Current().Len() != 10 { // only the root is read
+			t.Fatal("the tree has its changes already")
+		}
+		must(t, m.db.Clear())
+		must(t, m.db.Checkpoint())
+		d.redo(tree, false) // a missing page is fatal
+	})
+	must(t, m.db.Close())
+}
