@@ -9,6 +9,7 @@ import (
 
 // A standalone store keeps no trace of a key that was deleted, evicted, flushed or has expired. So that WATCH notices
 // one that came and went, the store counts both events. Keys share the counters by hash, so there are false positives.
+// Other stores count too, since one may be standalone at both WATCH and EXEC, and not in between.
 
 // Absence is the version of an absent key.
 type Absence struct{ Created, Removed uint32 }

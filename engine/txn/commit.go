@@ -42,7 +42,7 @@ func (r *Runner) Commit(g *GroupCommit) error {
 		if e.reported() {
 			*e.part.Changes = append(*e.part.Changes, e.change)
 		}
-		if counter := base.absences.counter(e, access.opts.Now); access.standalone && counter != nil {
+		if counter := base.absences.counter(e, access.opts.Now); counter != nil {
 			counter.Add(1)
 		}
 		g.note(base, e)

@@ -81,3 +81,26 @@ func TestWatchSeesWhatWasThereMeanwhile(t *testing.T) {
 		}
 	}
 }
+
+func TestWatchSeesChangesWhileTheStoreBecomesStandalone(t *testing.T) {
+	for _, steps := range []string{
+		"change watch change standalone", "change watch standalone change", "standalone watch join change standalone",
+	} {
+		n := newKeyspace(t)
+		s, other := n.session(), n.session()
+		for step := range strings.FieldsSeq(steps) {
+			switch step {
+			case "watch":
+				n.expect(t, s, "watch k", "OK")
+			case "change":
+				n.expect(t, other, "set k v", "OK", "del k", "1")
+			default:
+				n.cluster.store.SetStandalone(step == "standalone")
+			}
+		}
+		n.expect(t, s, "multi", "OK", "set seen 1", "QUEUED")
+		if got := n.reply(t, s, batchOf("exec")); got != (replyNull{}) {
+			t.Errorf("%s: EXEC replied %v", steps, got)
+		}
+	}
+}

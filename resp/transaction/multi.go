@@ -195,8 +195,8 @@ func changedSince(access *engine.Access, key object.Key, version []byte) bool {
 		created, removed := binary.BigEndian.Uint32(version[1:]), binary.BigEndian.Uint32(version[5:])
 		return !access.AbsentSince(key, txn.Absence{Created: created, Removed: removed})
 	}
-	now, nothing := versionOf(access, key), make([]byte, versionSize)
-	gone := version[0] == 0 && (bytes.Equal(now, nothing) || (now[0] == forgotten && !bytes.Equal(version, nothing)))
+	now := versionOf(access, key)
+	gone := version[0] == 0 && bytes.Equal(now, make([]byte, versionSize))
 	return !gone && !bytes.Equal(now, version)
 }
 
