@@ -41,7 +41,7 @@ func (p *Peers) MarkBootstrapped() { p.needsBootstrap.Store(false) }
 // IsStandalone reports whether no other node is known.
 func (p *Peers) IsStandalone() bool { return p.standalone.Load() }
 
-// storeIsStandalone reports whether this node is the only one in the cluster and its store is complete. mu must be held.
+// storeIsStandalone reports whether this node is the only one and its store is complete. mu must be held.
 func (p *Peers) storeIsStandalone() bool {
 	return p.alone && !p.journaled.Load() && !p.needsBootstrap.Load()
 }
