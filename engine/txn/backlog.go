@@ -17,8 +17,8 @@ const (
 )
 
 // Backlog keeps the latest deltas of large objects in memory, like Redis's replication backlog: a replica that was
-// down briefly gets those instead of the object. It affects only speed, because a replica checks for itself that it
-// has what a delta builds on. It is safe for concurrent use.
+// down briefly gets those instead of the object. A replica checks for itself that it has what a delta builds on. It is
+// safe for concurrent use.
 type Backlog struct {
 	mu       sync.Mutex // guards all below
 	bound    int64      // bytes

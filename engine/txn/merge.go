@@ -100,6 +100,14 @@ type Forgotten struct {
 func (access *Access) Reap(key object.Key) {
 	if access.Raw(key) != nil && access.failed == nil {
 		access.addMerged(key, nil)
+		access.dropBacklog(key)
+	}
+}
+
+// dropBacklog discards the deltas of a key whose context no longer covers them. A replica would apply them again.
+func (access *Access) dropBacklog(key object.Key) {
+	if access.base.KeepsBacklog.Load() {
+		access.deltas = append(access.deltas, BacklogEntry{Key: key})
 	}
 }
 
@@ -142,8 +150,7 @@ func (access *Access) RollBack(key object.Key, o *object.Object, self causal.Nod
 		return false
 	}
 	access.addMerged(key, &object.Object{Context: o.Context, Cells: o.Cells})
-	// the backlog must not serve what was rolled back
-	access.deltas = append(access.deltas, BacklogEntry{Key: key})
+	access.dropBacklog(key)
 	return true
 }
 
