@@ -113,6 +113,9 @@ func (s *Store) SetStandalone(standalone bool) {
 // Standalone reports whether no other store holds any of this store's data, and it has no hints.
 func (s *Store) Standalone() bool { return s.base.Standalone() }
 
+// Alone is Standalone, whether or not there are hints.
+func (s *Store) Alone() bool { return s.base.Alone() }
+
 // SetShared sets the function that reports whether other regions write a key too.
 func (s *Store) SetShared(shared func(object.Key) bool) { s.base.Shared.Store(&shared) }
 

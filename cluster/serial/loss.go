@@ -112,7 +112,7 @@ func (s *Service) AcceptLoss() error {
 // Nodes that join would otherwise copy the closed rows. It looks at the rows once in each view.
 func (s *Service) reopenIfStandalone() {
 	v := s.view.Load()
-	if !s.Store.Standalone() || s.reopenedIn.Load() == v {
+	if !s.Store.Alone() || s.reopenedIn.Load() == v {
 		return
 	}
 	if slices.ContainsFunc(s.registers.rows(), func(r row) bool { return r.promised.closed() }) {

@@ -88,6 +88,7 @@ type Peers interface {
 type Store interface {
 	Node() causal.Node
 	Standalone() bool
+	Alone() bool
 	ObserveTime(causal.Time) error
 	Timestamp() (causal.Time, error)
 

@@ -10,7 +10,7 @@ import "github.com/kindredkv/kindred/cluster/coordinator"
 // one does not lead until run has ended.
 func (s *Service) Standalone(run func(done func()) bool, done func(error), withPeers func()) {
 	started := s.Store.Standalone() && s.start(func() {
-		s.reopenIfStandalone() // a store becomes standalone without an Update when its journal or hints end
+		s.reopenIfStandalone() // a store becomes standalone without an Update when its journal ends
 		for s.Store.Standalone() && (!s.idle() || s.Draining(s.view.Load().table)) && !s.stopping() {
 			s.Peers.Sleep(s.tick())
 		}

@@ -71,7 +71,10 @@ type Base struct {
 
 // Standalone reports whether no other store holds any of this store's data. Its own hints count as another store,
 // since the last node of a cluster has yet to merge them.
-func (b *Base) Standalone() bool { return b.standalone.Load() && b.Hints.keys.Load() == 0 }
+func (b *Base) Standalone() bool { return b.Alone() && b.Hints.keys.Load() == 0 }
+
+// Alone is Standalone, whether or not there are hints.
+func (b *Base) Alone() bool { return b.standalone.Load() }
 
 // SetStandalone sets the flag and returns its previous value.
 func (b *Base) SetStandalone(standalone bool) (before bool) { return b.standalone.Swap(standalone) }
