@@ -18,11 +18,16 @@ func delay(execute func() (finished bool), done func()) bool {
 	return false
 }
 
-// awaitKeyspace is the delay for the commands on all keys, which may block.
-func (n *Node) awaitKeyspace() *keyspace.Keyspace {
+// awaitDrained is the delay for callers that may block.
+func (n *Node) awaitDrained() {
 	for n.draining() {
 		time.Sleep(drainPoll)
 	}
+}
+
+// awaitKeyspace is awaitDrained for the commands on all keys.
+func (n *Node) awaitKeyspace() *keyspace.Keyspace {
+	n.awaitDrained()
 	return n.keyspace
 }
 

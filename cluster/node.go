@@ -246,7 +246,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
 		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage,
 		Now: o.Now, Logger: o.Logger,
-		Paused: o.Paused, ExpiryLimit: n.regions.ExpiryLimit,
+		Paused: o.Paused, ExpiryLimit: n.regions.ExpiryLimit, AwaitDrained: n.awaitDrained,
 	})
 	if n.repair, err = n.newRepairer(o, o.RepairRate, n.coordinator.CatchUp); err != nil {
 		return err

@@ -26,8 +26,10 @@ type SweeperOptions struct {
 	Paused func() bool
 	// ExpiryLimit returns the Unix millisecond up to which a key's deadlines are final, or math.MaxInt64.
 	ExpiryLimit func(object.Key) int64
-	Now         func() time.Time
-	Logger      *slog.Logger
+	// AwaitDrained waits until the last node of a cluster has finished its ordered writes.
+	AwaitDrained func()
+	Now          func() time.Time
+	Logger       *slog.Logger
 }
 
 // Sweeper expires and evicts keys in the slots that this node coordinates.
@@ -43,6 +45,7 @@ type Sweeper struct {
 	usage    *UsageTracker
 	paused   func() bool
 	limit    func(object.Key) int64
+	drain    func()
 	now      func() time.Time
 	logger   *slog.Logger
 
@@ -62,7 +65,7 @@ func NewSweeper(o SweeperOptions) *Sweeper {
 	s := &Sweeper{
 		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage,
 		now: o.Now, logger: o.Logger,
-		paused: o.Paused, limit: o.ExpiryLimit, sampling: make(chan *sample, 1),
+		paused: o.Paused, limit: o.ExpiryLimit, drain: o.AwaitDrained, sampling: make(chan *sample, 1),
 	}
 	s.sampling <- &sample{}
 	s.reports.pending = map[ring.NodeID][]byte{}

@@ -86,8 +86,15 @@ func (w *Sweeper) AwaitRoom() {
 	}
 }
 
-// purges reports whether eviction has no replica to inform, and so leaves no tombstones.
-func (w *Sweeper) purges() bool { return w.store.Standalone() }
+// purges reports whether expiry and eviction have no replica to inform, and so leave no tombstones. It then waits for
+// the ordered writes that could bring a key back.
+func (w *Sweeper) purges() bool {
+	standalone := w.store.Standalone()
+	if standalone {
+		w.drain()
+	}
+	return standalone
+}
 
 // evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed meanwhile:
 // under volatile-ttl, a concurrent eviction chooses the same keys.

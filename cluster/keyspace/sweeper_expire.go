@@ -117,7 +117,7 @@ func (p *expirePace) next(deadlines int64) int {
 func (w *Sweeper) expireSome(pos engine.ExpiryCursor, batch int) (next engine.ExpiryCursor, err error) {
 	until := w.now().Add(-w.expireGrace()).UnixMilli()
 	var leaderless, ordered []object.Key
-	if w.store.Standalone() {
+	if w.purges() {
 		var gone []object.Key
 		gone, leaderless, next, err = w.store.ForgetExpired(until, pos, batch)
 		w.Expired.Add(uint64(len(gone)))
