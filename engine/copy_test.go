@@ -324,3 +324,22 @@ func TestCopyDuringClear(t *testing.T) {
 	c.close()
 	checkTrees(t, to)
 }
+
+func TestCopyDoesNotReviveAKeyThatWasRemovedWithoutATombstone(t *testing.T) {
+	from, to := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
+	defer closeStore(t, from)
+	defer closeStore(t, to)
+	key := object.Key{Name: "k"}
+	writeFields(t, from, key, 200)
+	writeFields(t, to, key, 100)
+	c := beginCopy(t, from, to, key)
+	defer c.close()
+	for c.more {
+		c.page(1 << 20)
+	}
+	to.SetStandalone(true)
+	do(t, to, key, func(access *Access) { access.Remove([]object.Key{key}) })
+	if err := c.to.Finish(); err == nil || wholeOf(t, to, key) != nil {
+		t.Errorf("the key is back; the error is %v", err)
+	}
+}

@@ -51,6 +51,9 @@ const (
 // errOutrun means that a key is written so often that its copy cannot catch up.
 var errOutrun = errors.New("the key changes faster than it can be copied")
 
+// errDropped means that the store has forgotten or rolled back something that a copy was merged with, and would revive.
+var errDropped = errors.New("the key was removed or rolled back while it was copied")
+
 // Copy starts a streamed copy of an object with the given context. The Copy must be closed before the store is.
 func (all *Shards) Copy(key object.Key, context causal.Context) (*Copy, error) {
 	if err := all.base.Observe(context.Newest()); err != nil {
@@ -148,6 +151,9 @@ func (c *Copy) restart(o *object.Object) error {
 			break
 		}
 	}
+	if !next.held.CoversAll(c.held) {
+		err = errDropped
+	}
 	err = cmp.Or(err, c.tree.Err())
 	c.Close()
 	*c = *next
@@ -174,6 +180,9 @@ func (a *adoption) Run(access *txn.Access) {
 	own := cmp.Or(access.Raw(a.key), &object.Object{})
 	a.done = own.Context.CoversAll(a.object.Context)
 	err := a.tree.Err()
+	if !own.Context.CoversAll(a.held) {
+		err = errDropped
+	}
 	if err == nil && !a.done && !a.object.Context.CoversAll(own.Context) {
 		err = a.catchUp(own.Context)
 	}
