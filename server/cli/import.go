@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	redistable "github.com/kindredkv/kindred/resp/redis"
 	"github.com/kindredkv/kindred/resp/replication"
 )
@@ -93,14 +95,18 @@ func (i *importing) close() {
 // write writes the keys of a prepared set to the cluster.
 func (i *importing) write() error {
 	options := replication.ApplierOptions{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
+	var quorum []any
 	for range importConns {
 		conn, err := i.connect()
 		if err != nil {
 			return err
 		}
 		defer conn.close()
-		// Each write must supersede the one before it. A user who may not run QUORUM imports with the node's quorums.
-		if _, err := conn.conn.Do("QUORUM", "STRICT"); err != nil && replyError(err) == "" {
+		if quorum == nil {
+			quorum = i.quorum(conn)
+		}
+		// A user who may not run QUORUM imports with the node's quorums.
+		if _, err := conn.conn.Do("QUORUM", quorum...); err != nil && replyError(err) == "" {
 			return err
 		}
 		options.Conns = append(options.Conns, &importConn{client: conn, timeout: max(i.Timeout, slowTimeout)})
@@ -127,6 +133,24 @@ func (i *importing) write() error {
 		}
 	}
 	return nil
+}
+
+// quorum returns the arguments of QUORUM with which a write sees and supersedes what its key holds. Only --keep would
+// lose data otherwise, so only that waits for a majority while nodes are down.
+func (c *ImportCommand) quorum(node *client) []any {
+	var usual struct {
+		R uint8 `redis:"r"`
+		W uint8 `redis:"w"`
+		N int   `redis:"n"`
+	}
+	fields, err := redis.Values(node.do("QUORUM"))
+	members, _ := node.members() // the user may not be allowed to list them
+	degraded := slices.ContainsFunc(members, func(m member) bool { return !m.Alive })
+	if err != nil || redis.ScanStruct(fields, &usual) != nil || (degraded && !c.Keep) {
+		return []any{"STRICT"}
+	}
+	q := ring.Quorum{R: usual.R, W: usual.W}.Overlapping(min(usual.N, cmp.Or(len(members), usual.N)))
+	return []any{"R", max(q.R, usual.R), "W", max(q.W, usual.W), "STRICT"}
 }
 
 // evictions returns evicted_keys by node ID. An import needs neither access to every node nor the right to run RING and
