@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -11,11 +12,11 @@ import (
 // deleteEach deletes keys from their replicas if the policy still allows it, and returns those that it has deleted. A
 // key whose delete fails is left for a later sample.
 func (w *Sweeper) deleteEach(keys []object.Key, policy Eviction) (gone []object.Key) {
-	batch := make([]*coordinator.Command, len(keys))
+	batch, quorum := make([]*coordinator.Command, len(keys)), w.keyspace.RaiseReadQuorum(ring.Quorum{})
 	for i, key := range keys {
 		c := KeyCommand("kindred.evict", key, coordinator.Write|coordinator.Idempotent)
 		if policy.Volatile { // this node may have missed the write that removed the deadline
-			c.Args, c.Mode = append(c.Args, []byte("volatile")), c.Mode|coordinator.Read
+			c.Args, c.Mode, c.Quorum = append(c.Args, []byte("volatile")), c.Mode|coordinator.Read, quorum
 		}
 		c.Silent, batch[i] = true, c
 	}

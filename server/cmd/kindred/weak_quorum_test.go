@@ -61,3 +61,33 @@ func TestTheLastNodeImportsWithoutKeep(t *testing.T) {
 	nodes[0].cli(0, "import", appendOnlyFile(t, 100, "SET", "v"))
 	c.want("100", "DBSIZE")
 }
+
+var volatileCache = append([]string{"--maxmemory-policy", "volatile-ttl", "--ordered-writes", "no"}, weakQuorums...)
+
+func TestEvictionSeesThatADeadlineWasRemoved(t *testing.T) {
+	t.Parallel()
+	nodes, _ := inMemoryCluster(t, binary, volatileCache...)
+	c := nodes[0].client()
+	c.forKeys("QUORUM W 3 -- SET @ v EX 1000\r\n", 0, 1000)
+	missWrites(t, nodes, func(c *client) { c.forKeys("PERSIST @\r\n", 0, 1000) })
+	c.want("OK", "CONFIG", "SET", "maxmemory", "4mb")
+	for i := 0; c.info("evicted_keys") < 1000; i++ {
+		c.fill("filler%d", 500*i, 500*(i+1), "EX", "3600")
+	}
+	exist := c.repliesForKeys("QUORUM R 3 -- EXISTS @\r\n", 0, 1000)
+	if left := strings.Count(strings.Join(exist, ""), "1"); left != 1000 {
+		t.Errorf("%d of 1000 keys without a deadline are left", left)
+	}
+}
+
+func TestTheLastNodeOfACacheEvicts(t *testing.T) {
+	t.Parallel()
+	nodes, _ := inMemoryCluster(t, binary, volatileCache...)
+	c := nodes[0].client()
+	c.fill("filler%d", 0, 20_000, "EX", "3600")
+	nodes[1].kill()
+	nodes[2].kill()
+	await(t, "the nodes are missed", func() bool { return members(c) == 1 })
+	c.want("OK", "CONFIG", "SET", "maxmemory", "4mb")
+	await(t, "keys are evicted", func() bool { return c.info("evicted_keys") > 0 })
+}
