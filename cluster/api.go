@@ -83,6 +83,11 @@ func (n *Node) Standalone() bool { return n.store.Standalone() }
 // OverlappingQuorum returns a strict quorum whose reads see its writes, whatever the configured one is.
 func (n *Node) OverlappingQuorum() ring.Quorum { return n.peers.OverlappingQuorum() }
 
+// RaiseReadQuorum raises R towards that of OverlappingQuorum, as far as primaries are reachable.
+func (n *Node) RaiseReadQuorum(choice ring.Quorum) ring.Quorum {
+	return n.keyspace.RaiseReadQuorum(choice)
+}
+
 // Hold queues subsequent commands until Release, so that they share commits and messages. Every Hold must be followed
 // promptly by one Release.
 func (n *Node) Hold() { n.coordinator.Hold() }

@@ -90,3 +90,44 @@ func TestExpiryWaitsQuietlyForItsQuorum(t *testing.T) {
 		c.Await("removed", func() bool { return c.Nodes[c.nodes[0]].Store.LiveKeys() == 0 })
 	})
 }
+
+// The first primary lacks k, and has an old value of {k}old. The slow script runs again from a recording.
+func TestAFlushInATransactionSeesTheWritesThatAPrimaryHasMissed(t *testing.T) {
+	const flush = "redis.call('flushdb') redis.call('set', 'other', 1) return 1"
+	for name, commands := range map[string][][]string{
+		"exec":              {{"multi"}, {"flushdb"}, {"set", "other", "1"}, {"exec"}},
+		"script":            {{"eval", flush, "1", "other"}},
+		"undeclared key":    {{"eval", flush, "0"}},
+		"declared old key":  {{"eval", flush, "2", "other", "{k}old"}},
+		"script with trial": {{"eval", "redis.call('get', 'other') string.rep('x', 2^26) " + flush, "1", "other"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withWeakQuorums(t, 3, 3, func(c trio) {
+				c.want(0, "quorum w 3 -- set {k}old 1", "OK")
+				c.Stop(c.nodes[0])
+				time.Sleep(15 * time.Second) // fake time
+				c.want(1, "set k v", "OK")
+				c.want(1, "set {k}old 2", "OK")
+				c.Start(c.nodes[0])
+				c.AwaitConnected()
+				time.Sleep(5 * time.Second) // fake time, until it coordinates
+				c.pipeline(c.nodes[0], commands)
+				for key, want := range map[string]string{"k": "(nil)", "{k}old": "(nil)", "other": "1"} {
+					c.want(1, "quorum r 3 -- get "+key, want)
+				}
+			})
+		})
+	}
+}
+
+func TestTheLastNodeFlushesInATransaction(t *testing.T) {
+	withWeakQuorums(t, 3, 3, func(c trio) {
+		c.want(0, "set k v", "OK")
+		c.Stop(c.nodes[1])
+		c.Stop(c.nodes[2])
+		time.Sleep(15 * time.Second) // fake time
+		c.repeat(c.nodes[0], 0, "multi;flushdb;set other 1;exec")
+		c.want(0, "exists k", "(integer) 0")
+		c.want(0, "get other", "1")
+	})
+}

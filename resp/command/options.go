@@ -43,6 +43,8 @@ type Cluster interface {
 	RunTxn(s *cluster.Txn, done func()) bool
 	// OverlappingQuorum is for the commands that this node runs for a copy or a restore, whatever its clients use.
 	OverlappingQuorum() ring.Quorum
+	// RaiseReadQuorum is for a transaction that flushes. It raises R only as far as primaries are reachable.
+	RaiseReadQuorum(choice ring.Quorum) ring.Quorum
 	// ValidatesReads reports whether a read-only transaction on so many keys first tries to run without locks.
 	ValidatesReads(choice ring.Quorum, keys int) bool
 	// ReportUses tells the coordinators of some keys, which decide on their eviction, that a transaction has used them.

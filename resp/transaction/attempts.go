@@ -157,7 +157,7 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
 	s.NoTouch, s.Deadline, s.Forwarded = from.NoTouch, from.Deadline, from.Forwarded
 	b := &a.fn
-	b.h, b.session, b.quorum = r.Handler, &a.session, r.Quorum
+	b.h, b.session, b.quorum, b.nextQuorum = r.Handler, &a.session, r.Quorum, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
 	a.txn.Quorum, a.txn.Func, a.txn.By = r.Quorum, b, r.Handler.Author(from)
 	a.txn.Keys, a.txn.OnCommit, a.txn.Extend, b.scripting = a.keyBuf[:0], a.onCommit, a.onExtend, &a.scripting
@@ -261,6 +261,7 @@ func (a *runner) run() (completed bool, err error) {
 		a.chooseKeys()
 		a.txn.Alone = a.fn.wantsOwnRun || a.r.Session.Replay // Access.Replay applies to a whole run
 		a.fn.mayShareRun = !a.txn.Alone
+		a.txn.Quorum, a.fn.quorum = a.fn.nextQuorum, a.fn.nextQuorum
 		if !a.r.Handler.Cluster.RunTxn(&a.txn, a.onRan) {
 			return false, nil
 		}

@@ -222,6 +222,12 @@ func (s *Txn) flushListed(limit int64) error {
 	if len(pending) == 0 {
 		return nil
 	}
+	// A delete covers only what the transaction has read. A trial run reads nothing: see tryOptimistic.
+	if raised := s.h.Cluster.RaiseReadQuorum(s.quorum); raised != s.quorum && s.record == nil {
+		s.nextQuorum = raised
+		s.Abort(errMoreKeys)
+		return nil
+	}
 	list, ok := s.cachedQuery(fmt.Sprint("flush", pending, done, limit), func(s *Txn) queryResult {
 		return s.listKeys(pending, done, limit)
 	})
@@ -296,7 +302,7 @@ const listPageSize = 1000
 
 // appendKeysOf omits the checkpoints of a followed Redis, which could make a flush in its stream exceed the limit.
 func (s *Txn) appendKeysOf(keys []object.Key, db uint8, limit int64) ([]object.Key, error) {
-	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.quorum}
+	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.h.Cluster.RaiseReadQuorum(s.quorum)}
 	for {
 		page, err := s.h.Cluster.Scan(context.Background(), request)
 		if err != nil {

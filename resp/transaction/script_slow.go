@@ -262,7 +262,11 @@ func tryOptimistic(
 	case len(record.commands) > maxRecorded:
 		return last, errUnrecorded
 	}
-	err = Atomically(r, record.keys, readOnly, func(s *Txn) {
+	replaying := *r
+	if record.deferredOps.hasFlushed {
+		replaying.Quorum = r.Handler.Cluster.RaiseReadQuorum(r.Quorum)
+	}
+	err = Atomically(&replaying, record.keys, readOnly, func(s *Txn) {
 		last = deferred{} // of an optimistic run that was not valid
 		counts = s.Access.RunOptimistically() && precondition(s)
 		if !counts {

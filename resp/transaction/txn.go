@@ -29,6 +29,7 @@ type Txn struct {
 	Access         *engine.Access
 	session        *frontend.Session // the client's database and protocol, as commands see them
 	quorum         ring.Quorum
+	nextQuorum     ring.Quorum // of the next run
 	has            func(object.Key) bool
 	known          []object.Key  // this run's key set, for cluster.Command.Known
 	latest         [1]object.Key // the key of the latest command, which the next often uses too
