@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
@@ -273,5 +274,54 @@ func TestAFailedRetryRollsNothingBack(t *testing.T) {
 		c.Start(nodes[0])
 		time.Sleep(time.Minute) // of fake time
 		c.wantWords(t, nodes[0], "QUORUM R 3 -- GET k", "new")
+	})
+}
+
+// The W of a write decides whether it may be rolled back, not the write-quorum of its coordinator.
+func TestAnOrphanedWriteIsRolledBackUnderWriteQuorumOne(t *testing.T) {
+	withWeakWrites(t, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		if reply := c.orphan(c.begin(nodes[2], "QUORUM W 2 -- SET k v")); reply != "OK" {
+			t.Fatalf("SET: %s", reply)
+		}
+		c.wantWords(t, nodes[2], "QUORUM W 2 -- DEL k", "(integer) 1")
+		time.Sleep(time.Minute) // of fake time
+		c.Start(nodes[0])
+		c.wantDeletedAfterRepair(t, "k")
+	})
+}
+
+// The coordinator alone has acknowledged a write, shortly before the other stores make promises for its key.
+func TestAWriteWithWOneIsNotTakenForAnOrphan(t *testing.T) {
+	withWeakWrites(t, func(t *testing.T, c *clients) {
+		nodes := c.preferred("k")
+		c.cutAll(c.Net.Cut, nodes[0], memnet.Silent)
+		c.wantWords(t, nodes[0], "SET k acknowledged", "OK")
+		retried := c.begin(nodes[2], "QUORUM W 2 -- SET k v")
+		time.Sleep(hop / 2) // of fake time; it does not arrive
+		c.cutAll(c.Net.CutBoth, nodes[0], memnet.Reset)
+		c.killProcess(nodes[0])
+		c.Net.HealAll()
+		if reply := <-retried; reply != "OK" {
+			t.Fatalf("SET: %s", reply)
+		}
+		c.Start(nodes[0])
+		c.AwaitConnected()
+		time.Sleep(40 * time.Second) // of fake time, for repair
+		if got := flat(c.do(nodes[1], []string{"SIBLINGS", "k"})); !strings.Contains(got, "acknowledged") {
+			t.Errorf("the siblings are %s", got)
+		}
+	})
+}
+
+func withWeakWrites(t *testing.T, test func(*testing.T, *clients)) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.RepairRate, config.Settings.Quorum = 3, 8<<20, ring.Quorum{R: 2, W: 1}
+		c := newClients(t, config)
+		defer c.Close()
+		c.slowLinks(hop)
+		time.Sleep(15 * time.Second) // of fake time
+		test(t, c)
 	})
 }

@@ -63,7 +63,7 @@ func (rep *replica) serveSuperseded(request *transport.Request) error {
 // that was superseded in a period. It is false if the change may have been acknowledged with W=1, and so is kept.
 func (rep *replica) changedBeforeRestart(key object.Key, promised period) bool {
 	own, err := rep.Store.Peek(key)
-	if err != nil || rep.Settings().Quorum.W < 2 {
+	if err != nil {
 		return false
 	}
 	var last causal.Time
