@@ -11,7 +11,6 @@ import (
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
-	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // On cluster-port, Kindred looks like a Redis Cluster in which every node is a master without replicas. A slot is
@@ -132,7 +131,7 @@ func onCluster(run func(*command.Request)) func(*command.Request) {
 		return nil
 	}
 	return func(r *command.Request) {
-		if r.Session.Persona != frontend.Cluster {
+		if !r.OnClusterPort() {
 			r.Fail(ErrNoCluster)
 			return
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/eval"
-	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func infoSpec() command.Spec {
@@ -111,7 +110,7 @@ func flag(b bool) int {
 func infoServer(w *infoWriter) {
 	p, now := w.h.Process, w.h.Now()
 	mode, port := "standalone", p.Port
-	if w.r.Session.Persona == frontend.Cluster {
+	if w.r.OnClusterPort() {
 		mode, port = "cluster", p.ClusterPort
 	}
 	uptime := int64(now.Sub(p.Started) / time.Second)
@@ -366,7 +365,7 @@ func infoLatencyStats(w *infoWriter) {
 
 func infoCluster(w *infoWriter) {
 	w.section("Cluster")
-	w.field("cluster_enabled", flag(w.r.Session.Persona == frontend.Cluster))
+	w.field("cluster_enabled", flag(w.r.OnClusterPort()))
 }
 
 // infoKeyspace counts the keys of the cluster, or of this node's slots on cluster-port. The average TTL is not known.

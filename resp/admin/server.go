@@ -7,7 +7,6 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/connection"
-	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // ServerSpecs returns the commands about the server and its data as a whole.
@@ -118,7 +117,7 @@ func swapDB(r *command.Request) {
 	second, also := wire.ParseInt(r.Args[2])
 	databases := int64(r.Settings().Databases)
 	switch {
-	case r.Session.Persona == frontend.Cluster:
+	case r.OnClusterPort():
 		r.Fail("ERR SWAPDB is not allowed in cluster mode")
 	case !ok:
 		r.Fail("ERR invalid first DB index")

@@ -121,11 +121,11 @@ func (h *Handler) TableFor(s *frontend.Session) *Table {
 
 // DatabaseCount returns how many databases the client's port has.
 func (r *Request) DatabaseCount() int {
-	s := r.Settings()
+	all := r.Settings().Databases
 	if r.OnClusterPort() {
-		return max(1, min(s.ClusterDatabases, s.Databases))
+		return min(r.Handler.ClusterRules(r.Session).Databases, all)
 	}
-	return s.Databases
+	return all
 }
 
 // OnlyDatabaseZero reports whether the client's port acts as a Redis Cluster, which refuses all but database 0.

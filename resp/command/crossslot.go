@@ -14,10 +14,17 @@ const (
 	errCallCrossSlot   = "ERR Script attempted to access a non local key in a cluster node"
 )
 
-// KeepsToSlots reports whether a client's keys must be of one slot.
-func (h *Handler) KeepsToSlots(s *frontend.Session) bool {
-	return s.Persona == frontend.Cluster && h.Settings().OneSlot
+// ClusterRules returns the rules of cluster-port that apply to a client, on whichever node its commands run.
+func (h *Handler) ClusterRules(s *frontend.Session) frontend.ClusterRules {
+	if s.Persona != frontend.Cluster {
+		return s.ForwardedRules
+	}
+	c := h.Settings()
+	return frontend.ClusterRules{Databases: max(1, min(c.ClusterDatabases, c.Databases)), OneSlot: c.OneSlot}
 }
+
+// KeepsToSlots reports whether a client's keys must be of one slot.
+func (h *Handler) KeepsToSlots(s *frontend.Session) bool { return h.ClusterRules(s).OneSlot }
 
 // sameSlot is the slot that keys must have. The first key decides.
 type sameSlot struct {

@@ -155,10 +155,13 @@ func (r *Request) Send(b []byte) bool {
 	return s.Send(b)
 }
 
-// OnClusterPort reports whether the client came to the port that speaks Redis Cluster.
-func (r *Request) OnClusterPort() bool { return r.Session.Persona == frontend.Cluster }
+// OnClusterPort reports whether the client came to the port that speaks Redis Cluster, on this node or another.
+func (r *Request) OnClusterPort() bool {
+	return r.Session.Persona == frontend.Cluster || r.Session.ForwardedRules.Databases > 0
+}
 
-// Scope returns the slots that a keyspace command covers: this node's on the cluster port, otherwise all.
+// Scope returns the slots that a keyspace command covers: this node's on the cluster port, otherwise all. That
+// includes forwarded commands, whose client expects the slots of another node.
 func (r *Request) Scope() keyspace.Scope {
 	if r.Session.Persona == frontend.Cluster {
 		return keyspace.Own

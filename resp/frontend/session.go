@@ -11,6 +11,12 @@ import (
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
+// ClusterRules are what cluster-port allows its clients. The zero value stands for a client of another port.
+type ClusterRules struct {
+	Databases int  // at least 1
+	OneSlot   bool // cross-slot-keys no
+}
+
 // Persona is the kind of server that a client sees. It depends on the listener that accepted the connection.
 type Persona uint8
 
@@ -60,6 +66,8 @@ type Session struct {
 	// Forwarded is true if another node has admitted the commands, and given them their canonical names. That
 	// node also counts them, and shows them to MONITOR.
 	Forwarded bool
+	// ForwardedRules are those of the cluster-port at which the client of forwarded commands is connected.
+	ForwardedRules ClusterRules
 	// WaitID identifies the blocking command that another region has forwarded, or is empty.
 	WaitID string
 	// Deadline returns when the lease of an in-process client ends. It is nil without a lease.

@@ -105,3 +105,37 @@ func TestUnblockOfAForwardedWaitAsksTheOtherNodes(t *testing.T) {
 	s.RemoteAddr = command.PeerAddress
 	n.expect(t, s, "kindred.unblock there", "1", "kindred.unblock nowhere", "0", "kindred.unblock there local", "0")
 }
+
+// The rules are those of the client's node, whatever the other one has configured.
+func TestForwardedTransactionsKeepTheRulesOfClusterPort(t *testing.T) {
+	for _, lines := range []string{
+		`eval 'return redis.pcall("mget", "a", "b")' 0`,
+		"eval '#!lua\n" + `return redis.pcall("get", "b")' 1 a`,
+		"eval '#!lua flags=no-cluster\nreturn 1' 1 a",
+		`eval 'return redis.pcall("select", 1)' 1 a`,
+		`eval 'return redis.pcall("select", 2)' 1 a`,
+		`eval 'return redis.pcall("swapdb", 0, 1)' 1 a`,
+		`eval 'return redis.pcall("cluster", "keyslot", "a")' 1 a`,
+		`eval 'return redis.pcall("info", "cluster")' 1 a`,
+		"multi|set a 1|select 1|set a 2|exec",
+		"multi|set a 1|move a 1|copy a a db 2|exec",
+	} {
+		for _, c := range []struct {
+			persona   frontend.Persona
+			oneSlot   bool
+			databases int
+		}{{frontend.Cluster, true, 1}, {frontend.Cluster, false, 2}, {frontend.Single, true, 1}} {
+			full, peer, sessions := forwardingPair(t, false)
+			peer.settings.OneSlot = !c.oneSlot
+			var replies [2]string
+			for i, n := range []*node{full, newKeyspace(t)} {
+				s := n.session()
+				s.Persona, n.settings.OneSlot, n.settings.ClusterDatabases = c.persona, c.oneSlot, c.databases
+				replies[i] = n.run(s, strings.Split(lines, "|")...)
+			}
+			if replies[0] != replies[1] || len(*sessions) != 1 {
+				t.Errorf("%+v, %q: %q in %d forwards, want %q", c, lines, replies[0], len(*sessions), replies[1])
+			}
+		}
+	}
+}

@@ -155,7 +155,8 @@ func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	s := &a.session
 	s.ID, s.RemoteAddr, s.Persona, s.User, s.Account = from.ID, from.RemoteAddr, from.Persona, from.User, from.Account
 	s.Tracker, s.Replay, s.Authenticated = from.Tracker, from.Replay, true
-	s.NoTouch, s.Deadline, s.Forwarded = from.NoTouch, from.Deadline, from.Forwarded
+	s.NoTouch, s.Deadline = from.NoTouch, from.Deadline
+	s.Forwarded, s.ForwardedRules = from.Forwarded, from.ForwardedRules
 	b := &a.fn
 	b.h, b.session, b.quorum, b.nextQuorum = r.Handler, &a.session, r.Quorum, r.Quorum
 	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto

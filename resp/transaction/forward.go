@@ -100,6 +100,9 @@ func onBehalf(r *command.Request) [][]byte {
 	if s.NoTouch {
 		args = append(args, []byte(noTouchOption), nil)
 	}
+	if rules := r.Handler.ClusterRules(s); r.OnClusterPort() {
+		args = append(args, []byte(clusterOption), wire.AppendBool([]byte{byte(rules.Databases - 1)}, rules.OneSlot))
+	}
 	return args
 }
 
@@ -181,7 +184,8 @@ const behalf = "kindred.behalf"
 // The options of kindred.behalf look like watched keys whose version has another length. Earlier releases ignore those.
 const (
 	noTouchOption = "no-touch"
-	waitOption    = "wait" // the value is the session's WaitID
+	waitOption    = "wait"         // the value is the session's WaitID
+	clusterOption = "cluster-port" // the value is the highest database, and whether keys must be of one slot
 )
 
 func behalfSpec() command.Spec {
@@ -211,6 +215,8 @@ func actOnBehalf(r *command.Request) {
 			s.Update(func() { s.NoTouch = true })
 		} else if string(keys[0]) == waitOption {
 			s.WaitID = string(keys[1])
+		} else if value := keys[1]; string(keys[0]) == clusterOption && len(value) == 2 {
+			s.ForwardedRules = frontend.ClusterRules{Databases: int(value[0]) + 1, OneSlot: value[1] != 0}
 		}
 	}
 	s.Update(func() {

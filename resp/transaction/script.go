@@ -29,7 +29,7 @@ func permitted(r *command.Request, flags script.Flags) string {
 	switch {
 	case flags&script.Undeclared != 0:
 		return ""
-	case flags&script.NoCluster != 0 && r.Session.Persona == frontend.Cluster:
+	case flags&script.NoCluster != 0 && r.OnClusterPort():
 		return ErrClusterFlag
 	case r.Spec().Flags&command.ReadOnly != 0 && flags&script.NoWrites == 0:
 		return ErrWritesInRO
