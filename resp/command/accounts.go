@@ -267,28 +267,31 @@ func (h *Handler) Users() []*acl.User {
 
 // Authorize returns why the session's user may not run a command, or "" if it may. Denials go to ACL LOG.
 func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
-	return h.AuthorizeCopy(s, s, spec, args, from)
+	refusal, denial := h.Check(s, spec, args, from)
+	if denial != nil {
+		h.LogDenial(s, denial)
+	}
+	return refusal
 }
 
-// AuthorizeCopy is Authorize for a private copy of a session. ACL LOG describes the original.
-func (h *Handler) AuthorizeCopy(s, original *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
+// Check is Authorize, but returns the entry for ACL LOG, if there is one, instead of adding it.
+func (h *Handler) Check(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) (string, *acl.Entry) {
 	u := h.userOf(s)
 	if u == nil {
-		return errUserGone
+		return errUserGone, nil
 	}
 	if u.Unlimited() {
-		return ""
+		return "", nil
 	}
 	why, at := u.Check(h.Accounts.Commands.Command(spec.ID), args)
 	if why == acl.Allowed {
-		return ""
+		return "", nil
 	}
 	object := spec.fullName
 	if why != acl.DeniedCommand {
 		object = string(args[at])
 	}
-	h.logDenial(original, why, from, object, u.Name)
-	return refusalText(why, u.Name, object, false)
+	return refusalText(why, u.Name, object, false), &acl.Entry{Reason: why, Context: from, Object: object, User: u.Name}
 }
 
 // InnerAccount returns the node's own account, which has all permissions.
@@ -357,11 +360,10 @@ func refusalText(why acl.Denied, user, object string, named bool) string {
 	}
 }
 
-// logDenial adds an entry to ACL LOG.
-func (h *Handler) logDenial(s *frontend.Session, why acl.Denied, from acl.Context, object, user string) {
-	h.Accounts.Log.Add(acl.Entry{
-		Reason: why, Context: from, Object: object, User: user, Client: s.Info(), Updated: h.Now(),
-	}, h.Settings().ACLLogMaxLen)
+// LogDenial completes an entry with its client and time, and adds it to ACL LOG.
+func (h *Handler) LogDenial(s *frontend.Session, e *acl.Entry) {
+	e.Client, e.Updated = s.Info(), h.Now()
+	h.Accounts.Log.Add(*e, h.Settings().ACLLogMaxLen)
 }
 
 // CheckUsers fails while this node lacks the cluster's users. A change would then replace theirs with rules that build

@@ -28,7 +28,8 @@ func (h *Handler) User(name string) *acl.User {
 func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	account, u := r.Handler.account(user)
 	if !u.AcceptsPassword(password) {
-		r.Handler.logDenial(r.Session, acl.DeniedAuth, acl.TopLevel, string(r.Args[0]), user)
+		r.Handler.LogDenial(r.Session,
+			&acl.Entry{Reason: acl.DeniedAuth, Context: acl.TopLevel, Object: string(r.Args[0]), User: user})
 		if !r.Handler.Accounts.known.Load() {
 			return ErrorText(usersUnknown{})
 		}

@@ -17,11 +17,12 @@ import (
 // txnFunc is a transaction function as the store runs it. It resets the Txn before each run.
 type txnFunc struct {
 	Txn
-	fn     func(*Txn)
-	db     uint8 // the database each run starts in
-	proto  uint8
-	names  int // total length of the keys found by earlier runs
-	misses int // runs that have missed keys
+	fn      func(*Txn)
+	db      uint8 // the database each run starts in
+	proto   uint8
+	names   int  // total length of the keys found by earlier runs
+	misses  int  // runs that have missed keys
+	batched bool // its requests run again one by one if it fails
 	// savedKeys holds the transaction's keys during a rehearsal, which runs without them: see rehearsal.go.
 	savedKeys []object.Key
 	runner    *runner
@@ -65,7 +66,7 @@ func (b *txnFunc) run(access *engine.Access) {
 	b.latest[0], b.used, b.reportsUses = object.Key{}, nil, !access.Dynamic()
 	b.ended, b.admission, b.deferredOps, b.flushed = false, command.Admission{}, deferred{}, nil
 	b.scripting.calls, b.lookups, b.usesKeys = b.scripting.calls[:0], command.Lookups{}, false
-	b.footprint = footprint{names: b.names}
+	b.footprint, b.scripting.denials = footprint{names: b.names}, denials{}
 	b.databases = b.h.Cluster.Databases()
 	b.leases.end(false) // left by a trial run that restarted
 	b.beginQueries()
@@ -296,13 +297,25 @@ func (a *runner) outcome() (err error, again bool) {
 	a.runs++
 	switch {
 	case !errors.Is(a.txn.Err, errMoreKeys) && !errors.Is(a.txn.Err, cluster.ErrMissedKeys):
-		return a.txn.Err, false
+		return a.end(a.txn.Err), false
 	case a.began.IsZero():
 		a.began = time.Now()
 	case a.runs >= minRuns && time.Since(a.began) > keySearchTimeout:
-		return errUnstableKeys, false
+		return a.end(errUnstableKeys), false
 	}
 	return nil, true
+}
+
+// end logs the denials of the last run, unless the caller runs the scripts again after err. It returns err.
+func (a *runner) end(err error) error {
+	if len(a.scripting.denials.entries) == 0 {
+		return err
+	}
+	ran := err == nil || errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrIndeterminate)
+	if ran || (!a.fn.batched && !errors.Is(err, ErrSlowScript)) {
+		a.scripting.denials.log(a.r.Handler, a.r.Session)
+	}
+	return err
 }
 
 // Atomically is the blocking form of beginTransaction.

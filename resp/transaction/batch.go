@@ -76,6 +76,7 @@ func (b *Batch) Start(done func(error)) (completed bool, err error) {
 		lead.Handler.NoteWrite()
 	}
 	a := acquireRunner(lead, b.fn)
+	a.fn.batched = true
 	a.txn.Splits = b.shape.mixed || b.Requests[0].Kind == SplitRead
 	return a.begin(b.keys, !b.shape.writes, done)
 }

@@ -88,10 +88,34 @@ func (s *Txn) RunScript(call *script.Call, run func()) {
 	s.boundReplies(0)
 }
 
-// AuthorizeInScript returns why the user may not call a command, or "". Each run adds its denials to ACL LOG, so that
-// those of a script that never commits are not lost.
+// AuthorizeInScript returns why the user may not call a command, or "".
 func (s *Txn) AuthorizeInScript(spec *command.Spec, args [][]byte) string {
-	return s.h.AuthorizeCopy(s.session, cmp.Or(s.scripting.client, s.session), spec, args, acl.Script)
+	refusal, denial := s.h.Check(s.session, spec, args, acl.Script)
+	if denial == nil {
+		return refusal
+	}
+	d := &s.scripting.denials
+	d.entries, d.bytes = append(d.entries, denial), d.bytes+resultOverhead+len(denial.Object)
+	if d.bytes > maxDenialBytes {
+		d.log(s.h, cmp.Or(s.scripting.client, s.session))
+	}
+	return refusal
+}
+
+// denials are a run's entries for ACL LOG. Only those of a script's last run are added, whether or not that commits.
+type denials struct {
+	entries []*acl.Entry
+	bytes   int
+}
+
+// maxDenialBytes limits denials. A run that has more logs them at once, even if it is repeated.
+const maxDenialBytes = 1 << 20
+
+func (d *denials) log(h *command.Handler, client *frontend.Session) {
+	for _, e := range d.entries {
+		h.LogDenial(client, e)
+	}
+	*d = denials{}
 }
 
 // RejectInScript counts a command that a script may not call.
@@ -152,6 +176,7 @@ type scripting struct {
 	request command.Request // of the running script
 	began   time.Time       // when the running script of a batch began; zero outside batches
 	calls   scriptCalls
+	denials denials
 	reply   resp.Writer     // of the last command
 	args    script.ArgArena // the store references values until it has committed them
 }
@@ -159,7 +184,7 @@ type scripting struct {
 // clear resets the state when the transaction has ended.
 func (s *scripting) clear() {
 	s.queries, s.request, s.began = queryCache{}, command.Request{}, time.Time{}
-	s.client, s.followed = nil, false
+	s.client, s.followed, s.denials = nil, false, denials{}
 	s.args.Clear()
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil

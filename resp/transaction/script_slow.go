@@ -52,6 +52,7 @@ type recording struct {
 	afterCommit []func() // copied from the Txn, like deferredOps
 	deferredOps deferred
 	calls       scriptCalls
+	denials     denials
 
 	maxReply int  // the reply limit for the next command
 	writes   bool // also set by commands beyond maxRecorded
@@ -201,6 +202,7 @@ func runFuncOptimistic(
 			break
 		}
 		if !errors.Is(err, errConflict) && !errors.Is(err, errLeaseFirst) {
+			record.denials.log(r.Handler, r.Session)
 			return last, err
 		}
 		if errors.Is(err, errConflict) && r.Handler.Now().Sub(began) < r.Handler.Settings().BusyReplyThreshold/4 {
@@ -250,7 +252,7 @@ func tryOptimistic(
 		fn(s)
 		record.keys, record.afterCommit, record.deferredOps = slices.Concat(keys, s.missed),
 			s.afterCommit, s.deferredOps
-		record.calls = s.scripting.calls
+		record.calls, record.denials = s.scripting.calls, s.scripting.denials
 	})
 	defer func() { held.end(counts && (err == nil || errors.Is(err, cluster.ErrNoQuorum))) }()
 	if err == nil && record.writes {
