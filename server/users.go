@@ -32,14 +32,14 @@ func (n *Node) shareUsers(stop context.Context, c *config.Config) error {
 		cancel()
 	}
 	if n.cluster.AwaitRegister(ctx) {
-		return n.handler.ConfiguredUsers(users)
+		return n.handler.ConfiguredUsers(users, c.IgnoredUsers...)
 	}
 	ctx, n.cancelUsersWait = context.WithCancel(context.Background())
 	n.running.Go(func() {
 		if !n.cluster.AwaitRegister(ctx) {
 			return
 		}
-		if err := n.handler.ConfiguredUsers(users); err != nil {
+		if err := n.handler.ConfiguredUsers(users, c.IgnoredUsers...); err != nil {
 			n.log.Error("cannot add the configured users to the cluster", "error", err)
 		}
 	})

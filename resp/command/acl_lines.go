@@ -19,12 +19,21 @@ const linePrefix = "userline/"
 // lineName returns the name of the marker for a user with exactly these rules.
 func lineName(u *acl.User) string { return linePrefix + acl.HashPassword(u.Name+" "+u.Text()) }
 
-// missingMarkers returns the markers of a line that the cluster lacks, and the number that a line like it has. A line
-// whose channels come from acl-pubsub-default has a second marker, which is the same under both values.
+// secondLineName returns the name of another marker, which is the same under both values of acl-pubsub-default. It is
+// empty unless the line's channels come from that directive.
+func secondLineName(u *acl.User) string {
+	none, all := u.TextUnder(false), u.TextUnder(true)
+	if none == all {
+		return ""
+	}
+	return linePrefix + acl.HashPassword(u.Name+" "+none+"\n"+all)
+}
+
+// missingMarkers returns the markers of a line that the cluster lacks, and the number that a line like it has.
 func missingMarkers(shared *metadata.Register, u *acl.User) (missing []metadata.Change, of int) {
 	names := []string{lineName(u)}
-	if none, all := u.TextUnder(false), u.TextUnder(true); none != all {
-		names = append(names, linePrefix+acl.HashPassword(u.Name+" "+none+"\n"+all))
+	if second := secondLineName(u); second != "" {
+		names = append(names, second)
 	}
 	for _, name := range names {
 		if _, seen := shared.Get(name); !seen {
@@ -48,8 +57,9 @@ func MarkFileUsers(shared *metadata.Register, users []*acl.User) error {
 }
 
 // ConfiguredUsers applies the users in this node's configuration that the cluster has not seen before. It also applies
-// a new requirepass if the default user is shared.
-func (h *Handler) ConfiguredUsers(users []*acl.User) error {
+// a new requirepass if the default user is shared. The lines of ignored are only marked as seen, because they would be
+// new under another acl-pubsub-default.
+func (h *Handler) ConfiguredUsers(users []*acl.User, ignored ...*acl.User) error {
 	h.Accounts.known.Store(true)
 	return h.changeUsers(nil, func(shared *metadata.Register) error {
 		var changes []metadata.Change
@@ -60,6 +70,12 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 				if h.Accounts.baseShared.Load() {
 					changes = append(changes, setUser(h.Accounts.withPassword(h.Accounts.base.User(), password)))
 				}
+			}
+		}
+		for _, u := range ignored {
+			name := secondLineName(u)
+			if _, seen := shared.Get(name); !seen && name != "" {
+				changes = append(changes, metadata.Change{Name: name})
 			}
 		}
 		for _, u := range users {
@@ -90,7 +106,10 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 // line defined it under the previous one.
 func (h *Handler) followsChannelDefault(u *acl.User, shared *metadata.Register) bool {
 	_, seen := shared.Get(lineName(u))
-	is, _ := shared.Get(userPrefix + u.Name)
+	is, isShared := shared.Get(userPrefix + u.Name)
+	if a := &h.Accounts; !isShared && u.Name == acl.Default {
+		is = []byte(a.withPassword(a.Commands.NewDefault(), h.Settings().RequirePass).Text())
+	}
 	return !seen && (string(is) == u.TextUnder(false) || string(is) == u.TextUnder(true))
 }
 

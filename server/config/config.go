@@ -174,6 +174,8 @@ type Config struct {
 	TrackingTableMaxKeys int
 	// Users holds the users of `user` lines, which are not in the directive table.
 	Users []*acl.User
+	// IgnoredUsers holds those of the lines that only restate the default user.
+	IgnoredUsers []*acl.User
 
 	// Renames holds the rename-command lines in order. They are not in the directive table, so CONFIG GET omits them.
 	Renames []command.Rename

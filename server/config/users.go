@@ -54,8 +54,11 @@ func (l *loader) readUsers() {
 			l.fault(line.statement, acl.Loggable(err))
 			continue
 		}
-		c.Users = slices.DeleteFunc(c.Users, func(o *acl.User) bool { return o.Name == u.Name })
-		if !c.isImplicitDefault(u) {
+		same := func(o *acl.User) bool { return o.Name == u.Name }
+		c.Users, c.IgnoredUsers = slices.DeleteFunc(c.Users, same), slices.DeleteFunc(c.IgnoredUsers, same)
+		if c.isImplicitDefault(u) {
+			c.IgnoredUsers = append(c.IgnoredUsers, u)
+		} else {
 			c.Users = append(c.Users, u)
 		}
 	}

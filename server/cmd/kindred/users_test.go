@@ -228,3 +228,24 @@ func TestRewriteMarksTheLinesThatItWrites(t *testing.T) {
 		}
 	}
 }
+
+// Under allchannels the line restates the default user, and is ignored.
+func TestNewChannelDefaultKeepsAChangedDefaultUser(t *testing.T) {
+	t.Parallel()
+	restartedAfter := func(command ...string) *client {
+		dir := t.TempDir()
+		start := func(channels string) *node {
+			port := freePort(t)
+			file := writeFile(t, "user default on nopass ~* +@all\nacl-pubsub-default "+channels+"\n")
+			n := launch(t, port, "", append([]string{file}, basics(port, dir)...)...)
+			n.ready()
+			return n
+		}
+		n := start("allchannels")
+		n.client().do(command...)
+		n.stop()
+		return start("resetchannels").client()
+	}
+	wantText(t, restartedAfter("ACL", "SETUSER", "default", ">pw").do("GET", "k"), "NOAUTH")
+	wantText(t, restartedAfter("PING").do("PUBLISH", "c", "m"), "NOPERM")
+}
