@@ -32,6 +32,9 @@ func (n *Node) newRegister() (*metadata.Register, error) {
 // it last knew.
 func (n *Node) HasMemberStore() bool { return n.peers.IsMember() && !n.peers.NeedsBootstrap() }
 
+// AllShareRegister reports whether all connected peers are of versions that have the shared settings.
+func (n *Node) AllShareRegister() bool { return n.peers.AllSpeak(transport.Version20) }
+
 // AwaitSeeds waits until this node knows of a peer, has dialed all its seeds, or ctx ends. It reports whether there is
 // a peer.
 func (n *Node) AwaitSeeds(ctx context.Context) bool {

@@ -58,10 +58,14 @@ func (n *Node) ready(strict bool) error {
 	if strict && n.store.DirectoryMissing() { // a restart could lose the data
 		return disk.ErrDirectoryMissing
 	}
+	check := n.cluster.Serving
 	if strict {
-		return n.cluster.Ready()
+		check = n.cluster.Ready
 	}
-	return n.cluster.Serving()
+	if err := check(); err != nil || !n.cluster.AllShareRegister() { // an upgrade may have no users to wait for
+		return err
+	}
+	return n.handler.CheckUsers()
 }
 
 // metrics is the Prometheus collector for Kindred's own metrics. Values are read at scrape time.

@@ -249,3 +249,21 @@ func TestNewChannelDefaultKeepsAChangedDefaultUser(t *testing.T) {
 	wantText(t, restartedAfter("ACL", "SETUSER", "default", ">pw").do("GET", "k"), "NOAUTH")
 	wantText(t, restartedAfter("PING").do("PUBLISH", "c", "m"), "NOPERM")
 }
+
+// The node joins an empty cluster sooner than it receives many megabytes of functions.
+func TestReadyNodeChangesUsers(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	seed := serve(t, dir)
+	for i := range 30 {
+		name := "f" + strconv.Itoa(i)
+		seed.client().want(name, "FUNCTION", "LOAD",
+			"#!lua name="+name+"\nredis.register_function('"+name+"', function() end) --"+strings.Repeat("x", 1<<20))
+	}
+	seed.stop()
+	n := serve(t, "", joining(seed)...)
+	c := n.client()
+	launchProgram(t, binary, seed.port, dir)
+	await(t, "the node is ready", func() bool { return status(t, n, "/readyz") == 200 })
+	c.want("OK", "ACL", "SETUSER", "app")
+}
