@@ -339,3 +339,21 @@ func TestPausedFollowerRepeatsNothing(t *testing.T) {
 	other.cli(0, "follow", "--wait")
 	wantSame(t, "after the pause", other.conn(), from.conn())
 }
+
+// The region still stores the copy that a forced placement has left behind, so the sweep finds that key.
+func TestFollowLeavesTheKeysOfAnotherHome(t *testing.T) {
+	t.Parallel()
+	eu, us := twoRegions(t)
+	home, to := eu.client(), us.client()
+	to.all("SET moved:a v\nSET stale v")
+	await(t, "the key is shared", func() bool { return home.do("GET", "moved:a") == "v" })
+	us.cli(0, "region", "place", "moved:*", "home", "eu", "--force")
+	to.want("[moved:a]", "KEYS", "moved:*")
+
+	from := source(t, testkit.Redis7, t.TempDir())
+	from.client().all("SET followed v")
+	us.cli(0, "follow", from.url(), "--replace", "--wait")
+	wantText(t, us.log.String(), "deleted=1 received=1")
+	to.want("[v (nil)]", "MGET", "followed", "stale")
+	home.want("v", "GET", "moved:a")
+}
