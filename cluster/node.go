@@ -38,6 +38,8 @@ import (
 type Options struct {
 	// Store is the local store. It outlives the node.
 	Store *engine.Store
+	// VoteStore, if set, is what consensus uses in place of Store. Tests delay its syncs.
+	VoteStore serial.Store
 	// Runner runs the commands that this node coordinates.
 	Runner Runner
 	// Settings are read for every batch.

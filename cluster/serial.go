@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -14,7 +15,8 @@ import (
 
 func (n *Node) newConsensus(o *Options) (*serial.Consensus, error) {
 	c, err := serial.New(serial.Options{
-		Peers: n.peers, Store: o.Store, Runner: o.Runner, PublishEvents: n.events.PublishEvents, Logger: o.Logger,
+		Store: cmp.Or[serial.Store](o.VoteStore, o.Store),
+		Peers: n.peers, Runner: o.Runner, PublishEvents: n.events.PublishEvents, Logger: o.Logger,
 		Self: n.peers.Self, Settings: o.Settings, ExpireCommand: keyspace.ExpireCommand, Journal: &n.journal,
 		ReplicaJournal: &n.replicaJournal, Coordinator: n.coordinator, InFlight: &n.coordinator.InFlight,
 		Gate: n.coordinator.Gate(), Missed: n.coordinator.Missed, Routed: n.router.Routed,

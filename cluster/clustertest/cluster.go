@@ -135,6 +135,7 @@ type Node struct {
 	gate          *gate
 	stall         stall
 	offset        atomic.Int64 // clock offset, a time.Duration
+	voteDelay     atomic.Int64 // a time.Duration
 	gossipBlocked atomic.Bool  // gossip is blocked in both directions
 	failed        *atomic.Bool // the store of the current run has failed
 	quarantined   string
@@ -321,6 +322,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	node, err := cluster.Start(cluster.Options{
 		Regions:        regions,
 		Store:          n.Store,
+		VoteStore:      voteStore{n.Store, &n.voteDelay},
 		ServeForwarded: forwarded,
 		Runner:         c.config.Runner(n),
 		Deliveries:     c.config.Deliveries,

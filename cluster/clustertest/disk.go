@@ -6,7 +6,9 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 )
@@ -18,6 +20,7 @@ type faultyDisk struct {
 	fault   atomic.Pointer[DiskFault]
 	writes  atomic.Int64 // since the fault began
 	syncs   atomic.Int64 // of the log
+	delay   atomic.Int64 // of each, a time.Duration
 }
 
 // DiskFault describes an injected disk failure.
@@ -41,6 +44,7 @@ func diskOn(mem *disktest.Mem) *faultyDisk {
 func (d *faultyDisk) fail(op disktest.Op) error {
 	if disktest.SyncsLog(op) {
 		d.syncs.Add(1)
+		time.Sleep(time.Duration(d.delay.Load()))
 	}
 	f := d.fault.Load()
 	if f == nil {
@@ -80,6 +84,25 @@ func (c *Cluster) FailDisk(i int, fault *DiskFault) {
 	d := c.Nodes[i].disk
 	d.writes.Store(0)
 	d.fault.Store(fault)
+}
+
+// DelaySyncs makes each sync of a node's log take some time. It needs real time: locks are held across them.
+func (c *Cluster) DelaySyncs(i int, by time.Duration) { c.Nodes[i].disk.delay.Store(int64(by)) }
+
+// DelayVotes is DelaySyncs for only the syncs of votes. It works on fake time.
+func (c *Cluster) DelayVotes(i int, by time.Duration) { c.Nodes[i].voteDelay.Store(int64(by)) }
+
+// voteStore is a node's store as its acceptors see it.
+type voteStore struct {
+	*engine.Store
+	delay *atomic.Int64
+}
+
+func (s voteStore) Sync() error {
+	if delay := s.delay.Load(); delay > 0 {
+		time.Sleep(time.Duration(delay))
+	}
+	return s.Store.Sync()
 }
 
 // SetFree sets the free space that a node's 1 GB disk reports. The store notices when it starts, or within a second if

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
@@ -36,6 +37,7 @@ type pendingVote struct {
 	viewID   uint64
 	deadline time.Time
 	respond  func(vote)
+	call     *transport.Request // nil for the leader's own vote
 	// atLeader is set for the leader's own vote, and hasPrevious if its store is known to have the previous changes.
 	atLeader, hasPrevious bool
 	vote                  vote
@@ -83,10 +85,15 @@ func (s *Service) decideAndApply(p *pendingVote) {
 		}
 		// A bootstrap may have copied the store under a later view, before it had the changes.
 		p.vote.missing, p.vote.granted = missing, err == nil && s.hasView(p.viewID)
-		if (s.ordinary && !s.Store.SyncsEach()) || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
+		if !s.syncsVotes() || (p.phase == phasePrepare && mutant.Breaks("promise-not-synced")) ||
 			(p.phase == phaseAccept && mutant.Breaks("accept-not-synced")) {
 			s.sendVote(p)
-		} else if first := s.unsynced.add(p); first {
+			return
+		}
+		if p.call != nil {
+			s.watchdog.watch(syncingCall{p.call})
+		}
+		if first := s.unsynced.add(p); first {
 			s.Coordinator.AtRelease(func() { s.resume(s.syncVotes) }) // with the other votes of this round
 		}
 	})
@@ -107,6 +114,17 @@ func (s *Service) decide(g *group, leader ring.NodeID, p *pendingVote) vote {
 		return vote{}
 	}
 	return s.registers.vote(g.Slots, &p.voteRequest, now)
+}
+
+func (s *Service) syncsVotes() bool { return !s.ordinary || s.Store.SyncsEach() }
+
+// syncingCall is a leader's call whose vote waits for the disk. It must not time out, because a new ballot would need
+// a new sync. Most are answered before the watchdog's check, and so need no timer.
+type syncingCall struct{ *transport.Request }
+
+func (c syncingCall) check() bool {
+	c.KeepAlive()
+	return false
 }
 
 // syncVotes syncs the store and sends the waiting votes. Those that arrive during one sync share the next.

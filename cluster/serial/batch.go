@@ -24,6 +24,7 @@ type batch struct {
 	newest     causal.Time         // no change or new intent is later
 	runs       []*commandRun
 	entered    []object.Slot // see handOver
+	round      *round        // nil until it is proposed
 	then       func()        // if set, it is called when the batch has ended
 }
 
@@ -89,7 +90,7 @@ func (t *term) propose(b *batch) {
 		q.entry.changes = b.changes
 	}
 	r, offset := t.newRound(q), s.clock.offset(b.newest)
-	r.own.hasPrevious = !t.behind
+	b.round, r.own.hasPrevious, r.limited = r, !t.behind, len(b.requests)+len(t.unsettled) > 0
 	r.patient = len(b.requests) > 0 && !slices.ContainsFunc(b.requests, func(p *pending) bool { return !p.local })
 	switch {
 	case !b.needsEntry && mutant.Breaks("read-not-confirmed"):
@@ -97,7 +98,7 @@ func (t *term) propose(b *batch) {
 		return
 	case s.clock.jumped(offset) && len(t.Replicas) > 1 && !mutant.Breaks("votes-first-after-jump"):
 		r.order = votesLast
-		_ = s.Store.Sync() // the own vote would have, and it notices a failure
+		s.start(func() { _ = s.Store.Sync() }) // the own vote would have, and it notices a failure
 	case s.ordinary && b.needsEntry && t.anyPairIsQuorum():
 		r.order = votesFirst
 	}
@@ -121,6 +122,19 @@ func (t *term) propose(b *batch) {
 			}
 		})
 	})
+}
+
+// keepAlive keeps the origins of the batch and of the queue waiting while a quorum of disks is slow.
+func (b *batch) keepAlive() {
+	if !b.s.syncsVotes() || !b.round.awaitsOthers() {
+		return
+	}
+	for _, p := range slices.Concat(b.requests, b.queue) {
+		if p.call != nil && !p.locksSlots() { // which needs no round
+			p.keptAlive = true
+			p.call.KeepAlive()
+		}
+	}
 }
 
 // apply writes the committed changes to the local store. It may be called outside of an event.

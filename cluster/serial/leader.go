@@ -37,7 +37,8 @@ type leadership struct {
 	events mailbox[func()]
 
 	// Only events use the remaining fields.
-	early    []*pending // those that wait for a takeover, which is under way exactly if there are any
+	takeover *term      // that which is being prepared, or nil
+	early    []*pending // those that wait for the takeover
 	abstains time.Time  // until when this node leaves the group to others
 	stopped  bool       // the store must not be used
 }
@@ -53,6 +54,7 @@ type pending struct {
 	call     *transport.Request // nil if the request is local
 
 	entered   bool   // the request has entered the coordinator's gate
+	keptAlive bool   // its origin waits beyond the deadline, as a local one does
 	stalled   bool   // see term.stalls
 	refreshed bool   // it has had its round of reads
 	unchecked bool   // it relies on request.read, which is yet to be compared
@@ -150,7 +152,7 @@ func (l *leader) arrive(p *pending) {
 		l.term.admit(p)
 	default:
 		l.early = append(l.early, p)
-		if len(l.early) == 1 {
+		if l.takeover == nil {
 			l.takeOver()
 		}
 	}

@@ -192,7 +192,11 @@ func (s *Service) serveRunning(payload []byte, respond func(response)) error {
 	return err
 }
 
+// holds implements Consensus.Holds. The changes of a leader that votes last are not yet in its register.
 func (s *Service) holds(key object.Key) bool {
+	if s.votingLast.Load() > 0 {
+		return true
+	}
 	r, _ := s.registers.get(key.Slot())
 	return r.accepted.names(key)
 }

@@ -32,6 +32,8 @@ type round struct {
 	order ownVote
 	// patient means that nobody who waits could turn to another leader, so silence alone does not lose the round.
 	patient bool
+	// limited means that requests wait for the outcome, so the round does not outlast maxWait.
+	limited bool
 	due     time.Time
 	done    func(error)
 
@@ -57,6 +59,13 @@ func (r *round) start(done func(error)) {
 	r.done, r.due = done, time.Now().Add(transport.TransferTime(size))
 	r.awaited, r.votes = append(r.awaitedBuf[:0], r.t.Replicas...), r.votesBuf[:0]
 	r.own.deadline, r.own.leaderVoted = r.due.Add(s.timeout()), r.order == votesFirst
+	if r.order == votesLast {
+		s.votingLast.Add(1)
+		r.done = func(err error) {
+			s.votingLast.Add(-1)
+			done(err)
+		}
+	}
 	if size > largeEntry {
 		s.resume(r.send)
 	} else {
@@ -141,6 +150,7 @@ func (r *round) receive(v vote) {
 	if ended {
 		r.end(won)
 	} else if cast {
+		r.own.deadline = time.Now().Add(t.s.timeout()) // the others may have synced for long: see Service.holds
 		t.s.castVote(&r.own)
 	}
 }
@@ -171,6 +181,14 @@ func (r *round) check() bool {
 		r.end(won)
 	}
 	return !ended
+}
+
+// awaitsOthers reports whether the round is late because of other acceptors, for which any leader would have to wait.
+func (r *round) awaitsOthers() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	asked := r.order != votesFirst || len(r.votes) > 0
+	return asked && time.Since(r.due) >= r.t.s.timeout()/8 && !r.t.isQuorum(r.voters(nil, nil))
 }
 
 // The remaining methods need mu, or that the round has ended.
@@ -239,11 +257,12 @@ func (r *round) equalSlots(yield func(object.Slot) bool) {
 	}
 }
 
-// hopeless reports whether it is not worth waiting for more votes.
+// hopeless reports whether it is not worth waiting for more votes. Calls time out unless they make progress or wait for
+// a sync. A round that still has all acceptors needs no limit of its own: the next one could be no faster.
 func (r *round) hopeless() bool {
 	s := r.t.s
-	longest := s.timeout() + transport.TransferTime(2*maxChanges) // calls without progress time out sooner
-	waits := r.patient && len(r.votes)+len(r.awaited) == len(r.t.Replicas) && len(r.awaited) > 0
-	return s.stopping() || time.Since(r.due) > longest ||
+	hasAll := len(r.votes)+len(r.awaited) == len(r.t.Replicas) && len(r.awaited) > 0
+	waits := r.patient && hasAll
+	return s.stopping() || ((r.limited || !hasAll) && time.Since(r.due) > s.maxWait()) ||
 		(!waits && !s.mayReachQuorum(r.t.group, r.voters(nil, nil), r.awaited, r.due))
 }

@@ -28,6 +28,7 @@ type Service struct {
 	writing   atomic.Int64 // see Quiet
 	counters  counters
 
+	votingLast atomic.Int64         // the running rounds that began with votesLast
 	reopenedIn atomic.Pointer[view] // see reopenIfStandalone
 }
 
@@ -54,7 +55,7 @@ func (s *Service) dispatch(kind uint8, r *transport.Request, deadline time.Time,
 			return err
 		}
 		s.castVote(&pendingVote{
-			voteRequest: q, viewID: r.RingVersion, deadline: deadline,
+			voteRequest: q, viewID: r.RingVersion, deadline: deadline, call: r,
 			respond: func(v vote) { respond(response{payload: appendVote(make([]byte, 0, voteSize), v)}) },
 		})
 	case kindRunning:

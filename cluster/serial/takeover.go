@@ -29,6 +29,8 @@ func (l *leader) newTerm() *term {
 // takeOver begins a term and its partner in the background, and passes them the early requests.
 func (l *leader) takeOver() {
 	t, other := l.newTerm(), l.other.newTerm()
+	l.takeover = t
+	l.watchEarly(t)
 	l.s.resume(func() {
 		why := t.prepareWith(other)
 		l.post(func() {
@@ -40,6 +42,22 @@ func (l *leader) takeOver() {
 				l.begin(t)
 			default:
 				l.begin(t, t.partner)
+			}
+		})
+	})
+}
+
+// watchEarly refuses the early requests that have waited too long. The takeover goes on without them.
+func (l *leader) watchEarly(takeover *term) {
+	time.AfterFunc(l.s.tick(), func() {
+		l.post(func() {
+			for len(l.early) > 0 && time.Since(l.early[0].arrived) > l.s.maxWait() {
+				p := l.early[0]
+				l.early = l.early[1:]
+				l.fail(statusNotDone, p)
+			}
+			if l.takeover == takeover {
+				l.watchEarly(takeover)
 			}
 		})
 	})
@@ -89,7 +107,7 @@ func (l *leader) begin(terms ...*term) {
 // endTakeover continues the early requests. Those for the other leader may need a takeover of their own.
 func (l *leader) endTakeover(why status) {
 	early := l.early
-	l.early = nil
+	l.early, l.takeover = nil, nil
 	for _, p := range early {
 		switch {
 		case why == statusOK && p.to.term != nil:

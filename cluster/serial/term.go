@@ -256,13 +256,15 @@ func (t *term) step() {
 func (t *term) take(b *batch) {
 	var awaited, stalled object.SlotSet
 	now, queue := time.Now(), t.queue
+	hung := t.batch != nil && now.Sub(t.batch.round.due) > t.s.maxWait()
 	t.queue = queue[:0]
 	for _, p := range queue {
 		waits := p.readsKeys() && (t.mustWait(p, &awaited) || t.awaitsOther(p))
 		alone := p.op == opRun && p.run == nil && p.runsAlone()
 		starts := !waits && (p.locksSlots() || alone || (b != nil && !b.full()))
 		switch {
-		case now.After(p.deadline) && p.run == nil && (waits || !p.local):
+		case now.After(p.deadline) && (hung || (p.run == nil && (waits || !(p.local || p.keptAlive)))):
+			t.release(p.lock)
 			t.fail(statusNotDone, p)
 		case waits && p.op == opTryLock, p.separable() && (alone || (waits && b != nil && !b.full())):
 			t.fail(statusConflict, p)
@@ -316,7 +318,7 @@ func (t *term) stalls(p *pending, stalled *object.SlotSet) bool {
 // watch has the term checked at the next tick, if anything in it may have to wait for long.
 func (t *term) watch() {
 	waiting := len(t.admitting) + len(t.queue) + len(t.unsettled) + len(t.locks) + len(t.txns) + len(t.state.decisions)
-	if !t.watched && (waiting > 0 || t.contested) {
+	if !t.watched && (waiting > 0 || t.contested || (t.batch != nil && t.s.syncsVotes())) {
 		t.watched = true
 		t.s.watchdog.watch(t)
 	}
@@ -350,6 +352,9 @@ func (t *term) check() bool {
 	t.post(func() {
 		t.watched, t.contested = false, false
 		t.probeIfSlow()
+		if t.batch != nil {
+			t.batch.keepAlive()
+		}
 		switch why := t.mayLead(); {
 		case t.ended:
 		case why == statusNoMajority && len(t.locks)+len(t.txns) == 0: // the acceptors may only be slow
