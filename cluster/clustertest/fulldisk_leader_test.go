@@ -66,7 +66,28 @@ func TestKeysCanBeReadAndDeletedOnFullDisks(t *testing.T) {
 	}
 }
 
-// A transaction is refused without a vote, and only votes tell its leaders about the other disks.
+// A write is refused without a vote, and only votes tell its leaders about the other disks.
+func TestFirstWriteSucceedsWhenDisksHaveSpace(t *testing.T) {
+	for _, full := range [][]int{{0, 1}, {1, 2}, {0, 1, 2}} {
+		for _, write := range []string{"rpush k x", "multi;sadd {k}s x;rpush other x;exec"} {
+			withTrio(t, func(c trio) {
+				c.setFree(1<<20, full...)
+				if got, _ := c.repeat(c.nodes[0], 0, write); !strings.Contains(got, "MISCONF") {
+					c.t.Fatalf("full %v, %s: %s", full, write, got)
+				}
+				time.Sleep(5 * time.Second) // fake time, until the registers are idle
+				for _, place := range full {
+					c.SetFree(c.nodes[place], 1<<30)
+				}
+				time.Sleep(2 * time.Second) // fake time, until the stores have noticed
+				if got, _ := c.repeat(c.nodes[0], 0, write); strings.Contains(got, "(error)") {
+					c.t.Errorf("no longer full %v, %s: %s", full, write, got)
+				}
+			})
+		}
+	}
+}
+
 func TestTransactionsResumeWhenDisksHaveSpace(t *testing.T) {
 	withTrio(t, func(c trio) {
 		const transaction = "multi;sadd {k}s x;rpush other x;exec"

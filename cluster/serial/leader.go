@@ -19,8 +19,9 @@ type leader struct {
 	*leadership
 	other *leader // that of the other Service
 	// rival is the counter of a promise for which an acceptor has refused its vote, even after its round; or 0.
-	rival atomic.Uint64
-	full  atomic.Uint64 // a bit for each replica whose latest vote has reported a full disk
+	rival   atomic.Uint64
+	full    atomic.Uint64 // a bit for each replica whose latest vote has reported a full disk
+	polling atomic.Bool   // see pollSpace
 
 	// Only events use the remaining fields, and those of the term.
 	term    *term  // nil unless this node leads

@@ -3,6 +3,7 @@ package serial
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -18,9 +19,29 @@ func (l *leader) noteFull(id ring.NodeID, full bool) {
 	}
 	if bit := uint64(1) << (slices.Index(l.Replicas, id) % 64); full {
 		l.full.Or(bit)
+		l.pollSpace()
 	} else {
 		l.full.And(^bit)
 	}
+}
+
+// spacePoll is the interval at which a leader asks for votes while a disk is full.
+const spacePoll = 250 * time.Millisecond
+
+// pollSpace has the ballot confirmed soon. Only votes tell when there is space again, and writes are refused without.
+func (l *leader) pollSpace() {
+	if before := l.polling.Swap(true); before {
+		return
+	}
+	time.AfterFunc(spacePoll, func() {
+		l.polling.Store(false)
+		l.post(func() {
+			if t := l.term; t != nil {
+				t.roundDue = true
+				t.step()
+			}
+		})
+	})
 }
 
 // lacksSpace reports whether too few acceptors could apply a change that adds data.

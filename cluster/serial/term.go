@@ -153,10 +153,6 @@ func (t *term) admit(p *pending) {
 	if p.locksSlots() {
 		t.supersede(p)
 	}
-	if t.lacksSpace() { // only votes tell when there is space again, and the request may be refused without one
-		t.roundDue = true
-		t.schedule()
-	}
 	switch {
 	case !p.readsKeys():
 		t.enqueue(p)
