@@ -20,6 +20,9 @@ import (
 // flushTimeout bounds a flush that makes no progress.
 const flushTimeout = 10 * time.Minute
 
+// maxLeaseTimeouts bounds the lease of a page, for which the loss of its node delays a flush.
+const maxLeaseTimeouts = 4
+
 // Flush removes all keys of a database, or of all databases if db is negative. A standalone node clears its store,
 // unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
 // with ordinary deletes. A write that none of them has seen, such as one across a partition, survives.
@@ -155,6 +158,8 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 			return nil
 		case next > q.from:
 			q.from, advanced = next, time.Now()
+		default: // the lease has expired, perhaps before the request arrived
+			q.lease = min(2*q.lease, maxLeaseTimeouts*timeout)
 		}
 	}
 	return transport.ErrTimeout

@@ -1,0 +1,38 @@
+package clustertest
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// withLongRoundTrips runs a test on three nodes whose round trips take much of the request timeout.
+func withLongRoundTrips(t *testing.T, patterns []string, test func(*testing.T, *clients)) {
+	for _, roundTrip := range []time.Duration{150 * time.Millisecond, 300 * time.Millisecond} {
+		t.Run(fmt.Sprint(roundTrip, patterns), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := DefaultConfig()
+				config.Nodes, config.SerialKeys, config.Settings.Timeout = 3, patterns, 500*time.Millisecond
+				c := newClients(t, config)
+				defer c.Close()
+				for i := range 20 {
+					c.wantWords(t, 0, fmt.Sprint("set k", i, " v"), "OK")
+				}
+				c.slowLinks(roundTrip / 2)
+				time.Sleep(30 * time.Second) // fake time, until the nodes have measured it
+				test(t, c)
+			})
+		})
+	}
+}
+
+func TestFlushWithLongRoundTrips(t *testing.T) {
+	for _, patterns := range [][]string{nil, {"*"}} {
+		withLongRoundTrips(t, patterns, func(t *testing.T, c *clients) {
+			c.wantWords(t, 0, "flushall", "OK")
+			c.slowLinks(time.Millisecond)
+			c.wantWords(t, 1, "dbsize", "(integer) 0")
+		})
+	}
+}
