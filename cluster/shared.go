@@ -167,12 +167,12 @@ func (p registerPeers) Connected() (ids []string, all bool) {
 }
 
 func (p registerPeers) Ask(id string, message []byte) ([]byte, error) {
-	return p.n.peers.Request(ring.NodeID(id), peers.KindRegister, message, p.n.peers.Settings().Timeout/2)
+	return p.n.peers.Request(ring.NodeID(id), peers.KindRegister, message, p.n.peers.BriefTimeout(ring.NodeID(id)))
 }
 
 func (p registerPeers) AskResponsive(id string, message []byte) ([]byte, error) {
 	all, replies := p.n.peers, make(chan transport.Reply, 1)
-	all.Call(id, peers.KindRegister, message, all.Settings().Timeout/2,
+	all.Call(id, peers.KindRegister, message, all.BriefTimeout(ring.NodeID(id)),
 		all.UnlessUnresponsive(ring.NodeID(id), func(r transport.Reply) { replies <- r }))
 	return all.AwaitReply(replies)
 }

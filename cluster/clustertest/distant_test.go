@@ -36,3 +36,27 @@ func TestFlushWithLongRoundTrips(t *testing.T) {
 		})
 	}
 }
+
+func TestSwapWithLongRoundTrips(t *testing.T) {
+	withLongRoundTrips(t, nil, func(t *testing.T, c *clients) {
+		for node := range 3 {
+			c.wantWords(t, node, fmt.Sprint("swapdb ", node, " ", node+1), "OK")
+		}
+		c.wantWords(t, 0, "select 3;get k0", "OK", "v")
+	})
+}
+
+func TestSettingsConvergeWithLongRoundTrips(t *testing.T) {
+	withLongRoundTrips(t, nil, func(t *testing.T, c *clients) {
+		c.Stop(2)
+		if err := c.Nodes[0].Register().Set("missed", []byte("v")); err != nil {
+			t.Fatal(err)
+		}
+		c.Start(2)
+		c.AwaitConnected()
+		c.Await("pulled", func() bool {
+			_, ok := c.Nodes[2].Register().Get("missed")
+			return ok
+		})
+	})
+}

@@ -152,7 +152,7 @@ func (e *Swapper) poll(msg []byte) (p pollResult) {
 	responses := map[ring.NodeID]func() ([]byte, error){e.peers.Self: func() ([]byte, error) { return e.Serve(msg) }}
 	for _, node := range nodes {
 		if node.ID != e.peers.Self && e.peers.Up(string(node.ID)) {
-			replies := e.peers.Send(node.ID, peers.KindDatabases, msg, e.peers.Settings().Timeout/2)
+			replies := e.peers.Send(node.ID, peers.KindDatabases, msg, e.peers.BriefTimeout(node.ID))
 			responses[node.ID] = func() ([]byte, error) { return e.peers.AwaitReply(replies) }
 		}
 	}

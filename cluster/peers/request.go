@@ -27,6 +27,12 @@ func (p *Peers) Request(id ring.NodeID, kind uint8, payload []byte, timeout time
 	return p.AwaitReply(p.Send(id, kind, payload, timeout))
 }
 
+// BriefTimeout is for a request that a command sends to all nodes: half a timeout beyond the peer's round trip.
+func (p *Peers) BriefTimeout(id ring.NodeID) time.Duration {
+	half := p.Settings().Timeout / 2
+	return half + min(half, p.Latency(string(id)))
+}
+
 // Send sends a request to a peer. The caller need not read the response.
 func (p *Peers) Send(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration) <-chan transport.Reply {
 	replies := make(chan transport.Reply, 1)
