@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -36,6 +37,9 @@ func (n *Node) serve(request *transport.Request) {
 	case peers.KindCopies:
 		out, err = n.copies.Serve(ring.NodeID(request.From), request.Payload)
 	case peers.KindDatabases:
+		if metadata.WaitsForDisks(request.Payload) {
+			request.KeepAlive()
+		}
 		out, err = n.databases.Serve(request.Payload)
 	case peers.KindRegister:
 		out, err = n.register.Serve(request.From, request.Payload)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kindredkv/kindred/engine"
 )
 
 // withSlowSyncs runs a test on serial keys, for each majority of slow disks.
@@ -96,5 +98,30 @@ func TestSerialCommandsFailWhileDisksHang(t *testing.T) {
 		}
 		delaySyncs(0)
 		c.awaitReply(1, "set k 2", "OK")
+	})
+}
+
+// onSlowDisks runs a test on real time, because locks are held while the member records are saved.
+func onSlowDisks(t *testing.T, test func(*clients)) {
+	config := DefaultConfig()
+	config.Nodes, config.Sync, config.Settings.Timeout = 3, engine.SyncNever, 400*time.Millisecond
+	c := newClients(t, config)
+	for i := range c.Nodes {
+		c.DelaySyncs(i, 5*config.Settings.Timeout/2)
+	}
+	test(c)
+	for i := range c.Nodes {
+		c.DelaySyncs(i, 0)
+		c.Stop(i)
+	}
+}
+
+func TestSwapWaitsForSlowSyncs(t *testing.T) {
+	onSlowDisks(t, func(c *clients) {
+		c.wantWords(t, 0, "set k v", "OK")
+		for node := range 2 { // at most one is the claimant
+			c.wantWords(t, node, fmt.Sprint("swapdb ", node, " ", node+1), "OK")
+			c.wantWords(t, 2, fmt.Sprint("select ", node+1, ";get k"), "OK", "v")
+		}
 	})
 }

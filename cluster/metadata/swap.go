@@ -203,6 +203,9 @@ func (p *pollResult) add(response []byte, err error) error {
 	return nil
 }
 
+// WaitsForDisks reports whether the response to a message follows a sync, so that its call must not time out.
+func WaitsForDisks(payload []byte) bool { return len(payload) > 0 && payload[0] != msgPromise }
+
 // Serve handles peers.KindDatabases.
 func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 	if !e.peers.Started() {
