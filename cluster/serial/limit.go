@@ -23,7 +23,7 @@ func (s *Service) maxChanges() int {
 
 var errTooLarge = errors.New("a serial write may change at most 32 MiB")
 
-// errTooLargeTogether ends an attempt of several transactions. Each is then run alone, if there is still time.
+// errTooLargeTogether ends an attempt of several transactions. They are then run in halves, if there is still time.
 var errTooLargeTogether = fmt.Errorf("%w: too many large transactions use these slots", coordinator.ErrClusterDown)
 
 // oversized returns the key that makes the outcome of Store.Propose too large for an entry, if there is one.

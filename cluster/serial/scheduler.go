@@ -20,7 +20,7 @@ type job struct {
 	done    func()
 
 	reran    bool // this job, or the one before it, has had to run again
-	ranAlone bool // it has its own outcome
+	ranApart bool // it has its own outcome
 	behind   int  // the number of queues in which it is not first
 }
 
@@ -157,18 +157,36 @@ func (s *Service) startJobs(first *job) {
 			return
 		}
 		jobs, err := s.runTxns(s.scheduler.joined(first), true)
-		refused := errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrUnordered)
-		large := errors.Is(err, errTooLargeTogether)
-		for i := 0; refused && i < len(jobs); i++ { // the cause may be a change or a slot of another job
-			if j := jobs[i]; j.txn.Err == nil && (large || hasFewerSlots(j, jobs)) && !s.tooLate(j) {
-				_, own := s.runTxns(jobs[i:i+1], false)
-				j.txn.Err, j.ranAlone = cmp.Or(j.txn.Err, own), true
-			}
-		}
+		s.runApart(jobs, err)
 		s.endJobs(jobs, err)
 	})
 	if !started {
 		go s.endJobs([]*job{first}, coordinator.ErrClosed)
+	}
+}
+
+// runApart repeats jobs that were refused together, since the cause may be a change or a slot of only one. Those that
+// were too large run in halves: one by one, the last would time out.
+func (s *Service) runApart(jobs []*job, err error) {
+	if !errors.Is(err, coordinator.ErrClusterDown) && !errors.Is(err, coordinator.ErrUnordered) {
+		return
+	}
+	large, size := errors.Is(err, errTooLargeTogether), 1
+	if large {
+		size = (len(jobs) + 1) / 2
+	}
+	skipped := func(j *job) bool { return j.txn.Err != nil || !(large || hasFewerSlots(j, jobs)) || s.tooLate(j) }
+	for part := range slices.Chunk(jobs, size) {
+		if part = slices.DeleteFunc(slices.Clone(part), skipped); len(part) == 0 {
+			continue
+		}
+		_, own := s.runTxns(part, false)
+		s.runApart(part, own)
+		for _, j := range part {
+			if !j.ranApart {
+				j.txn.Err, j.ranApart = cmp.Or(j.txn.Err, own), true
+			}
+		}
 	}
 }
 
@@ -187,7 +205,7 @@ func (s *Service) endJobs(jobs []*job, err error) {
 		s.startJobs(next)
 	}
 	for _, j := range jobs {
-		if !j.ranAlone {
+		if !j.ranApart {
 			j.txn.Err = cmp.Or(j.txn.Err, err)
 		}
 		s.counters.commands.Add(1)
