@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 )
@@ -99,10 +100,15 @@ type voteStore struct {
 }
 
 func (s voteStore) Sync() error {
-	if delay := s.delay.Load(); delay > 0 {
-		time.Sleep(time.Duration(delay))
-	}
+	time.Sleep(time.Duration(s.delay.Load()))
 	return s.Store.Sync()
+}
+
+func (s voteStore) ObserveTime(t causal.Time) error {
+	if t >= s.Lineage().Ceiling { // raising that takes a sync
+		time.Sleep(time.Duration(s.delay.Load()))
+	}
+	return s.Store.ObserveTime(t)
 }
 
 // SetFree sets the free space that a node's 1 GB disk reports. The store notices when it starts, or within a second if

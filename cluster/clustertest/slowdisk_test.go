@@ -68,7 +68,7 @@ func TestFirstSerialWriteWaitsForSlowSyncs(t *testing.T) {
 
 func TestSerialWritesWaitForSlowSyncs(t *testing.T) {
 	withSlowSyncs(t, func(c trio, delaySyncs func(time.Duration)) {
-		c.want(0, "mset k 0 a 0", "OK")
+		c.want(0, "set k 0", "OK")
 		delaySyncs(3 * time.Second)
 		var writers sync.WaitGroup
 		for _, node := range c.nodes {
@@ -82,6 +82,13 @@ func TestSerialWritesWaitForSlowSyncs(t *testing.T) {
 		}
 		writers.Wait()
 		c.wantWords(c.t, c.nodes[1], "get k", "15")
+	})
+}
+
+func TestSerialTransactionWaitsForSlowSyncs(t *testing.T) {
+	withSlowSyncs(t, func(c trio, delaySyncs func(time.Duration)) {
+		c.want(0, "mset k 0 a 0", "OK")
+		delaySyncs(3 * time.Second)
 		c.wantWords(c.t, c.nodes[2], "mset k x a y", "OK")
 		c.awaitReply(1, "mget k a", "x y")
 	})

@@ -45,11 +45,13 @@ type pendingVote struct {
 
 // castVote answers a leader, which may be this node. It does not block.
 func (s *Service) castVote(p *pendingVote) {
-	if entered := s.enter(); !entered {
+	switch entered := s.enter(); {
+	case !entered:
 		p.respond(vote{})
-	} else if p.entry.size() > largeEntry {
+	case p.entry.size() > largeEntry, p.newest >= s.Store.Lineage().Ceiling: // the clock syncs before it passes that
+		s.keepAlive(p.call)
 		s.resume(func() { s.decideAndApply(p) })
-	} else {
+	default:
 		s.decideAndApply(p)
 	}
 }
@@ -90,9 +92,7 @@ func (s *Service) decideAndApply(p *pendingVote) {
 			s.sendVote(p)
 			return
 		}
-		if p.call != nil {
-			s.watchdog.watch(syncingCall{p.call})
-		}
+		s.keepAlive(p.call)
 		if first := s.unsynced.add(p); first {
 			s.Coordinator.AtRelease(func() { s.resume(s.syncVotes) }) // with the other votes of this round
 		}
@@ -118,8 +118,15 @@ func (s *Service) decide(g *group, leader ring.NodeID, p *pendingVote) vote {
 
 func (s *Service) syncsVotes() bool { return !s.ordinary || s.Store.SyncsEach() }
 
-// syncingCall is a leader's call whose vote waits for the disk. It must not time out, because a new ballot would need
-// a new sync. Most are answered before the watchdog's check, and so need no timer.
+// keepAlive keeps a leader's call from timing out while its vote waits for the disk: a new ballot would need a new
+// sync. It accepts nil.
+func (s *Service) keepAlive(call *transport.Request) {
+	if call != nil {
+		s.watchdog.watch(syncingCall{call})
+	}
+}
+
+// syncingCall is such a call. Most are answered before the watchdog's check, and so need no timer.
 type syncingCall struct{ *transport.Request }
 
 func (c syncingCall) check() bool {

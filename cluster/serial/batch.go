@@ -133,8 +133,13 @@ func (b *batch) keepAlive() {
 		return
 	}
 	for _, p := range slices.Concat(b.requests, b.queue) {
-		if p.call != nil && !p.locksSlots() { // which needs no round
-			p.startsLate = b.exclusive(p.request)
+		if p.locksSlots() { // which needs no round
+			continue
+		}
+		if b.exclusive(p.request) {
+			p.deadline = p.arrived.Add(b.s.maxWait())
+		}
+		if p.call != nil {
 			p.call.KeepAlive()
 		}
 	}

@@ -54,16 +54,15 @@ type pending struct {
 	respond  func(response)
 	call     *transport.Request // nil if the request is local
 
-	entered    bool   // the request has entered the coordinator's gate
-	startsLate bool   // it may start after its deadline: see batch.keepAlive
-	stalled    bool   // see term.stalls
-	refreshed  bool   // it has had its round of reads
-	unchecked  bool   // it relies on request.read, which is yet to be compared
-	counted    bool   // it is counted in Options.InFlight
-	phase      uint32 // of that count
-	alone      bool   // its commands run on a worker
-	run        *commandRun
-	lock       *lock // held for that run
+	entered   bool   // the request has entered the coordinator's gate
+	stalled   bool   // see term.stalls
+	refreshed bool   // it has had its round of reads
+	unchecked bool   // it relies on request.read, which is yet to be compared
+	counted   bool   // it is counted in Options.InFlight
+	phase     uint32 // of that count
+	alone     bool   // its commands run on a worker
+	run       *commandRun
+	lock      *lock // held for that run
 
 	outcome  status            // once its round is won
 	recalled bool              // an earlier attempt has made its changes

@@ -259,7 +259,7 @@ func (t *term) take(b *batch) {
 		alone := p.op == opRun && p.run == nil && p.runsAlone()
 		starts := !waits && (p.locksSlots() || alone || (b != nil && !b.full()))
 		switch {
-		case now.After(p.deadline) && (hung || (p.run == nil && (waits || !(p.local || p.startsLate)))):
+		case now.After(p.deadline) && (hung || (p.run == nil && (waits || !p.local))):
 			t.release(p.lock)
 			t.fail(statusNotDone, p)
 		case waits && p.op == opTryLock, p.separable() && (alone || (waits && b != nil && !b.full())):
