@@ -135,7 +135,6 @@ type Node struct {
 	gate          *gate
 	stall         stall
 	offset        atomic.Int64 // clock offset, a time.Duration
-	voteDelay     atomic.Int64 // a time.Duration
 	gossipBlocked atomic.Bool  // gossip is blocked in both directions
 	failed        *atomic.Bool // the store of the current run has failed
 	quarantined   string
@@ -322,7 +321,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	node, err := cluster.Start(cluster.Options{
 		Regions:        regions,
 		Store:          n.Store,
-		VoteStore:      voteStore{n.Store, &n.voteDelay},
+		VoteStore:      voteStore{n.Store, &n.disk.voteDelay},
 		ServeForwarded: forwarded,
 		Runner:         c.config.Runner(n),
 		Deliveries:     c.config.Deliveries,

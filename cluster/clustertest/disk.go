@@ -21,7 +21,8 @@ type faultyDisk struct {
 	fault   atomic.Pointer[DiskFault]
 	writes  atomic.Int64 // since the fault began
 	syncs   atomic.Int64 // of the log
-	delay   atomic.Int64 // of each, a time.Duration
+
+	delay, voteDelay atomic.Int64 // of syncs, each a time.Duration
 }
 
 // DiskFault describes an injected disk failure.
@@ -91,7 +92,7 @@ func (c *Cluster) FailDisk(i int, fault *DiskFault) {
 func (c *Cluster) DelaySyncs(i int, by time.Duration) { c.Nodes[i].disk.delay.Store(int64(by)) }
 
 // DelayVotes is DelaySyncs for only the syncs of votes. It works on fake time.
-func (c *Cluster) DelayVotes(i int, by time.Duration) { c.Nodes[i].voteDelay.Store(int64(by)) }
+func (c *Cluster) DelayVotes(i int, by time.Duration) { c.Nodes[i].disk.voteDelay.Store(int64(by)) }
 
 // voteStore is a node's store as its acceptors see it.
 type voteStore struct {
