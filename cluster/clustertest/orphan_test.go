@@ -82,7 +82,9 @@ func TestAWriteThatFellBackIsNotRunTwice(t *testing.T) {
 		c.do(nodes[0], strings.Fields("QUORUM R 1 -- SADD {k}other x"))
 		c.SetFree(nodes[1], 1<<40)
 		c.SetFree(nodes[2], 1<<40)
-		time.Sleep(15 * time.Second) // of fake time; the leader learns of the space only from its next vote
+		c.awaitStep("with space", func() bool { // the leader learns of it only from its next vote
+			return !c.Nodes[nodes[1]].Store.DiskNearlyFull() && !c.Nodes[nodes[2]].Store.DiskNearlyFull()
+		})
 		increment := c.begin(nodes[2], "QUORUM R 1 -- INCR k")
 		c.awaitStep("fallen back", func() bool { return c.Nodes[nodes[2]].Stats().Ordered.Unordered > 0 })
 		reply := c.orphan(increment)
