@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"strings"
+
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 // copy is join with a Copy, cell by cell, while both stores and others go on. Store i may even hand the object over
-// meanwhile.
+// meanwhile, which alone may end the copy.
 func (m *model) copy(i, j int) {
 	theirs, err := m.stores[j].Snapshot(modelKey)
 	if err != nil {
@@ -29,6 +31,7 @@ func (m *model) copy(i, j int) {
 		m.t.Fatal(err)
 	}
 	defer c.Close()
+	forgot := false
 	for from, more := object.CellName(""), true; more; {
 		var page []byte
 		if page, from, more, err = theirs.Page(nil, from, 1); err == nil {
@@ -45,10 +48,15 @@ func (m *model) copy(i, j int) {
 		case x < 10:
 			m.deliver()
 		case x < 11:
+			had := len(m.stores[i].knows) > 0
 			m.forget(i, j)
+			forgot = forgot || (had && len(m.stores[i].knows) == 0)
 		}
 	}
 	m.watch(i, func() { err = c.Finish() })
+	if forgot && err != nil && strings.Contains(err.Error(), "removed or rolled back") {
+		return
+	}
 	if err != nil {
 		m.t.Fatal(err)
 	}
