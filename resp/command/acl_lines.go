@@ -123,7 +123,7 @@ func (a *accounts) passwordMarker(password string) metadata.Change {
 func (h *Handler) replacesRequirePass(u *acl.User) bool {
 	a := &h.Accounts
 	return u.Name == acl.Default && !u.NoPass() && !a.baseShared.Load() && h.Settings().RequirePass == "" &&
-		a.withPassword(u, "").Text() == a.Commands.NewDefault().Text()
+		a.withPassword(u, "").TextUnder(true) == a.Commands.NewDefault().Text()
 }
 
 // warnOfIgnoredPassword logs a requirepass that is not in effect. Applying it would be unsafe: a deliberate return to

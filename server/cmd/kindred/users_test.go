@@ -250,6 +250,21 @@ func TestNewChannelDefaultKeepsAChangedDefaultUser(t *testing.T) {
 	wantText(t, restartedAfter("PING").do("PUBLISH", "c", "m"), "NOPERM")
 }
 
+func TestLineKeepsThePasswordOfARemovedRequirePass(t *testing.T) {
+	t.Parallel()
+	const line = "user default on >pw ~* +@all\n"
+	for _, later := range []string{line, line + "acl-pubsub-default allchannels\n"} {
+		dir := t.TempDir()
+		for _, text := range []string{"requirepass pw\n" + line + "acl-pubsub-default allchannels\n", later} {
+			port := freePort(t)
+			n := launch(t, port, "", append([]string{writeFile(t, text)}, basics(port, dir)...)...)
+			n.ready()
+			wantText(t, n.client().do("GET", "k"), "NOAUTH")
+			n.stop()
+		}
+	}
+}
+
 // The node joins an empty cluster sooner than it receives many megabytes of functions.
 func TestReadyNodeChangesUsers(t *testing.T) {
 	t.Parallel()
