@@ -137,7 +137,7 @@ func (b *batch) keepAlive() {
 			continue
 		}
 		if b.exclusive(p.request) {
-			p.deadline = p.arrived.Add(b.s.maxWait())
+			p.extendDeadline(b.s.maxWait())
 		}
 		if p.call != nil {
 			p.call.KeepAlive()
@@ -208,7 +208,7 @@ func (b *batch) finish() {
 	case t.deposed:
 		t.end()
 	default:
-		if len(t.queue) > 0 || t.entryDue {
+		if len(t.queue) > 0 || t.entryDue || t.roundDue {
 			t.schedule()
 		}
 		t.watch()
