@@ -63,7 +63,7 @@ func (rep *replica) serveSuperseded(request *transport.Request) error {
 // that was superseded in a period. It is false if the change may have been acknowledged with W=1, and so is kept.
 func (rep *replica) changedBeforeRestart(key object.Key, promised period) bool {
 	own, err := rep.Store.Peek(key)
-	if err != nil {
+	if err != nil || len(rep.Ring().Primaries(key.Slot())) < 2 { // no other replica can have run the command
 		return false
 	}
 	var last causal.Time

@@ -89,6 +89,9 @@ func TestOrphanOfAnEarlierRun(t *testing.T) {
 	})
 	synctest.Test(t, func(t *testing.T) {
 		c := standaloneOn(t, dir)
+		if c.replica.mayHaveOrphan(key) {
+			t.Error("the only replica of a key is not sure of its last change")
+		}
 		nodes := []ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}
 		c.Ring = func() *ring.Table { return ring.Build(nodes, 16, 2) }
 		settings := c.Settings()
