@@ -22,7 +22,7 @@ func (j *Journal) AddDelta(key object.Key, base *object.Object, d *object.Delta,
 	}
 	if base == nil || !base.Tombstone() {
 		j.Add(Received, []Change{{Key: key, Form: Delta, Encoding: encoding}})
-	} else if o, ok := object.Apply(base, d); ok { // backups have no tombstones
+	} else if o, ok := object.Apply(base, d); ok { // a backup may lack the tombstone
 		j.AddObject(key, o)
 	}
 }

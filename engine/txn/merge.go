@@ -100,11 +100,10 @@ type Forgotten struct {
 func (access *Access) Reap(key object.Key) {
 	if access.Raw(key) != nil && access.failed == nil {
 		access.addMerged(key, nil)
-		access.dropBacklog(key)
 	}
 }
 
-// dropBacklog discards the deltas of a key whose context no longer covers them. A replica would apply them again.
+// dropBacklog discards the deltas of a key whose context may stop covering them. A replica would apply them again.
 func (access *Access) dropBacklog(key object.Key) {
 	if access.base.KeepsBacklog.Load() {
 		access.deltas = append(access.deltas, BacklogEntry{Key: key})

@@ -124,6 +124,9 @@ func (access *Access) put(e *entry) (value []byte) {
 
 // encode is put, and also sets the entry's Change.
 func (access *Access) encode(e *entry) {
+	if !e.isHint() && e.Object != nil && e.Object.HasTree() && !e.result.HasTree() {
+		access.dropBacklog(e.Key.Key) // only now can it be pruned or reaped
+	}
 	base, value := access.base, access.put(e)
 	c, o, backlog := &e.change, e.result, base.KeepsBacklog.Load()
 	c.Key = e.Key.Key

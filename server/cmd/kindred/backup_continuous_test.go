@@ -28,7 +28,7 @@ func TestRestoreToAnyTime(t *testing.T) {
 	c.do("MSET", "untouched", "1", "deleted", "1")
 	changeSpread(c, "0")
 	for i := range spreadKeys {
-		c.do("DEL", "list:"+strconv.Itoa(i)) // the backup lacks these tombstones
+		c.do("DEL", "list:"+strconv.Itoa(i))
 	}
 	archiver := startArchiver(nodes[0], folder)
 	backups := func(n int) {
