@@ -18,7 +18,7 @@ func (n *Node) newRepairer(
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
 		ReapPause: o.ReapPause, Without: brokenRules(),
 		InDoubt: n.coordinator.InDoubt, BeforeReap: n.coordinator.BeforeReap,
-		CatchUp: catchUp, AwaitRoom: n.sweeper.AwaitRoom,
+		CatchUp: catchUp, AwaitRoom: n.sweeper.AwaitRoom, Clean: n.sweeper.Clean,
 		Copies: antientropy.LargeObject{
 			Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push,
 		},

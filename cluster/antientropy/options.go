@@ -69,6 +69,8 @@ type Options struct {
 	Settings func() Settings
 	// BeforeReap, if not nil, is called while the store still has a key's tombstone.
 	BeforeReap func(object.Key)
+	// Clean removes the leftovers of tombstones by replicated writes: see kind.HasLeftovers. It may be nil.
+	Clean func([]object.Key)
 	// CatchUp reconciles a large collection with a peer, and calls done once, from any goroutine. If it is nil, such
 	// objects are transferred whole.
 	CatchUp func(peer ring.NodeID, key object.Key, done func(error))
@@ -99,6 +101,9 @@ func (o *Options) complete() error {
 	}
 	if o.InDoubt == nil {
 		o.InDoubt = func(object.Key) bool { return false }
+	}
+	if o.Clean == nil {
+		o.Clean = func([]object.Key) {}
 	}
 	if o.ReapPause == 0 {
 		o.ReapPause = reapPause

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/internal/throttle"
@@ -148,11 +149,13 @@ func (w *reapPass) blocked() (Reason, bool) {
 	return 0, false
 }
 
-// gather returns the next batch of tombstones that are old enough.
+// gather returns the next batch of tombstones that are old enough. It has those with leftovers cleaned instead, because
+// a store that reaps later would merge the leftovers into a new key of that name.
 func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
 	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
 	records, names := 0, 0
 	var kept mem.Strings
+	var unclean []object.Key
 	err = w.r.o.Store.ScanTombstones(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes || records >= recordsAtOnce) && p != w.from {
 			w.from, more = p, true
@@ -166,6 +169,11 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 			w.held[HeldYoung].Add(1)
 		case w.r.o.Regions != nil && !w.r.o.Regions.MayReap(key, o.Context.Newest()):
 			w.held[HeldDown].Add(1)
+		case kind.HasLeftovers(o):
+			w.held[HeldDiffers].Add(1)
+			key.Name = kept.Of([]byte(key.Name))
+			unclean = append(unclean, key)
+			names += len(key.Name)
 		case len(items) < tombstonesAtOnce:
 			key.Name = kept.Of([]byte(key.Name)) // it shares memory with the names of live keys
 			items = append(items, item{key, o.Context.Digest()})
@@ -174,6 +182,9 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 		return true
 	})
 	w.r.limiter.Spend(records * recordCost)
+	for some := range slices.Chunk(unclean, keysAtOnce) {
+		w.r.o.Clean(some)
+	}
 	return items, more, err
 }
 

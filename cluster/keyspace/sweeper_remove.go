@@ -31,6 +31,19 @@ func (w *Sweeper) deleteEach(keys []object.Key, policy Eviction) (gone []object.
 	return gone
 }
 
+// Clean removes the leftovers of deleted keys from their replicas, unless writes are paused. It blocks.
+func (w *Sweeper) Clean(keys []object.Key) {
+	if w.paused() {
+		return
+	}
+	batch := make([]*coordinator.Command, len(keys))
+	for i, key := range keys {
+		batch[i] = KeyCommand("kindred.clean", key, coordinator.Write|coordinator.Idempotent)
+		batch[i].Silent = true
+	}
+	w.keyspace.ExecuteHere(batch)
+}
+
 // forgetFunc removes a key without leaving a tombstone, if its object meets a condition.
 type forgetFunc struct {
 	key     object.Key

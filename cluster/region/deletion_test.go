@@ -85,3 +85,31 @@ func TestContextsAreNotPruned(t *testing.T) {
 		b.expect("GET k", "nil")
 	})
 }
+
+func TestNewKeyInheritsNothingFromAReapedOne(t *testing.T) {
+	for _, c := range []struct{ create, concurrent, check, want string }{
+		{"RPUSH k v", "EXPIRE k 600", "TTL k", "-1"},
+		{"INCR k", "EXPIRE k 600", "TTL k", "-1"},
+		{"XADD k 1-1 f v", "XGROUP CREATE k g 0", "XINFO GROUPS k", "[]"},
+	} {
+		t.Run(c.create, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				a, b := w.linked(1), w.linked(1)
+				a.expect(c.create+"; EXISTS k", "1")
+				b.receive(a)
+				b.Nodes[0].RepairPause(true) // so that only a reaps
+				w.cut(a, b)
+				a.expect("DEL k", "1")
+				b.expect(c.concurrent+"; EXISTS k", "1")
+				w.net.HealAll()
+				w.settle()
+				a.Await("reaped", func() bool { return a.tombstones() == 0 })
+				a.expect(c.create+"; EXISTS k", "1")
+				b.receive(a)
+				for _, s := range w.sites {
+					s.expect(c.check, c.want)
+				}
+			})
+		})
+	}
+}

@@ -96,6 +96,20 @@ func Begin(e *object.Edit) { dropDeadline(e) }
 // End is called after elements were removed.
 func End(e *object.Edit) { dropDeadline(e) }
 
+// HasLeftovers reports whether a deleted key has a deadline or attributes, written concurrently with its deletion. A
+// write that creates the key again removes them, but only on a store that still has the tombstone.
+func HasLeftovers(o *object.Object) bool {
+	if o == nil || !o.Tombstone() {
+		return false
+	}
+	for k := object.String; k <= object.Stream; k++ {
+		if o.HasAttributes(k) {
+			return true
+		}
+	}
+	return o.Cell(object.ExpiryCell) != nil
+}
+
 func dropDeadline(e *object.Edit) {
 	if e.Cell(object.ExpiryCell) != nil && e.Object().Tombstone() {
 		e.Remove(object.ExpiryCell)

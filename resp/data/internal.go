@@ -193,5 +193,11 @@ func InternalSpecs() []command.Spec {
 			Complexity: "O(N) with the size of the object",
 			Mode:       repeatable, Run: evict, Summary: "Removes a key if the eviction policy allows it.",
 		}),
+		internal(command.Spec{
+			Name: "clean", Arity: 2, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRM | command.KeyDelete},
+			Complexity: "O(N) with the size of the object",
+			Mode:       repeatable, Run: clean, Summary: "Removes the deadline and attributes of a deleted key.",
+		}),
 	}
 }

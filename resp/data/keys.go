@@ -2,6 +2,7 @@ package data
 
 import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -179,6 +180,15 @@ func evict(c *command.Call) {
 	} else {
 		c.Reply.Int(0)
 	}
+}
+
+// kindred.clean key: removes the leftovers of a deleted key.
+func clean(c *command.Call) {
+	key := c.Key(1)
+	if kind.HasLeftovers(c.Access.Raw(key)) {
+		kind.Clear(c.Access.Edit(key))
+	}
+	c.Reply.SimpleString("OK")
 }
 
 // EXISTS key [key ...], and TOUCH: a key that is named twice counts twice.
