@@ -149,13 +149,11 @@ func (w *reapPass) blocked() (Reason, bool) {
 	return 0, false
 }
 
-// gather returns the next batch of tombstones that are old enough. It has those with leftovers cleaned instead, because
-// a store that reaps later would merge the leftovers into a new key of that name.
+// gather returns the next batch of tombstones that are old enough.
 func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
 	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
 	records, names := 0, 0
 	var kept mem.Strings
-	var unclean []object.Key
 	err = w.r.o.Store.ScanTombstones(slots, w.from, func(p engine.Cursor, key object.Key, o *object.Object) bool {
 		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes || records >= recordsAtOnce) && p != w.from {
 			w.from, more = p, true
@@ -169,11 +167,6 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 			w.held[HeldYoung].Add(1)
 		case w.r.o.Regions != nil && !w.r.o.Regions.MayReap(key, o.Context.Newest()):
 			w.held[HeldDown].Add(1)
-		case kind.HasLeftovers(o):
-			w.held[HeldDiffers].Add(1)
-			key.Name = kept.Of([]byte(key.Name))
-			unclean = append(unclean, key)
-			names += len(key.Name)
 		case len(items) < tombstonesAtOnce:
 			key.Name = kept.Of([]byte(key.Name)) // it shares memory with the names of live keys
 			items = append(items, item{key, o.Context.Digest()})
@@ -182,9 +175,6 @@ func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err e
 		return true
 	})
 	w.r.limiter.Spend(records * recordCost)
-	for some := range slices.Chunk(unclean, keysAtOnce) {
-		w.r.o.Clean(some)
-	}
 	return items, more, err
 }
 
@@ -259,7 +249,29 @@ func (w *reapPass) finish(ctx context.Context, b *reapBatch) error {
 		w.held[reason].Add(int64(len(last))) // a reconnect counts as HeldDown, the zero Reason
 		return nil
 	}
+	if last, err = w.withoutLeftovers(last); err != nil {
+		return err
+	}
 	return w.forget(ctx, last)
+}
+
+// withoutLeftovers returns the tombstones that have no leftovers, and has the others cleaned for a later pass. A store
+// that reaps later would merge those into a new key of that name. Until all nodes agree, a late write may need them.
+func (w *reapPass) withoutLeftovers(items []item) (clean []item, err error) {
+	var unclean []object.Key
+	key := func(i int) object.Key { return items[i].key }
+	err = w.r.o.Store.PeekEach(len(items), key, func(i int, o *object.Object) {
+		if kind.HasLeftovers(o) {
+			unclean = append(unclean, key(i))
+		} else {
+			clean = append(clean, items[i])
+		}
+	})
+	w.held[HeldDiffers].Add(int64(len(unclean)))
+	for some := range slices.Chunk(unclean, keysAtOnce) {
+		w.r.o.Clean(some)
+	}
+	return clean, err
 }
 
 // askRegions reports for each tombstone whether the other regions agree.

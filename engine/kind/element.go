@@ -96,8 +96,8 @@ func Begin(e *object.Edit) { dropDeadline(e) }
 // End is called after elements were removed.
 func End(e *object.Edit) { dropDeadline(e) }
 
-// HasLeftovers reports whether a deleted key has a deadline or attributes, written concurrently with its deletion. A
-// write that creates the key again removes them, but only on a store that still has the tombstone.
+// HasLeftovers reports whether a deleted key has a deadline or attributes, such as those written concurrently with its
+// deletion. A write that creates the key again removes them, but only on a store that still has the tombstone.
 func HasLeftovers(o *object.Object) bool {
 	if o == nil || !o.Tombstone() {
 		return false
