@@ -124,10 +124,10 @@ func (access *Access) put(e *entry) (value []byte) {
 
 // encode is put, and also sets the entry's Change.
 func (access *Access) encode(e *entry) {
-	if !e.isHint() && e.Object != nil && e.Object.HasTree() && !e.result.HasTree() {
-		access.dropBacklog(e.Key.Key) // only now can it be pruned or reaped
-	}
 	base, value := access.base, access.put(e)
+	if !e.isHint() && e.Object.HasTree() && (!e.result.HasTree() || storage.TreeOf(value) == 0) {
+		defer access.dropBacklog(e.Key.Key) // the key can now be pruned or reaped; this change's delta goes too
+	}
 	c, o, backlog := &e.change, e.result, base.KeepsBacklog.Load()
 	c.Key = e.Key.Key
 	switch {
