@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/kindredkv/kindred/cluster/ring"
 )
 
 // maxWaiting bounds the queue of received broadcasts. A later push/pull recovers those that are dropped.
@@ -53,12 +55,34 @@ func (m *Membership) applyBroadcasts(ctx context.Context) {
 	}
 }
 
-// coalesce decodes broadcasts and combines consecutive ones from the same cluster.
+// isPremature reports whether a message is the broadcast of one member, while this node knows none. It must learn of
+// all together, or its ring would be that of a smaller cluster, perhaps of itself alone. Messages with several records
+// are the whole state of their sender.
+func (m *Membership) isPremature(e *encoded) bool {
+	holdsSlots := func(r Record) bool { return r.State != ring.Joining || r.Phase != ring.Filling }
+	if len(e.Records) != 1 || !holdsSlots(e.Records[0]) {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range m.known.records {
+		if holdsSlots(r) {
+			return false
+		}
+	}
+	return true
+}
+
+// coalesce decodes broadcasts, drops premature ones, and combines consecutive ones from the same cluster.
 func (m *Membership) coalesce(all [][]byte) (out []encoded) {
 	for _, b := range all {
 		e, err := decode(b)
 		if err != nil {
 			m.options.Logger.Warn("gossip was not understood", "error", err)
+			continue
+		}
+		if m.isPremature(&e) {
+			m.pullRecords()
 			continue
 		}
 		if len(out) == 0 || out[len(out)-1].Cluster != e.Cluster {

@@ -43,6 +43,7 @@ type Membership struct {
 	running       sync.WaitGroup
 
 	seedsDialed atomic.Bool // every seed has been dialed once
+	pull        atomic.Bool // see pullRecords
 	listed      atomic.Bool // a seed has resolved to this node
 
 	joinFailure atomic.Pointer[string] // why no node has been reached yet; nil if unknown

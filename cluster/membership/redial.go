@@ -18,6 +18,9 @@ func (m *Membership) redial(ctx context.Context) {
 	pause := m.options.Redial
 	for {
 		seeds, members := m.missing()
+		if m.pull.Swap(false) {
+			members = append(members, m.someAlive()...)
+		}
 		if len(seeds)+len(members) == 0 {
 			pause = m.options.Redial
 		} else if responded, err := m.dial(ctx, seeds, members); ctx.Err() != nil {
@@ -31,7 +34,7 @@ func (m *Membership) redial(ctx context.Context) {
 			m.logUnreachable(err)
 			pause = min(2*pause, m.options.MaxRedial)
 		}
-		m.seedsDialed.Store(true)
+		m.seedsDialed.Store(!m.pull.Load())
 		timer := time.NewTimer(pause/2 + rand.N(pause))
 		select {
 		case <-timer.C:
@@ -49,6 +52,25 @@ func (m *Membership) redialNow() {
 	case m.contact <- struct{}{}:
 	default:
 	}
+}
+
+// pullRecords has redial ask live nodes for their records. Until it has, this node founds no cluster.
+func (m *Membership) pullRecords() {
+	m.pull.Store(true)
+	m.seedsDialed.Store(false)
+	m.redialNow()
+}
+
+// someAlive returns the gossip addresses of up to three other live nodes.
+func (m *Membership) someAlive() (addresses []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, n := range m.alive {
+		if id != m.options.Self.ID && len(addresses) < 3 {
+			addresses = append(addresses, n.Address())
+		}
+	}
+	return addresses
 }
 
 // maxJoinsPerRound limits how many missing members one round of redial connects to. Each join exchanges all records, so

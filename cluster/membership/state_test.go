@@ -63,3 +63,47 @@ func TestRestCostsTheSame(t *testing.T) {
 		}
 	})
 }
+
+// A member that restarts without its directory may still be sent a broadcast of its own record. Taking that for the
+// whole cluster, it would find nobody to bootstrap from, and serve alone.
+func TestBlankNodeLearnsAllMembersAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWires()
+		nodes := startMany(t, w, 3)
+		own := nodes[0].record(3)
+		own.Version += 10
+		stop(nodes[2])
+		w.partition([]string{host(3)}, []string{host(1), host(2)})
+		blank := start(t, w, 3, func(o *Options) { o.Self.State = ring.Joining })
+		defer stop(nodes[0], nodes[1], blank)
+		for _, r := range []Record{nodes[0].record(1), own} {
+			(&delegate{blank.Membership}).NotifyMsg(Encode([]Record{r}))
+			synctest.Wait()
+		}
+		if known := blank.Records(); len(known) != 1 || known[0].State != ring.Joining {
+			t.Errorf("its ring is %+v", known)
+		}
+		w.heal()
+		awaitTogether(t, []*node{nodes[0], nodes[1], blank})
+	})
+}
+
+// A node that waits for a cluster hears of its founding by a broadcast, and must not found another.
+func TestBlankNodeAsksForTheMembersThatItHearsOf(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWires()
+		var nodes []*node
+		for i := range 3 {
+			nodes = append(nodes, start(t, w, i+1, func(o *Options) { o.Self.State = ring.Joining }))
+		}
+		defer stop(nodes...)
+		awaitTogether(t, nodes)
+		if err := nodes[0].Set(id(1), func(r Record) Record { r.State = ring.Member; return r }); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(500 * time.Millisecond) // fake time, well below the interval of push/pull
+		if !together(nodes) {
+			t.Errorf("nodes 2 and 3 know %+v and %+v", nodes[1].record(1), nodes[2].record(1))
+		}
+	})
+}
