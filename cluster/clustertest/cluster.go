@@ -139,6 +139,7 @@ type Node struct {
 	failed        *atomic.Bool // the store of the current run has failed
 	quarantined   string
 	started       atomic.Bool // it is, or was, part of the cluster
+	seeds         []string    // if not nil, its only seeds
 	running       bool
 	standby       bool // it joins only when told to
 	founder       bool // its seeds include the nodes that have not started yet
@@ -291,12 +292,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	var seeds []string
-	for _, other := range c.Nodes {
-		if other != n && (other.started.Load() || n.founder) {
-			seeds = append(seeds, net.JoinHostPort(other.Host, itoa(gossipPort)))
-		}
-	}
+	seeds := n.seedAddresses()
 	var caches cluster.Caches
 	if c.config.Caches != nil {
 		caches = c.config.Caches(n)

@@ -40,6 +40,19 @@ const (
 
 const queuedPackets = 256
 
+// seedAddresses returns the value of the node's join.
+func (n *Node) seedAddresses() (seeds []string) {
+	if n.seeds != nil {
+		return n.seeds
+	}
+	for _, other := range n.c.Nodes {
+		if other != n && (other.started.Load() || n.founder) {
+			seeds = append(seeds, net.JoinHostPort(other.Host, itoa(gossipPort)))
+		}
+	}
+	return seeds
+}
+
 func newGossip(host *gate, blocked *atomic.Bool, ip string, port int) (*gossip, error) {
 	l, err := host.Listen(net.JoinHostPort(ip, itoa(port)))
 	if err != nil {
