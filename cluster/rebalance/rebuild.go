@@ -99,16 +99,18 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 	down, incomplete := 0, 0
 	for id, set := range sources {
 		switch {
-		case b.peers.IsBootstrapping(id):
-			incomplete++
 		case !b.peers.Up(string(id)):
 			down++
+		case b.peers.IsBootstrapping(id) && !b.refreshRecord(id):
+			return false
+		case b.peers.IsBootstrapping(id):
+			incomplete++
 		case b.bootstrapFrom(f, b.peers.Ring(), id, set):
 			f.add(id, set)
 			delete(sources, id)
 		}
 	}
-	if len(sources) > down+incomplete {
+	if len(sources) > down+incomplete || b.peers.Ring() != table {
 		return false
 	}
 	if down > 0 && !b.peers.HasOthers(b.peers.Ring(), 1+down+incomplete) {
@@ -120,6 +122,19 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 		b.logger.Warn("the bootstrap waits until all other members are up or removed", "reason", err)
 	}
 	return err == nil
+}
+
+// refreshRecord asks a node for its records, and reports whether that succeeded. Gossip may still describe a store as
+// incomplete that has since been rebuilt.
+func (b *Rebalancer) refreshRecord(id ring.NodeID) bool {
+	agreed := make(chan bool, 1)
+	b.peers.Agree(id, func(same bool) { agreed <- same })
+	select {
+	case same := <-agreed:
+		return same
+	case <-b.peers.Context().Done():
+		return false
+	}
 }
 
 // majorityLost returns the slots of a node that it has rebuilt without a majority of their primaries, itself included.
