@@ -106,6 +106,8 @@ type Command struct {
 	tookEffect bool
 	// epoch is that of the slot when the write was planned: see drains.
 	epoch uint32
+	// rereads counts the runs of a read that were discarded: see mayBeTorn.
+	rereads uint8
 	// promised lists, for a retry, the replicas that have promised to reject earlier attempts.
 	promised []ring.NodeID
 

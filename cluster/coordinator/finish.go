@@ -70,6 +70,11 @@ func (b *batch) publishEvents() {
 // finishReads finishes a read-only batch. If it has read unshared changes, it waits until another store holds them, and
 // runs again if they are rolled back. It waits for at most half a timeout: a partitioned node must stay available.
 func (b *batch) finishReads() {
+	if b.mayBeTorn() {
+		commands := b.answered()
+		b.c.running.resume(commands, b.finish, func() { callIfFinished(b.rerun(commands), b.finish) })
+		return
+	}
 	all, commands := b.unsharedReads()
 	if len(all) == 0 || mutant.ReadsUnreplicated {
 		b.finish()
@@ -94,13 +99,43 @@ func (b *batch) unsharedReads() (all []exposed, commands []*Command) {
 			}
 		}
 	}
-	for i := 0; len(all) > 0 && i < len(b.ops); i++ {
+	if len(all) == 0 {
+		return nil, nil
+	}
+	return all, b.answered()
+}
+
+// answered returns the commands that have a reply.
+func (b *batch) answered() (commands []*Command) {
+	for i := range b.ops {
 		if !b.ops[i].failed() {
 			commands = append(commands, b.ops[i].command)
 		}
 	}
-	return all, commands
+	return commands
 }
+
+// maxRereads bounds the repetitions of a read, since merges into its slot may never pause.
+const maxRereads = 3
+
+// mayBeTorn reports whether a read of several keys must run again, and counts that. Repair merges one key at a time,
+// and the read's quorum completes only those transactions of which the store had a part when the read began.
+func (b *batch) mayBeTorn() (torn bool) {
+	if b.txn != nil || b.refreshes {
+		return false
+	}
+	for i := range b.ops {
+		o := &b.ops[i]
+		if !o.failed() && o.read.consults && o.readsSeveralKeys() && o.command.rereads < maxRereads &&
+			o.read.keyMerges != b.c.Store.KeyMerges(o.Slot) {
+			o.command.rereads++
+			torn = true
+		}
+	}
+	return torn
+}
+
+func (o *op) readsSeveralKeys() bool { return o.command.LastKey > o.command.FirstKey }
 
 // rerun discards the batch's replies and executes its commands in a new batch. It reports whether they are done.
 func (b *batch) rerun(commands []*Command) bool {

@@ -152,6 +152,9 @@ func (b *batch) openView() {
 	for i := range b.ops {
 		if o := &b.ops[i]; o.needsRead() {
 			o.noteVotes()
+			if o.readsSeveralKeys() {
+				o.read.keyMerges = b.c.Store.KeyMerges(o.Slot)
+			}
 			o.read.viewIndex = b.view.Prefetched()
 			for key := range o.command.Keys {
 				b.view.Prefetch(key)

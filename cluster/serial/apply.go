@@ -125,6 +125,7 @@ func (c *slotChanges) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
+	access.MergeWholeSlot()
 	if c.a.usesReserve {
 		access.UseReservedSpace() // the vote reports a full disk, and then no more changes follow
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
+	"github.com/kindredkv/kindred/engine/storage"
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
@@ -111,8 +112,15 @@ func (access *Access) dropBacklog(key object.Key) {
 }
 
 func (access *Access) addMerged(key object.Key, o *object.Object) {
-	access.replace(access.entry(key), o, merged)
+	e := access.entry(key)
+	if o != nil && !access.wholeSlot {
+		access.base.KeyMerges[storage.SlotOf(e.Key.Group)].Add(1)
+	}
+	access.replace(e, o, merged)
 }
+
+// MergeWholeSlot declares that the function merges all that its transactions have changed in the slot.
+func (access *Access) MergeWholeSlot() { access.wholeSlot = true }
 
 // Shared reports whether other regions write a key too.
 func (access *Access) Shared(key object.Key) bool { return access.base.IsShared(key) }
