@@ -255,8 +255,9 @@ func (w *reapPass) finish(ctx context.Context, b *reapBatch) error {
 	return w.forget(ctx, last)
 }
 
-// withoutLeftovers returns the tombstones that have no leftovers, and has the others cleaned for a later pass. A store
-// that reaps later would merge those into a new key of that name. Until all nodes agree, a late write may need them.
+// withoutLeftovers returns the tombstones that have no deadline or attributes, and has the others cleaned for a later
+// pass: a store that reaps later would merge them into a new key of that name. All nodes must have agreed on the
+// tombstones, because a concurrent increment that is still to arrive needs their settled totals.
 func (w *reapPass) withoutLeftovers(items []item) (clean []item, err error) {
 	var unclean []object.Key
 	key := func(i int) object.Key { return items[i].key }

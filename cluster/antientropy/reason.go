@@ -10,7 +10,8 @@ const (
 	HeldChanging
 	// HeldYoung means that messages from before the deletion may still be in flight.
 	HeldYoung
-	// HeldDiffers means that a replica holds another version or nothing, and needs repair first.
+	// HeldDiffers means that a replica holds another version or nothing, and needs repair first. It also counts
+	// the tombstones that are cleaned first: see Options.Clean.
 	HeldDiffers
 	// HeldHints means that a node holds a hint of the key, or other unapplied writes (see Options.Hints).
 	HeldHints

@@ -70,7 +70,7 @@ func (b *batch) publishEvents() {
 // finishReads finishes a read-only batch. If it has read unshared changes, it waits until another store holds them, and
 // runs again if they are rolled back. It waits for at most half a timeout: a partitioned node must stay available.
 func (b *batch) finishReads() {
-	if b.mayBeTorn() {
+	if b.countRereads() > 0 {
 		commands := b.answered()
 		b.c.running.resume(commands, b.finish, func() { callIfFinished(b.rerun(commands), b.finish) })
 		return
@@ -118,21 +118,24 @@ func (b *batch) answered() (commands []*Command) {
 // maxRereads bounds the repetitions of a read, since merges into its slot may never pause.
 const maxRereads = 3
 
-// mayBeTorn reports whether a read of several keys must run again, and counts that. Repair merges one key at a time,
-// and the read's quorum completes only those transactions of which the store had a part when the read began.
-func (b *batch) mayBeTorn() (torn bool) {
+// countRereads charges a repetition to each read that needs one and has one left, and returns their number.
+func (b *batch) countRereads() (n int) {
 	if b.txn != nil || b.refreshes {
-		return false
+		return 0
 	}
 	for i := range b.ops {
-		o := &b.ops[i]
-		if !o.failed() && o.read.consults && o.readsSeveralKeys() && o.command.rereads < maxRereads &&
-			o.read.keyMerges != b.c.Store.KeyMerges(o.Slot) {
+		if o := &b.ops[i]; o.mayBeTorn() && o.command.rereads < maxRereads {
 			o.command.rereads++
-			torn = true
+			n++
 		}
 	}
-	return torn
+	return n
+}
+
+// mayBeTorn reports whether a read may have seen a part of a transaction. Repair merges one key at a time, and the
+// read's quorum completes only those transactions of which the store had a part when the read began.
+func (o *op) mayBeTorn() bool {
+	return !o.failed() && o.read.consults && o.readsSeveralKeys() && o.read.keyMerges != o.b.c.Store.KeyMerges(o.Slot)
 }
 
 func (o *op) readsSeveralKeys() bool { return o.command.LastKey > o.command.FirstKey }
