@@ -118,14 +118,7 @@ func (n *Node) pullRegister(ctx context.Context, member ring.NodeID, pulled chan
 
 // hasItsStore asks a member whether its store is complete. Gossip may still describe its previous one.
 func (n *Node) hasItsStore(member ring.NodeID) bool {
-	agreed := make(chan bool, 1)
-	n.peers.Agree(member, func(same bool) { agreed <- same })
-	select {
-	case same := <-agreed:
-		return same && !n.peers.IsBootstrapping(member)
-	case <-n.peers.Context().Done():
-		return false
-	}
+	return n.peers.AwaitAgreement(member) && !n.peers.IsBootstrapping(member)
 }
 
 // registerRows stores the settings in the store's metadata rows.

@@ -53,6 +53,17 @@ func (p *Peers) Agree(peer ring.NodeID, done func(same bool)) {
 	}
 }
 
+// AwaitAgreement is the blocking form of Agree. After true, the peer's own record is current here, unlike by gossip.
+func (p *Peers) AwaitAgreement(peer ring.NodeID) (same bool) {
+	agreed := make(chan bool, 1)
+	p.Agree(peer, func(same bool) { agreed <- same })
+	select {
+	case same = <-agreed:
+	case <-p.Context().Done():
+	}
+	return same
+}
+
 func (p *Peers) exchangeRecords(peer ring.NodeID) {
 	same, err := false, error(nil)
 	for try := 0; try < agreeTries && !same && err == nil && p.started.Load(); try++ {

@@ -101,7 +101,7 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 		switch {
 		case !b.peers.Up(string(id)):
 			down++
-		case b.peers.IsBootstrapping(id) && !b.refreshRecord(id):
+		case b.peers.IsBootstrapping(id) && !b.peers.AwaitAgreement(id): // it may have been rebuilt since
 			return false
 		case b.peers.IsBootstrapping(id):
 			incomplete++
@@ -122,19 +122,6 @@ func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
 		b.logger.Warn("the bootstrap waits until all other members are up or removed", "reason", err)
 	}
 	return err == nil
-}
-
-// refreshRecord asks a node for its records, and reports whether that succeeded. Gossip may still describe a store as
-// incomplete that has since been rebuilt.
-func (b *Rebalancer) refreshRecord(id ring.NodeID) bool {
-	agreed := make(chan bool, 1)
-	b.peers.Agree(id, func(same bool) { agreed <- same })
-	select {
-	case same := <-agreed:
-		return same
-	case <-b.peers.Context().Done():
-		return false
-	}
 }
 
 // majorityLost returns the slots of a node that it has rebuilt without a majority of their primaries, itself included.
