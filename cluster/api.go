@@ -50,6 +50,7 @@ func (n *Node) executeOrdinary(batch []*Command, done func()) bool {
 	if table != nil {
 		return n.coordinator.ExecuteStandalone(table, batch, nil, done)
 	}
+	n.isolateReadsBeforeWrites(batch)
 	if slices.ContainsFunc(batch, needsOrder) {
 		return n.executeOrdered(batch, done)
 	}

@@ -231,7 +231,7 @@ func (n *Node) build(o *Options) (err error) {
 	if n.consensus, err = n.newConsensus(o); err != nil {
 		return err
 	}
-	n.coordinator.Votes = n.consensus
+	n.coordinator.Votes, n.coordinator.Orderer = n.consensus, orderer{n}
 	n.channels = n.newChannels(o.Deliveries)
 	if n.regions, err = n.newRegions(o); err != nil {
 		return err

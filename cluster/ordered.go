@@ -37,6 +37,42 @@ func needsOrder(c *Command) bool {
 	return (c.Mode&Write != 0 && c.Mode&(Read|Replay) != 0) || c.Mode&Isolated != 0
 }
 
+// isolateReadsBeforeWrites orders each read of several keys that a write of its slot follows. Its coordinator could not
+// have it ordered afterwards, as it does with other such reads: it would see that write.
+func (n *Node) isolateReadsBeforeWrites(batch []*Command) {
+	first := slices.IndexFunc(batch, (*Command).ReadsSeveralKeys)
+	if first < 0 {
+		return
+	}
+	var written object.SlotSet
+	for _, c := range slices.Backward(batch[first:]) {
+		if c.Mode&Write != 0 {
+			written.Add(c.Slot)
+		} else if c.ReadsSeveralKeys() && written.Has(c.Slot) && n.ordersReads(c.Quorum) {
+			c.Mode |= Isolated
+		}
+	}
+}
+
+// orderer implements coordinator.Orderer.
+type orderer struct{ *Node }
+
+// ForeignChanges includes takeovers, because a new leader applies the changes that it adopts as its own.
+func (n orderer) ForeignChanges(slot object.Slot) uint32 {
+	takeovers := n.consensus.Ordered.Counters().Takeovers + n.consensus.Serial.Counters().Takeovers
+	return n.store.ForeignMerges(slot) + uint32(takeovers)
+}
+
+func (n orderer) OrdersReads(choice ring.Quorum) bool { return n.ordersReads(choice) }
+
+func (n orderer) Read(batch []*Command, done func()) {
+	alike := func(a, b *Command) bool { return a.Quorum == b.Quorum }
+	inTurns(batch, done, alike, func(run []*Command, ran func()) bool {
+		n.consensus.Ordered.Execute(run, ran)
+		return false
+	})
+}
+
 // isBulky reports whether a command's change is known to be too large for a vote. One on a part of a string that
 // regions share has the whole string.
 func (n *Node) isBulky(c *Command) bool {

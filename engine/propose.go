@@ -121,8 +121,8 @@ func (s *Store) Export(key object.Key, id PageID, n int, visit func(PageID, []by
 // Forgotten returns the store's counts.
 func (s *Store) Forgotten() *Forgotten { return &s.base.Forgotten }
 
-// KeyMerges returns a number that changes before a merge into a slot is visible, unless it has Access.MergeWholeSlot.
-func (s *Store) KeyMerges(slot object.Slot) uint32 { return s.base.KeyMerges[slot].Load() }
+// ForeignMerges returns a number that changes before a merge into a slot is visible, except under Access.MergeAsLeader.
+func (s *Store) ForeignMerges(slot object.Slot) uint32 { return s.base.ForeignMerges[slot].Load() }
 
 // LogProposed adds proposals to the change log as this store's write, after a majority has accepted them.
 func (s *Store) LogProposed(p Proposed) {

@@ -106,8 +106,6 @@ type Command struct {
 	tookEffect bool
 	// epoch is that of the slot when the write was planned: see drains.
 	epoch uint32
-	// rereads counts the runs of a read that were discarded: see mayBeTorn.
-	rereads uint8
 	// promised lists, for a retry, the replicas that have promised to reject earlier attempts.
 	promised []ring.NodeID
 
@@ -165,6 +163,11 @@ func (c *Command) Keys(yield func(object.Key) bool) {
 			return
 		}
 	}
+}
+
+// ReadsSeveralKeys reports whether the command is an atomic read of more than one key.
+func (c *Command) ReadsSeveralKeys() bool {
+	return c.Mode&(Atomic|Write) == Atomic && c.LastKey > c.FirstKey
 }
 
 // StableArg is the size from which an argument remains unchanged even after its command is done.

@@ -128,9 +128,10 @@ type Options struct {
 	Journal, ReplicaJournal *journal.Journal
 	// Events, if set, publishes keyspace events in order.
 	Events *pubsub.EventOrder
-	// Votes may be set after New, before the first command or request.
-	Votes  Votes
-	Logger *slog.Logger
+	// Votes and Orderer may be set after New, before the first command or request.
+	Votes   Votes
+	Orderer Orderer
+	Logger  *slog.Logger
 }
 
 // Coordinator runs the commands of the slots this node coordinates, and serves other coordinators as a replica.

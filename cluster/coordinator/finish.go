@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// finish notifies the submitter that every command has its reply or error.
+// finish ends a batch in which every command has its reply or error.
 func (b *batch) finish() {
 	mutant.Reach(mutant.BeforeAcknowledgement, uint64(b.c.Store.Node()))
 	b.clearInDoubt()
@@ -24,6 +24,15 @@ func (b *batch) finish() {
 	if b.gated && b.writes {
 		b.leaveGate()
 	}
+	if reads := b.readsToOrder(); len(reads) > 0 {
+		b.orderReads(reads) // only now, because it may wait at the gate
+		return
+	}
+	b.notify()
+}
+
+// notify hands the commands back to the submitter.
+func (b *batch) notify() {
 	if b.state.CompareAndSwap(batchExecuting, batchFinished) {
 		return // Execute has not returned yet, and will return true
 	}
@@ -70,11 +79,6 @@ func (b *batch) publishEvents() {
 // finishReads finishes a read-only batch. If it has read unshared changes, it waits until another store holds them, and
 // runs again if they are rolled back. It waits for at most half a timeout: a partitioned node must stay available.
 func (b *batch) finishReads() {
-	if b.countRereads() > 0 {
-		commands := b.answered()
-		b.c.running.resume(commands, b.finish, func() { callIfFinished(b.rerun(commands), b.finish) })
-		return
-	}
 	all, commands := b.unsharedReads()
 	if len(all) == 0 || mutant.ReadsUnreplicated {
 		b.finish()
@@ -99,46 +103,13 @@ func (b *batch) unsharedReads() (all []exposed, commands []*Command) {
 			}
 		}
 	}
-	if len(all) == 0 {
-		return nil, nil
-	}
-	return all, b.answered()
-}
-
-// answered returns the commands that have a reply.
-func (b *batch) answered() (commands []*Command) {
-	for i := range b.ops {
+	for i := 0; len(all) > 0 && i < len(b.ops); i++ {
 		if !b.ops[i].failed() {
 			commands = append(commands, b.ops[i].command)
 		}
 	}
-	return commands
+	return all, commands
 }
-
-// maxRereads bounds the repetitions of a read, since merges into its slot may never pause.
-const maxRereads = 3
-
-// countRereads charges a repetition to each read that needs one and has one left, and returns their number.
-func (b *batch) countRereads() (n int) {
-	if b.txn != nil || b.refreshes {
-		return 0
-	}
-	for i := range b.ops {
-		if o := &b.ops[i]; o.mayBeTorn() && o.command.rereads < maxRereads {
-			o.command.rereads++
-			n++
-		}
-	}
-	return n
-}
-
-// mayBeTorn reports whether a read may have seen a part of a transaction. Repair merges one key at a time, and the
-// read's quorum completes only those transactions of which the store had a part when the read began.
-func (o *op) mayBeTorn() bool {
-	return !o.failed() && o.read.consults && o.readsSeveralKeys() && o.read.keyMerges != o.b.c.Store.KeyMerges(o.Slot)
-}
-
-func (o *op) readsSeveralKeys() bool { return o.command.LastKey > o.command.FirstKey }
 
 // rerun discards the batch's replies and executes its commands in a new batch. It reports whether they are done.
 func (b *batch) rerun(commands []*Command) bool {

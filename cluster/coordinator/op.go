@@ -87,7 +87,7 @@ type readProgress struct {
 	answered  bool     // the coordinator of a follower read has answered, or was given up on
 	unapplied bool     // the local store has yet to apply a change that it has voted for
 	votes     uint32   // see Votes.Version
-	keyMerges uint32   // see engine.Store.KeyMerges
+	foreign   uint32   // see Orderer.ForeignChanges
 	next      int      // the first candidate that has not been asked
 	asked     int      // how many fallbacks have been asked
 	viewIndex int      // the index of the command's first key in the batch's view

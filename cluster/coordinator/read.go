@@ -151,10 +151,8 @@ func (b *batch) openView() {
 	b.view = b.c.Store.OpenView()
 	for i := range b.ops {
 		if o := &b.ops[i]; o.needsRead() {
+			o.noteForeignChanges()
 			o.noteVotes()
-			if o.readsSeveralKeys() {
-				o.read.keyMerges = b.c.Store.KeyMerges(o.Slot)
-			}
 			o.read.viewIndex = b.view.Prefetched()
 			for key := range o.command.Keys {
 				b.view.Prefetch(key)

@@ -125,7 +125,9 @@ func (c *slotChanges) DryRuns(to *engine.DryRuns) {
 
 // Run implements engine.Func.
 func (c *slotChanges) Run(access *engine.Access) {
-	access.MergeWholeSlot()
+	if c.a.first {
+		access.MergeAsLeader()
+	}
 	if c.a.usesReserve {
 		access.UseReservedSpace() // the vote reports a full disk, and then no more changes follow
 	}

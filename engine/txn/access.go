@@ -60,7 +60,7 @@ type state struct {
 	edited       bool // a key has an edit
 	slow         bool // see RunOptimistically
 	anySpace     bool // see UseReservedSpace
-	wholeSlot    bool // see MergeWholeSlot
+	asLeader     bool // see MergeAsLeader
 	replicasFull bool // see SetReplicasFull
 }
 

@@ -36,8 +36,8 @@ type Base struct {
 	// Backlog gets the deltas of large collections while KeepsBacklog is set.
 	Backlog      *Backlog
 	KeepsBacklog atomic.Bool
-	// KeyMerges counts for each slot the merges that may be only a part of a transaction: see Access.MergeWholeSlot.
-	KeyMerges [object.Slots]atomic.Uint32
+	// ForeignMerges counts for each slot the changes that were merged from other stores: see Access.MergeAsLeader.
+	ForeignMerges [object.Slots]atomic.Uint32
 	// Commits counts group commits. Changes counts the writes and merges that changed a key for clients.
 	Commits, Changes atomic.Uint64
 

@@ -113,14 +113,14 @@ func (access *Access) dropBacklog(key object.Key) {
 
 func (access *Access) addMerged(key object.Key, o *object.Object) {
 	e := access.entry(key)
-	if o != nil && !access.wholeSlot {
-		access.base.KeyMerges[storage.SlotOf(e.Key.Group)].Add(1)
+	if o != nil && !access.asLeader {
+		access.base.ForeignMerges[storage.SlotOf(e.Key.Group)].Add(1)
 	}
 	access.replace(e, o, merged)
 }
 
-// MergeWholeSlot declares that the function merges all that its transactions have changed in the slot.
-func (access *Access) MergeWholeSlot() { access.wholeSlot = true }
+// MergeAsLeader declares that the function merges whole transactions that this node has ordered.
+func (access *Access) MergeAsLeader() { access.asLeader = true }
 
 // Shared reports whether other regions write a key too.
 func (access *Access) Shared(key object.Key) bool { return access.base.IsShared(key) }
