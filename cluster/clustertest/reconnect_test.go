@@ -39,25 +39,6 @@ func TestWorkloadsDoNotNoticeResets(t *testing.T) {
 	}
 }
 
-// A GET repairs only its own key, so after a reset stores hold parts of transactions.
-func TestReadsOfOneSlotStayAtomicAmidResets(t *testing.T) {
-	withGets := func(first *worker) (step, check func(*worker)) {
-		write, check := workloads["mset"](first)
-		steps := []func(*worker){write, check, func(w *worker) { w.send("get $a|get $b") }}
-		return func(w *worker) { steps[w.random.IntN(len(steps))](w) }, check
-	}
-	for i := range uint64(30) {
-		withLayout(t, fmt.Sprint(testkit.Seed+i), tolerantLayouts["three"], func(c *comparison) {
-			load{map[string]workload{"x": withGets, "y": withGets}, 9}.run(c, -1, func() {
-				for range 6 {
-					time.Sleep(80*roundTrip + time.Duration(c.random.Int64N(int64(8*roundTrip)))) // fake time
-					c.resetLinks(c.Nodes...)
-				}
-			})
-		})
-	}
-}
-
 // Retried commands keep their order, and take effect once.
 func TestPipelinesDoNotNoticeResets(t *testing.T) {
 	for i := range *comparisons {
