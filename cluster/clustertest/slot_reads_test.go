@@ -114,6 +114,7 @@ func TestReadsOfOneSlotStayAtomicAmidResets(t *testing.T) {
 	for name, read := range map[string]string{
 		"alone":            "mget $a $b $c|multi;get $a;get $b;get $c;exec",
 		"before a SET":     "mget $a $b $c;set $d 1",
+		"after a SET":      "set $d 1;get $a",
 		"other slots' SET": "mget $a $b $c;set @ 1;set @x 1;set @y 1;set @z 1",
 	} {
 		for i := range uint64(30) {

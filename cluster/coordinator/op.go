@@ -83,7 +83,6 @@ type readProgress struct {
 	degraded  bool     // fewer than R primaries are reachable, so hints must make up for them
 	lagging   bool     // the store misses changes that it cannot get now, and another primary can take over
 	behind    bool     // a primary has changes that the store could not get
-	lost      bool     // the connection to a replica has ended
 	answered  bool     // the coordinator of a follower read has answered, or was given up on
 	unapplied bool     // the local store has yet to apply a change that it has voted for
 	votes     uint32   // see Votes.Version

@@ -326,10 +326,10 @@ func (o *op) readFailed() {
 	case o.read.rule != readRequired:
 	case o.read.lagging:
 		o.move(ErrLagging)
-	case o.read.lost && !o.b.refreshes && o.b.c.Peers.Reconnecting():
-		o.move(ErrReconnecting)
 	case o.read.behind && o.FallbackFor != nil && o.b.txn != nil:
 		o.fail(errLargeElsewhere)
+	case !o.b.refreshes && o.b.c.Peers.Reconnecting():
+		o.move(ErrReconnecting)
 	case o.read.degraded:
 		o.refuse()
 	default:
@@ -339,7 +339,6 @@ func (o *op) readFailed() {
 
 // noteReadError records why a replica gave no answer. If it was unreachable, an awaited read must succeed elsewhere.
 func (o *op) noteReadError(err error) {
-	o.read.lost = o.read.lost || isDisconnection(err)
 	unreachable := errors.Is(err, transport.ErrTimeout) || isDisconnection(err)
 	lagging := errors.Is(err, ErrLagging) && o.replaceable()
 	full := errors.Is(err, engine.ErrDiskFull) && o.b.txn == nil // waiting is useless, so even a slow node is better
