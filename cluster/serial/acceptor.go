@@ -118,22 +118,6 @@ func (s *Service) decide(g *group, leader ring.NodeID, p *pendingVote) vote {
 
 func (s *Service) syncsVotes() bool { return !s.ordinary || s.Store.SyncsEach() }
 
-// keepAlive keeps a leader's call from timing out while its vote waits for the disk: a new ballot would need a new
-// sync. It accepts nil.
-func (s *Service) keepAlive(call *transport.Request) {
-	if call != nil {
-		s.watchdog.watch(syncingCall{call})
-	}
-}
-
-// syncingCall is such a call. Most are answered before the watchdog's check, and so need no timer.
-type syncingCall struct{ *transport.Request }
-
-func (c syncingCall) check() bool {
-	c.KeepAlive()
-	return false
-}
-
 // syncVotes syncs the store and sends the waiting votes. Those that arrive during one sync share the next.
 func (s *Service) syncVotes() {
 	for all := s.unsynced.take(nil); len(all) > 0; all = s.unsynced.take(all) {

@@ -124,27 +124,6 @@ func (t *term) propose(b *batch) {
 	})
 }
 
-// keepAlive keeps the origins of the batch and of the queue waiting while a quorum of disks is slow.
-//
-// Leases, such as that of a flush, assume that no write overtakes a request that was sent a timeout earlier. The queue
-// ensures that for keys under a pattern. Requests on other keys keep their deadlines.
-func (b *batch) keepAlive() {
-	if !b.s.syncsVotes() || !b.round.awaitsOthers() {
-		return
-	}
-	for _, p := range slices.Concat(b.requests, b.queue) {
-		if p.locksSlots() { // which needs no round
-			continue
-		}
-		if b.exclusive(p.request) {
-			p.extendDeadline(b.s.maxWait())
-		}
-		if p.call != nil {
-			p.call.KeepAlive()
-		}
-	}
-}
-
 // apply writes the committed changes to the local store. It may be called outside of an event.
 func (b *batch) apply(done func(missing []object.Slot, err error)) {
 	if len(b.changes) == 0 {

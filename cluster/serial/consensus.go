@@ -105,11 +105,6 @@ func (c *Consensus) Quiet() bool {
 
 func (c *Consensus) timeout() time.Duration { return c.Settings().Timeout }
 
-// maxWait is for how long a request waits for a round or a takeover that is slow, but has not failed.
-func (c *Consensus) maxWait() time.Duration {
-	return c.timeout() + transport.TransferTime(2*maxChanges)
-}
-
 // tick is the interval at which a waiting node checks on the nodes that it waits for.
 func (c *Consensus) tick() time.Duration { return c.Settings().HedgeDelay }
 

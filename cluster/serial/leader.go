@@ -69,14 +69,6 @@ type pending struct {
 	wrote    []engine.Proposal // includes its changes
 }
 
-// extendDeadline lets a request wait for so long after its arrival. One whose deadline has passed or was cleared stays
-// refused, because its origin may have reported that it had no effect, or sent it again.
-func (p *pending) extendDeadline(wait time.Duration) {
-	if time.Now().Before(p.deadline) {
-		p.deadline = p.arrived.Add(wait)
-	}
-}
-
 // submit queues a request at its group's leader, or relays it to the incumbent. It does not block.
 func (s *Service) submit(p *pending, deadline time.Time) {
 	g := s.view.Load().groupOfAll(p.slots)

@@ -183,14 +183,6 @@ func (r *round) check() bool {
 	return !ended
 }
 
-// awaitsOthers reports whether the round is late because of other acceptors, for which any leader would have to wait.
-func (r *round) awaitsOthers() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	asked := r.order != votesFirst || len(r.votes) > 0
-	return asked && time.Since(r.due) >= r.t.s.timeout()/8 && !r.t.isQuorum(r.voters(nil, nil))
-}
-
 // The remaining methods need mu, or that the round has ended.
 
 // voters appends those whose votes count. If counts is nil, all do.
@@ -263,6 +255,6 @@ func (r *round) hopeless() bool {
 	s := r.t.s
 	hasAll := len(r.votes)+len(r.awaited) == len(r.t.Replicas) && len(r.awaited) > 0
 	waits := r.patient && hasAll
-	return s.stopping() || ((r.limited || !hasAll) && time.Since(r.due) > s.maxWait()) ||
+	return s.stopping() || ((r.limited || !hasAll) && s.waitedTooLong(r.due)) ||
 		(!waits && !s.mayReachQuorum(r.t.group, r.voters(nil, nil), r.awaited, r.due))
 }

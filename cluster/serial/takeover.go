@@ -47,22 +47,6 @@ func (l *leader) takeOver() {
 	})
 }
 
-// watchEarly refuses the early requests that have waited too long. The takeover goes on without them.
-func (l *leader) watchEarly(takeover *term) {
-	time.AfterFunc(l.s.tick(), func() {
-		l.post(func() {
-			for len(l.early) > 0 && time.Since(l.early[0].arrived) > l.s.maxWait() {
-				p := l.early[0]
-				l.early = l.early[1:]
-				l.fail(statusNotDone, p)
-			}
-			if l.takeover == takeover {
-				l.watchEarly(takeover)
-			}
-		})
-	})
-}
-
 // prepareWith prepares a term, and the other Service's as its partner if the group needs one. It blocks.
 func (t *term) prepareWith(other *term) status {
 	why := t.prepare()

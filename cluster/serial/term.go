@@ -252,7 +252,7 @@ func (t *term) step() {
 func (t *term) take(b *batch) {
 	var awaited, stalled object.SlotSet
 	now, queue := time.Now(), t.queue
-	hung := t.batch != nil && now.Sub(t.batch.round.due) > t.s.maxWait()
+	hung := t.batch != nil && t.s.waitedTooLong(t.batch.round.due)
 	t.queue = queue[:0]
 	for _, p := range queue {
 		waits := p.readsKeys() && (t.mustWait(p, &awaited) || t.awaitsOther(p))

@@ -1,0 +1,95 @@
+package serial
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport"
+)
+
+// A new ballot needs new syncs, so giving up on a quorum of slow disks gains nothing. Each party therefore keeps the
+// one before it waiting:
+//
+//	origin ◀── batch.keepAlive ── leader ◀── Service.keepAlive ── acceptor, while it syncs
+//
+// Requests give up after maxWait, whether they are in a round (round.hopeless), queued behind one (term.take), or wait
+// for a takeover (watchEarly). The takeover itself has no limit.
+
+// slowVote is the time from which a vote counts as slow.
+func (c *Consensus) slowVote() time.Duration { return c.timeout() / 8 }
+
+// maxWait is for how long a request waits for a round or a takeover that is slow, but has not failed.
+func (c *Consensus) maxWait() time.Duration {
+	return c.timeout() + transport.TransferTime(2*maxChanges)
+}
+
+func (c *Consensus) waitedTooLong(since time.Time) bool { return time.Since(since) > c.maxWait() }
+
+// keepAlive keeps a leader's call from timing out while its vote waits for the disk: a new ballot would need a new
+// sync. It accepts nil.
+func (s *Service) keepAlive(call *transport.Request) {
+	if call != nil {
+		s.watchdog.watch(syncingCall{call})
+	}
+}
+
+// syncingCall is such a call. Most are answered before the watchdog's check, and so need no timer.
+type syncingCall struct{ *transport.Request }
+
+func (c syncingCall) check() bool {
+	c.KeepAlive()
+	return false
+}
+
+// keepAlive keeps the origins of the batch and of the queue waiting while a quorum of disks is slow.
+//
+// Leases, such as that of a flush, assume that no write overtakes a request that was sent a timeout earlier. The queue
+// ensures that for keys under a pattern. Requests on other keys keep their deadlines.
+func (b *batch) keepAlive() {
+	if !b.s.syncsVotes() || !b.round.awaitsOthers() {
+		return
+	}
+	for _, p := range slices.Concat(b.requests, b.queue) {
+		if p.locksSlots() { // which needs no round
+			continue
+		}
+		if b.exclusive(p.request) {
+			p.extendDeadline(b.s.maxWait())
+		}
+		if p.call != nil {
+			p.call.KeepAlive()
+		}
+	}
+}
+
+// awaitsOthers reports whether the round is late because of other acceptors, for which any leader would have to wait.
+func (r *round) awaitsOthers() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	asked := r.order != votesFirst || len(r.votes) > 0
+	return asked && time.Since(r.due) >= r.t.s.slowVote() && !r.t.isQuorum(r.voters(nil, nil))
+}
+
+// extendDeadline lets a request wait for so long after its arrival. One whose deadline has passed or was cleared stays
+// refused, because its origin may have reported that it had no effect, or sent it again.
+func (p *pending) extendDeadline(wait time.Duration) {
+	if time.Now().Before(p.deadline) {
+		p.deadline = p.arrived.Add(wait)
+	}
+}
+
+// watchEarly refuses the early requests that have waited too long. The takeover goes on without them.
+func (l *leader) watchEarly(takeover *term) {
+	time.AfterFunc(l.s.tick(), func() {
+		l.post(func() {
+			for len(l.early) > 0 && l.s.waitedTooLong(l.early[0].arrived) {
+				p := l.early[0]
+				l.early = l.early[1:]
+				l.fail(statusNotDone, p)
+			}
+			if l.takeover == takeover {
+				l.watchEarly(takeover)
+			}
+		})
+	})
+}
