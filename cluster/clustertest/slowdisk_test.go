@@ -13,7 +13,12 @@ import (
 
 // withSlowSyncs runs a test on serial keys, for each majority of slow disks.
 func withSlowSyncs(t *testing.T, test func(c trio, delaySyncs func(time.Duration))) {
-	for _, slow := range [][]int{{1, 2}, {0, 1}, {0, 1, 2}} {
+	withSlowSyncsAt(t, [][]int{{1, 2}, {0, 1}, {0, 1, 2}}, test)
+}
+
+// withSlowSyncsAt is withSlowSyncs for some sets of places in the preference list of the key k.
+func withSlowSyncsAt(t *testing.T, sets [][]int, test func(c trio, delaySyncs func(time.Duration))) {
+	for _, slow := range sets {
 		t.Run(fmt.Sprint("slow ", slow), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				config := DefaultConfig()
@@ -44,6 +49,22 @@ func (c trio) awaitReply(place int, line, want string) {
 	})
 }
 
+// incrementAtAll has a client of each node increment k some times, with a pause after each.
+func (c trio) incrementAtAll(times int, pause time.Duration) {
+	var writers sync.WaitGroup
+	for _, node := range c.nodes {
+		writers.Go(func() {
+			for range times {
+				if got, _ := c.repeat(node, 0, "incr k"); !strings.HasPrefix(got, "(integer)") {
+					c.t.Errorf("INCR at node %d: %s", node, got)
+				}
+				time.Sleep(pause) // fake time
+			}
+		})
+	}
+	writers.Wait()
+}
+
 func TestTakeoverOutlastsSlowSyncs(t *testing.T) {
 	for _, delay := range []time.Duration{3 * time.Second, 12 * time.Second} {
 		for place := range 3 {
@@ -70,17 +91,7 @@ func TestSerialWritesWaitForSlowSyncs(t *testing.T) {
 	withSlowSyncs(t, func(c trio, delaySyncs func(time.Duration)) {
 		c.want(0, "set k 0", "OK")
 		delaySyncs(3 * time.Second)
-		var writers sync.WaitGroup
-		for _, node := range c.nodes {
-			writers.Go(func() {
-				for range 5 {
-					if got, _ := c.repeat(node, 0, "incr k"); !strings.HasPrefix(got, "(integer)") {
-						c.t.Errorf("INCR at node %d: %s", node, got)
-					}
-				}
-			})
-		}
-		writers.Wait()
+		c.incrementAtAll(5, 0)
 		c.wantWords(c.t, c.nodes[1], "get k", "15")
 	})
 }
@@ -105,6 +116,87 @@ func TestSerialCommandsFailWhileDisksHang(t *testing.T) {
 		}
 		delaySyncs(0)
 		c.awaitReply(1, "set k 2", "OK")
+	})
+}
+
+// withSlowLeader runs a test in which only the first primary has a slow disk.
+func withSlowLeader(t *testing.T, test func(c trio, delaySyncs func(time.Duration))) {
+	withSlowSyncsAt(t, [][]int{{0}}, test)
+}
+
+func TestSerialWritesBypassALeaderWithSlowSyncs(t *testing.T) {
+	for _, delay := range []time.Duration{1500 * time.Millisecond, 3 * time.Second, time.Minute} {
+		for _, pause := range []time.Duration{0, 30 * time.Second} {
+			for _, leads := range []bool{true, false} {
+				t.Run(fmt.Sprint(delay, " pause ", pause, " leads ", leads), func(t *testing.T) {
+					withSlowLeader(t, func(c trio, delaySyncs func(time.Duration)) {
+						if leads {
+							c.want(0, "set k 0", "OK")
+						}
+						delaySyncs(delay)
+						c.incrementAtAll(5, pause)
+						c.wantWords(c.t, c.nodes[1], "get k", "15")
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestSerialTransactionsBypassALeaderWithSlowSyncs(t *testing.T) {
+	for place := range 3 {
+		withSlowLeader(t, func(c trio, delaySyncs func(time.Duration)) {
+			c.want(0, "mset k 0 a 0", "OK")
+			delaySyncs(3 * time.Second)
+			for i := range 3 {
+				c.wantWords(c.t, c.nodes[place], fmt.Sprint("mset k ", i, " a ", i), "OK")
+				c.want(place, "mget k a", fmt.Sprint(i, " ", i))
+			}
+		})
+	}
+}
+
+func TestNodeWithSlowSyncsLeadsIfItIsNeeded(t *testing.T) {
+	withSlowLeader(t, func(c trio, delaySyncs func(time.Duration)) {
+		c.want(0, "set k 0", "OK")
+		delaySyncs(3 * time.Second)
+		c.wantWords(c.t, c.nodes[1], "incr k", "(integer) 1")
+		c.Crash(c.nodes[1])
+		c.awaitReply(2, "get k", "1")
+	})
+}
+
+// Each node in turn makes way for the others, and then all are slow.
+func TestSomeNodeLeadsAfterAllHaveMadeWay(t *testing.T) {
+	withSlowLeader(t, func(c trio, _ func(time.Duration)) {
+		c.want(0, "set k 0", "OK")
+		for i := range 6 {
+			slow := c.nodes[i%3]
+			c.DelayVotes(slow, time.Second)
+			c.wantWords(c.t, c.nodes[2], "incr k", fmt.Sprint("(integer) ", i+1))
+			c.DelayVotes(slow, 0)
+			time.Sleep(time.Second) // fake time, until that sync has ended
+		}
+		for _, node := range c.nodes {
+			c.DelayVotes(node, time.Second)
+		}
+		c.awaitReply(2, "get k", "6")
+	})
+}
+
+func TestLeaderReturnsWhenItsSyncsAreQuick(t *testing.T) {
+	withSlowLeader(t, func(c trio, delaySyncs func(time.Duration)) {
+		c.want(0, "set k 0", "OK")
+		delaySyncs(3 * time.Second)
+		c.wantWords(c.t, c.nodes[1], "incr k", "(integer) 1")
+		time.Sleep(time.Minute) // fake time, until no more votes are cast
+		delaySyncs(0)
+		time.Sleep(time.Minute) // fake time
+		before := c.Nodes[c.nodes[0]].SerialStatus().Takeovers
+		c.wantWords(c.t, c.nodes[1], "incr k", "(integer) 2")
+		if c.Nodes[c.nodes[0]].SerialStatus().Takeovers == before {
+			c.t.Error("the first primary has not taken over")
+		}
 	})
 }
 

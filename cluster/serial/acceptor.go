@@ -41,6 +41,7 @@ type pendingVote struct {
 	// atLeader is set for the leader's own vote, and hasPrevious if its store is known to have the previous changes.
 	atLeader, hasPrevious bool
 	vote                  vote
+	queued                time.Time // for its sync
 }
 
 // castVote answers a leader, which may be this node. It does not block.
@@ -93,6 +94,7 @@ func (s *Service) decideAndApply(p *pendingVote) {
 			return
 		}
 		s.keepAlive(p.call)
+		p.queued = time.Now()
 		if first := s.unsynced.add(p); first {
 			s.Coordinator.AtRelease(func() { s.resume(s.syncVotes) }) // with the other votes of this round
 		}
@@ -122,6 +124,7 @@ func (s *Service) syncsVotes() bool { return !s.ordinary || s.Store.SyncsEach() 
 func (s *Service) syncVotes() {
 	for all := s.unsynced.take(nil); len(all) > 0; all = s.unsynced.take(all) {
 		err := s.Store.Sync()
+		s.noteSync(all[0].queued)
 		s.Coordinator.Hold()
 		for _, p := range all {
 			p.vote.granted = p.vote.granted && err == nil

@@ -25,6 +25,7 @@ type Consensus struct {
 	suspected sync.Map // ring.NodeID to the time.Time of the latest call of Peers.Suspect
 	pingers   sync.Map // ring.NodeID to *pinger
 	clock     clockCheck
+	slowDisk  atomic.Bool // see noteSlowDisk
 	workers
 }
 

@@ -161,7 +161,8 @@ func (l *leader) arrive(p *pending) {
 func (l *leader) mayLead() status {
 	switch s := l.s; {
 	case l.stopped, s.stopping(), s.Peers.NeedsBootstrap(), s.direct.Load() > 0, l.view != s.view.Load(),
-		!slices.Contains(l.Primaries, s.Self), !l.abstains.IsZero() && time.Now().Before(l.abstains):
+		!slices.Contains(l.Primaries, s.Self), !l.abstains.IsZero() && time.Now().Before(l.abstains),
+		l.makesWay():
 		return statusNotDone
 	case s.hasMajority(l.group):
 		return statusOK

@@ -22,6 +22,7 @@ const (
 	votesAlongside ownVote = iota // so that all acceptors sync at the same time
 	votesFirst                    // so that an acceptor which completes the quorum knows it
 	votesLast                     // see clockCheck
+	decidesFirst                  // like votesAlongside, but the others are not asked if the leader refuses
 )
 
 // round asks all acceptors of a group for a vote. It is won by a quorum that includes the leader, and lost when the
@@ -41,7 +42,9 @@ type round struct {
 	awaited []ring.NodeID
 	votes   []vote // those that are granted
 	outbid  int    // how many other acceptors have refused because of a higher ballot
-	ended   bool
+	// quickOthers means that the other acceptors were a quorum before their votes counted as slow.
+	quickOthers bool
+	ended       bool
 
 	awaitedBuf [3]ring.NodeID
 	votesBuf   [2]vote
@@ -86,12 +89,21 @@ func (r *round) send() {
 		}
 	}
 	s.watchdog.watch(r)
-	if order != votesFirst {
+	if order == votesAlongside || order == votesLast {
 		r.askOthers(payload)
 	}
 	if order != votesLast {
 		s.castVote(&r.own)
 	}
+	if order == decidesFirst && !r.isLost() { // a promise is refused at once
+		r.askOthers(payload)
+	}
+}
+
+func (r *round) isLost() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ended && !r.won()
 }
 
 func (r *round) askOthers(payload []byte) {
@@ -138,6 +150,9 @@ func (r *round) receive(v vote) {
 	}
 	won := r.won()
 	ended := won && (len(r.awaited) == 0 || len(r.missing()) == 0) // a further store may have what one misses
+	if !won && len(r.votes) > 1 && !r.quickOthers {
+		r.quickOthers = time.Since(r.due) < t.s.slowVote() && t.isQuorum(r.voters(nil, nil))
+	}
 	if !won && (!v.granted || len(r.awaited) == 0) {
 		ended = (v.node == t.s.Self && !r.own.ballot.closed()) || r.hopeless()
 	}
@@ -174,9 +189,13 @@ func (r *round) check() bool {
 		s.probe(id, r.due)
 	}
 	won := r.won()
-	ended := won || r.hopeless()
+	makesWay := !won && r.awaitsOnlyOwnDisk()
+	ended := won || makesWay || r.hopeless()
 	r.ended = ended
 	r.mu.Unlock()
+	if makesWay {
+		s.noteSlowDisk()
+	}
 	if ended {
 		r.end(won)
 	}

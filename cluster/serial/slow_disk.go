@@ -1,9 +1,11 @@
 package serial
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
@@ -14,6 +16,9 @@ import (
 //
 // Requests give up after maxWait, whether they are in a round (round.hopeless), queued behind one (term.take), or wait
 // for a takeover (watchEarly). The takeover itself has no limit.
+//
+// If only the leader's disk is slow, nobody should wait. The leader gives up its round, and its node refuses to lead
+// until a sync is quick again. Origins then retry at the next primary, as after any lost round.
 
 // slowVote is the time from which a vote counts as slow.
 func (c *Consensus) slowVote() time.Duration { return c.timeout() / 8 }
@@ -92,4 +97,48 @@ func (l *leader) watchEarly(takeover *term) {
 			}
 		})
 	})
+}
+
+// awaitsOnlyOwnDisk reports whether another leader would have won the round long ago. mu must be held.
+func (r *round) awaitsOnlyOwnDisk() bool {
+	s := r.t.s
+	return r.quickOthers && s.syncsVotes() && slices.Contains(r.awaited, s.Self) && time.Since(r.due) >= 2*s.slowVote()
+}
+
+// makesWay reports whether this node leaves the group to others because of its disk.
+func (l *leader) makesWay() bool {
+	if !l.s.slowDisk.Load() {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Clone(l.Replicas), func(id ring.NodeID) bool { return id == l.s.Self })
+	return l.s.mayReachQuorum(l.group, nil, others, time.Time{})
+}
+
+// probeName is a metadata entry that never exists. Deleting it gives a sync something to write.
+const probeName = "sync-probe"
+
+// noteSlowDisk has this node make way until a sync is quick. It syncs now and then, since there may be no more votes.
+//
+// Not all nodes can make way at once: a node begins to only after quick votes of a quorum, which end it for those.
+func (c *Consensus) noteSlowDisk() {
+	if before := c.slowDisk.Swap(true); before {
+		return
+	}
+	c.start(func() {
+		c.Logger.Warn("this node's syncs are slow, so others lead its serial keys and ordered writes")
+		for c.Peers.Sleep(c.timeout()) && c.slowDisk.Load() {
+			began := time.Now()
+			if err := cmp.Or(c.Store.WriteMeta(probeName, nil), c.Store.Sync()); err != nil {
+				return // the node stops
+			}
+			c.noteSync(began)
+		}
+	})
+}
+
+// noteSync is called after a sync, with the time of the earliest write that has waited for it.
+func (c *Consensus) noteSync(written time.Time) {
+	if c.slowDisk.Load() && time.Since(written) < c.slowVote() {
+		c.slowDisk.Store(false)
+	}
 }

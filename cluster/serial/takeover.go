@@ -119,7 +119,7 @@ func (t *term) prepare() status {
 		t.ballot.counter = above.counter + 1
 		r := t.newRound(voteRequest{phase: phasePrepare})
 		if !t.ballot.closed() { // only the others can tell that it has been reopened
-			r.order = votesFirst // a node that cannot lead must not depose others
+			r.order = decidesFirst // a node that cannot lead must not depose others
 		}
 		if err := await(r.start); err == nil {
 			t.adopt(r.votes)
