@@ -154,5 +154,11 @@ func (s *Store) Timestamp() (causal.Time, error) {
 	return dot.Time, err
 }
 
+// UniqueTime is Timestamp without regard to the wall clock, so it hardly ever waits for a sync of the clock's ceiling.
+func (s *Store) UniqueTime() (causal.Time, error) {
+	dot, err := s.base.NewDot(nil, 0)
+	return dot.Time, err
+}
+
 // ObserveTime advances the store's clock past a time. It fails if merging a write of that time would.
 func (s *Store) ObserveTime(t causal.Time) error { return s.base.Observe(t) }
