@@ -200,6 +200,23 @@ func TestLeaderReturnsWhenItsSyncsAreQuick(t *testing.T) {
 	})
 }
 
+// Raising the ceiling takes a sync, which a node that only passes commands on should not wait for.
+func TestOriginOfASerialWriteKeepsItsClockCeiling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.SerialKeys = []string{"*"}
+		c := newClients(t, config)
+		defer c.Close()
+		origin := c.preferred("k")[config.Replicas]
+		time.Sleep(time.Minute) // fake time, until the wall clock has passed the ceiling
+		before := c.Nodes[origin].Store.Lineage().Ceiling
+		c.wantWords(t, origin, "incr k", "(integer) 1")
+		if after := c.Nodes[origin].Store.Lineage().Ceiling; after != before {
+			t.Errorf("the ceiling has moved from %d to %d", before, after)
+		}
+	})
+}
+
 // onSlowDisks runs a test on real time, because locks are held while the member records are saved.
 func onSlowDisks(t *testing.T, test func(*clients)) {
 	config := DefaultConfig()

@@ -91,6 +91,7 @@ type Store interface {
 	Alone() bool
 	ObserveTime(causal.Time) error
 	Timestamp() (causal.Time, error)
+	UniqueTime() (causal.Time, error)
 	Lineage() engine.Lineage
 
 	Propose(engine.Proposer) (engine.Proposed, error)

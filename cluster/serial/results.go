@@ -180,7 +180,7 @@ func (s *Service) newID() (requestID, error) {
 		return requestID{}, coordinator.ErrClosed
 	}
 	defer s.leave()
-	number, err := s.Store.Timestamp()
+	number, err := s.Store.UniqueTime()
 	if err != nil {
 		return requestID{}, coordinator.ErrClosed
 	}
