@@ -117,6 +117,9 @@ func (n *Node) CountEach(
 	return n.awaitKeyspace().Count(ctx, dbs, scope, 0, choice)
 }
 
+// OwnScope lists the slots that this node coordinates, for commands that run on another.
+func (n *Node) OwnScope() keyspace.Scope { return n.keyspace.Assignment().Own }
+
 // RandomKey returns a random key of a database, or false if it is empty.
 func (n *Node) RandomKey(ctx context.Context, db uint8, choice ring.Quorum) (string, bool, error) {
 	return n.awaitKeyspace().RandomKey(ctx, db, choice)

@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"iter"
+	"slices"
 	"sync"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -13,6 +15,8 @@ import (
 type Assignment struct {
 	generation uint64
 	Slots      map[ring.NodeID]*engine.SlotSet
+	// Own lists this node's Slots.
+	Own Scope
 	// fallbacks holds the slots without a reachable primary, by the fallback that coordinates sloppy commands on them.
 	fallbacks map[ring.NodeID]*engine.SlotSet
 	lost      int // number of slots with no reachable node in their preference list
@@ -72,6 +76,7 @@ func (k *Keyspace) Assignment() *Assignment {
 			}
 		}
 	}
+	a.Own = ScopeOf(a.Slots[k.peers.Self])
 	k.assigned.Store(a)
 	return a
 }
@@ -110,16 +115,11 @@ func (k *Keyspace) scope(scope Scope, slot object.Slot, choice ring.Quorum) (tar
 			out[target{k.peers.Self, true}] = set
 		}
 	case OneSlot:
-		table := k.peers.Ring()
-		to := target{id: k.peers.PrimaryOf(table, slot, nil)}
-		if to.id == "" && sloppy {
-			to = target{k.peers.FallbackOf(table, slot), true}
-		}
-		if to.id == "" {
-			return nil, k.peers.Down()
-		}
-		out.add(to, slot)
+		return k.coordinatorsOf(slices.Values([]object.Slot{slot}), sloppy)
 	default:
+		if listed := scope.Listed(); listed != nil {
+			return k.coordinatorsOf(listed.All(), sloppy)
+		}
 		if a.lost > 0 || (len(a.fallbacks) > 0 && !sloppy) {
 			return nil, k.peers.Down()
 		}
@@ -129,6 +129,22 @@ func (k *Keyspace) scope(scope Scope, slot object.Slot, choice ring.Quorum) (tar
 		for id, set := range a.fallbacks {
 			out[target{id, true}] = set
 		}
+	}
+	return out, nil
+}
+
+// coordinatorsOf is scope for some slots.
+func (k *Keyspace) coordinatorsOf(slots iter.Seq[object.Slot], sloppy bool) (targets, error) {
+	table, out := k.peers.Ring(), targets{}
+	for slot := range slots {
+		to := target{id: k.peers.PrimaryOf(table, slot, nil)}
+		if to.id == "" && sloppy {
+			to = target{k.peers.FallbackOf(table, slot), true}
+		}
+		if to.id == "" {
+			return nil, k.peers.Down()
+		}
+		out.add(to, slot)
 	}
 	return out, nil
 }

@@ -5,18 +5,6 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Scope selects the slots of a keyspace operation.
-type Scope uint8
-
-const (
-	// Whole is every slot of the cluster, each as its coordinator sees it.
-	Whole Scope = iota
-	// Own is the slots that this node coordinates.
-	Own
-	// OneSlot is a single slot.
-	OneSlot
-)
-
 // ScanRequest requests one page of a scan.
 type ScanRequest struct {
 	DB uint8

@@ -29,7 +29,7 @@ func (k *Keyspace) readers(scope Scope, slot object.Slot, choice ring.Quorum) (t
 	if err != nil || r <= 1 {
 		return coordinators, err
 	}
-	if scope == OneSlot {
+	if scope != Whole && scope != Own {
 		return k.chooseReaders(coordinators, r), nil
 	}
 	a.mu.Lock()
