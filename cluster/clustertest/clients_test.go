@@ -23,6 +23,8 @@ type clients struct {
 	handlers    sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
 
 	afterRun atomic.Pointer[func(*engine.Access)] // is called after each run of a write
+	// forwarding is a node that forwards its transactions as if its disk were full, but keeps its slots.
+	forwarding atomic.Pointer[Node]
 }
 
 type hookedRunner struct {
@@ -55,7 +57,7 @@ func newClients(t testing.TB, config Config, renames ...command.Rename) *clients
 			},
 			Clients:  frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
 			Store:    func() command.StoreFacts { return command.StoreFacts{} },
-			DiskFull: func() bool { return n.Store.DiskNearlyFull() },
+			DiskFull: func() bool { return n.Store.DiskNearlyFull() || c.forwarding.Load() == n },
 			Now:      n.Store.Now, Logger: slog.New(slog.DiscardHandler),
 		})
 		c.handlers.Store(n, h)

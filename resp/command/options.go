@@ -87,6 +87,7 @@ type Cluster interface {
 		ctx context.Context, StoredDB uint8, scope keyspace.Scope, slot object.Slot, choice ring.Quorum,
 	) (keyspace.KeyCount, error)
 	CountEach(ctx context.Context, dbs []uint8, scope keyspace.Scope, choice ring.Quorum) ([]keyspace.KeyCount, error)
+	OwnScope() keyspace.Scope
 	RandomKey(ctx context.Context, StoredDB uint8, choice ring.Quorum) (string, bool, error)
 	// Databases maps the database numbers that clients use to stored numbers. Commands and the other methods take
 	// stored numbers; SwapDatabases and Waiters take client numbers.

@@ -160,13 +160,13 @@ func (r *Request) OnClusterPort() bool {
 	return r.Session.Persona == frontend.Cluster || r.Session.ForwardedRules.Databases > 0
 }
 
-// Scope returns the slots that a keyspace command covers: this node's on the cluster port, otherwise all. That
-// includes forwarded commands, whose client expects the slots of another node.
+// Scope returns the slots that a keyspace command covers: on the cluster port those of the client's node, otherwise
+// all. An earlier release forwards scripts without its slots, so they cover all too.
 func (r *Request) Scope() keyspace.Scope {
 	if r.Session.Persona == frontend.Cluster {
 		return keyspace.Own
 	}
-	return keyspace.Whole
+	return keyspace.Scope(r.Session.ForwardedRules.Scope)
 }
 
 // BulkOf parses the first RESP2 value of reply, a bulk string or null, and returns it with the remaining bytes.

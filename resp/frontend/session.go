@@ -15,6 +15,8 @@ import (
 type ClusterRules struct {
 	Databases int  // at least 1
 	OneSlot   bool // cross-slot-keys no
+	// Scope is the keyspace.Scope of the client's node if that has forwarded a script, and otherwise empty.
+	Scope string
 }
 
 // Persona is the kind of server that a client sees. It depends on the listener that accepted the connection.

@@ -30,6 +30,8 @@ func (c *fakeCluster) Count(
 	return keyspace.KeyCount{Keys: n.Live, Expiring: n.Expiring, ExpiringFields: n.ExpiringFields}, nil
 }
 
+func (c *fakeCluster) OwnScope() keyspace.Scope { return keyspace.ScopeOf(c.slots(keyspace.Own, 0)) }
+
 func (c *fakeCluster) CountEach(
 	ctx context.Context, dbs []uint8, scope keyspace.Scope, choice ring.Quorum,
 ) (counts []keyspace.KeyCount, err error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -103,7 +104,19 @@ func onBehalf(r *command.Request) [][]byte {
 	if rules := r.Handler.ClusterRules(s); r.OnClusterPort() {
 		args = append(args, []byte(clusterOption), wire.AppendBool([]byte{byte(rules.Databases - 1)}, rules.OneSlot))
 	}
+	if s.Persona == frontend.Cluster && hasScript(r) {
+		args = append(args, []byte(scopeOption), []byte(r.Handler.Cluster.OwnScope()))
+	}
 	return args
+}
+
+// hasScript reports whether a request is a script, or the EXEC of one. No other forwarded command reads the keyspace.
+func hasScript(r *command.Request) bool {
+	if r.Spec().FullName() != "exec" {
+		return r.Spec().IsScript
+	}
+	isScript := func(args [][]byte) bool { return r.Handler.Table().Find(args).IsScript }
+	return slices.ContainsFunc(r.Session.Transaction.Commands, isScript)
 }
 
 // lastReply returns the reply to the last of some forwarded commands, or the error with which a node has rejected the
@@ -186,6 +199,7 @@ const (
 	noTouchOption = "no-touch"
 	waitOption    = "wait"         // the value is the session's WaitID
 	clusterOption = "cluster-port" // the value is the highest database, and whether keys must be of one slot
+	scopeOption   = "scope"        // follows it; the value lists the slots of the client's node, and has an even length
 )
 
 func behalfSpec() command.Spec {
@@ -217,6 +231,8 @@ func actOnBehalf(r *command.Request) {
 			s.WaitID = string(keys[1])
 		} else if value := keys[1]; string(keys[0]) == clusterOption && len(value) == 2 {
 			s.ForwardedRules = frontend.ClusterRules{Databases: int(value[0]) + 1, OneSlot: value[1] != 0}
+		} else if string(keys[0]) == scopeOption && keyspace.Scope(value).Listed() != nil {
+			s.ForwardedRules.Scope = string(value)
 		}
 	}
 	s.Update(func() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -29,8 +30,8 @@ func readsKeyspace(s *command.Spec) bool {
 type keyChanges struct {
 	s      *Txn
 	db     uint8
-	slots  []cluster.SlotRange // nil: all
-	voided bool                // the database was flushed, so no committed key counts
+	slots  *object.SlotSet // nil: all
+	voided bool            // the database was flushed, so no committed key counts
 }
 
 // amend writes the corrected reply of a command that queried other nodes. It reports false if the run must end.
@@ -71,23 +72,24 @@ func (s *Txn) relayFailure(w *resp.Writer, reply []byte) bool {
 	return true
 }
 
-func (s *Txn) keyChanges(slots []cluster.SlotRange) keyChanges {
+func (s *Txn) keyChanges(slots *object.SlotSet) keyChanges {
 	db := s.StoredDB()
 	return keyChanges{s: s, db: db, slots: slots, voided: s.flushed.cover(db) || s.deferredOps.flushes.cover(db)}
 }
 
 // ownSlots returns the slots that a keyspace command covers on cluster-port, and nil (all slots) on port.
-func (s *Txn) ownSlots() []cluster.SlotRange {
+func (s *Txn) ownSlots() *object.SlotSet {
 	if s.session.Persona != frontend.Cluster {
-		return nil
+		return keyspace.Scope(s.session.ForwardedRules.Scope).Listed()
 	}
-	status := s.h.Cluster.Status()
-	return append([]cluster.SlotRange{}, status.Nodes[status.Self].Slots...)
+	return s.h.Cluster.OwnScope().Listed()
 }
 
-func slotOfArg(arg []byte) []cluster.SlotRange {
+func slotOfArg(arg []byte) *object.SlotSet {
 	n, _ := wire.ParseInt(arg)
-	return []cluster.SlotRange{{First: object.Slot(n), Last: object.Slot(n)}}
+	slots := &object.SlotSet{}
+	slots.Add(object.Slot(n))
+	return slots
 }
 
 // changed yields each key that the transaction has changed, with its visible object: nil for a deleted key.
@@ -102,13 +104,7 @@ func (c keyChanges) changed(yield func(object.Key, *object.Object) bool) {
 	}
 }
 
-func (c keyChanges) covers(key object.Key) bool {
-	if c.slots == nil {
-		return true
-	}
-	slot := key.Slot()
-	return slices.ContainsFunc(c.slots, func(r cluster.SlotRange) bool { return r.First <= slot && slot <= r.Last })
-}
+func (c keyChanges) covers(key object.Key) bool { return c.slots == nil || c.slots.Has(key.Slot()) }
 
 // gone reports whether the transaction has deleted a committed key.
 func (c keyChanges) gone(name string) bool {
