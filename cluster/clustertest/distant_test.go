@@ -60,3 +60,25 @@ func TestSettingsConvergeWithLongRoundTrips(t *testing.T) {
 		})
 	})
 }
+
+func TestNodesReconnectOverCongestedLinks(t *testing.T) {
+	for _, roundTrip := range []time.Duration{1200 * time.Millisecond, 3 * time.Second} {
+		for _, tunnels := range []bool{false, true} {
+			t.Run(fmt.Sprint(roundTrip, " tunnels ", tunnels), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					config := DefaultConfig()
+					config.Nodes, config.Tunnels, config.Settings.Timeout = 3, tunnels, 30*time.Second
+					config.Settings.HedgeDelay = roundTrip / 10
+					c := newClients(t, config)
+					defer c.Close()
+					c.resetLinks(c.Nodes...)
+					c.slowLinks(roundTrip / 2)
+					time.Sleep(time.Minute) // fake time
+					for node := range c.Nodes {
+						c.wantWords(t, node, "set k v;get k;incr n", "OK", "v", fmt.Sprint("(integer) ", node+1))
+					}
+				})
+			})
+		}
+	}
+}

@@ -61,7 +61,7 @@ func (t *Transport) serveConn(conn net.Conn) {
 	}
 	secured := conn
 	if err == nil && t.usesTLS(from.version) {
-		secured, err = t.startTLS(conn, false)
+		secured, err = t.startTLS(conn, false, time.Since(clock.start))
 	}
 	in := t.register(conn, secured, from, clock, err)
 	if in == nil {

@@ -65,7 +65,7 @@ type endpoint struct {
 
 	routeChecks chan struct{} // for watchRoute; nil at the accepting end
 	heartbeat   *time.Timer
-	missed      int // consecutive periods without input
+	missed      int // consecutive periods without input; negative until the first heartbeat is due
 
 	period   time.Duration // of heartbeats
 	received atomic.Bool   // bytes arrived since the last heartbeat
@@ -240,11 +240,12 @@ func (w *endpoint) closeLocked(cause error) {
 	w.conn.Close()
 }
 
-// startHeartbeats starts sending heartbeats and checking for the peer's.
+// startHeartbeats starts sending heartbeats and checking for the peer's. The first of those may be a round trip late,
+// which is at most as long as the handshake has taken.
 func (w *endpoint) startHeartbeats() {
-	w.received.Store(true)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.missed = -1 - int(time.Since(w.clock.start)/w.period)
 	if !w.closed {
 		w.heartbeat = time.AfterFunc(w.period, w.onHeartbeat)
 	}
@@ -262,6 +263,8 @@ func (w *endpoint) onHeartbeat() {
 		w.missed = 0
 	} else {
 		w.missed++
+	}
+	if w.missed > 0 {
 		w.checkRoute()
 	}
 	if w.missed >= missedHeartbeats {

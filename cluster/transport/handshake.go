@@ -213,6 +213,7 @@ func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err
 	}
 	sent := challenge.encode()
 	clock = stopwatch{start: time.Now()}
+	conn.SetDeadline(clock.start.Add(h.timeout + maxRoundTrip)) // only the dialer knows whether the link is slow
 	if err := writeMessage(conn, messageChallenge, sent); err != nil {
 		return from, clock, err
 	}

@@ -425,7 +425,7 @@ func TestGarbageFrames(t *testing.T) {
 				if _, _, err := testDialer.dial(plain, "b"); err != nil {
 					t.Fatal(err)
 				}
-				conn, err := tlsTransport(t, "s").startTLS(plain, true)
+				conn, err := tlsTransport(t, "s").startTLS(plain, true, 0)
 				if err != nil {
 					t.Fatal(err)
 				}

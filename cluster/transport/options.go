@@ -107,7 +107,8 @@ type Options struct {
 
 	// RequestTimeout is the timeout of calls that specify none. Default 2 s.
 	RequestTimeout time.Duration
-	// DialTimeout bounds connecting, HandshakeTimeout the authentication that follows. Defaults 1 s and 2 s.
+	// DialTimeout bounds connecting, HandshakeTimeout the authentication that follows. Defaults 1 s and 2 s. Both are
+	// extended on a link that is found to be slow.
 	DialTimeout, HandshakeTimeout time.Duration
 	// Heartbeat is the interval between heartbeats. A connection that receives nothing for three intervals is closed,
 	// so an unresponsive peer is detected after 3 to 4. Default 450 ms.

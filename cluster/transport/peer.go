@@ -44,10 +44,12 @@ func (p *peer) run(before <-chan struct{}) {
 	}
 	options := &p.transport.options
 	pause, downSince, next := options.RetryMin, time.Now(), direct
+	var gauge linkGauge
 	for p.ctx.Err() == nil {
-		conn, err := p.connectByAnyRoute(next, downSince)
+		conn, err := p.connectByAnyRoute(next, gauge.take(), downSince)
 		next = direct
 		if err == nil {
+			gauge.reset()
 			begun := time.Now()
 			if begun.Sub(downSince) >= stableAfter {
 				p.dialOthers()
@@ -58,6 +60,7 @@ func (p *peer) run(before <-chan struct{}) {
 				pause = options.RetryMin
 			}
 		} else if p.ctx.Err() == nil {
+			gauge.noteFailure(p, err)
 			p.noteClock(err)
 			p.transport.refusals.log("dial", p.id, err, "address", *p.address.Load())
 			if detail := duplicateOf(err, true); detail != "" {
@@ -95,32 +98,38 @@ func (p *peer) waitRetry(pause time.Duration) (kicked bool) {
 	}
 }
 
-// dial opens a connection to the peer.
-func (p *peer) dial(ctx context.Context, by route) (net.Conn, error) {
+// dial opens a connection to the peer. roundTrip is 0 unless the direct link is known to be slow.
+func (p *peer) dial(ctx context.Context, by route, roundTrip time.Duration) (net.Conn, error) {
 	if by != direct {
 		return by.proxy.openTunnel(ctx, direct, p.id)
 	}
+	return p.dialDirect(ctx, allowFor(roundTrip, p.transport.options.DialTimeout))
+}
+
+func (p *peer) dialDirect(ctx context.Context, timeout time.Duration) (net.Conn, error) {
 	options := &p.transport.options
 	if options.Offline() {
 		return nil, errOffline
 	}
-	ctx, cancel := context.WithTimeout(ctx, options.DialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return options.Network.Dial(ctx, *p.address.Load())
 }
 
 // connect dials and authenticates.
-func (p *peer) connect(by route) (*outgoing, error) {
-	conn, err := p.dial(p.ctx, by)
+func (p *peer) connect(by route, roundTrip time.Duration) (*outgoing, error) {
+	conn, err := p.dial(p.ctx, by, roundTrip)
 	if err != nil {
 		return nil, err
 	}
 	stop := context.AfterFunc(p.ctx, func() { conn.Close() })
 	defer stop()
-	to, clock, err := p.transport.handshaker().dial(conn, p.id)
+	h := p.transport.handshaker()
+	h.timeout = allowFor(roundTrip, h.timeout)
+	to, clock, err := h.dial(conn, p.id)
 	secured := conn
 	if err == nil && p.transport.usesTLS(to.version) {
-		secured, err = p.transport.startTLS(conn, true)
+		secured, err = p.transport.startTLS(conn, true, time.Since(clock.start))
 	}
 	if err != nil {
 		conn.Close()

@@ -59,13 +59,14 @@ func (t *Transport) usesTLS(version uint8) bool {
 	return version >= Version20 && len(t.options.Secret) > 0
 }
 
-// startTLS upgrades an authenticated connection to TLS.
-func (t *Transport) startTLS(conn net.Conn, dialed bool) (net.Conn, error) {
-	s, err := t.tlsHandshake(conn, dialed)
+// startTLS upgrades an authenticated connection to TLS. roundTrip is that of the exchange of proofs.
+func (t *Transport) startTLS(conn net.Conn, dialed bool, roundTrip time.Duration) (net.Conn, error) {
+	timeout := allowFor(roundTrip, t.options.HandshakeTimeout)
+	s, err := t.tlsHandshake(conn, dialed, timeout)
 	if err != nil {
 		return nil, fmt.Errorf("TLS with a peer: %w", err)
 	}
-	if err := conn.SetDeadline(time.Now().Add(t.options.HandshakeTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	if err := s.prove(t.options.secrets(), dialed); err != nil {
@@ -75,7 +76,7 @@ func (t *Transport) startTLS(conn net.Conn, dialed bool) (net.Conn, error) {
 }
 
 // tlsHandshake performs the TLS handshake, which does not prove knowledge of the secret.
-func (t *Transport) tlsHandshake(conn net.Conn, dialed bool) (*tlsConn, error) {
+func (t *Transport) tlsHandshake(conn net.Conn, dialed bool, timeout time.Duration) (*tlsConn, error) {
 	own, trusted := t.certificate()
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, SessionTicketsDisabled: true,
@@ -89,9 +90,9 @@ func (t *Transport) tlsHandshake(conn net.Conn, dialed bool) (*tlsConn, error) {
 	var stream *tlsstream.Stream
 	var err error
 	if dialed {
-		stream, err = tlsstream.ClientHandshake(conn, config, t.options.HandshakeTimeout)
+		stream, err = tlsstream.ClientHandshake(conn, config, timeout)
 	} else {
-		stream, err = tlsstream.Handshake(conn, nil, config, t.options.HandshakeTimeout)
+		stream, err = tlsstream.Handshake(conn, nil, config, timeout)
 	}
 	if err != nil {
 		return nil, err

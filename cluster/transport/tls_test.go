@@ -31,11 +31,11 @@ func join(t *testing.T, dialer, acceptor *Transport, there, here net.Conn) (dial
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if accepted, errs[1] = acceptor.startTLS(here, false); errs[1] != nil {
+		if accepted, errs[1] = acceptor.startTLS(here, false, 0); errs[1] != nil {
 			here.Close()
 		}
 	}()
-	if dialed, errs[0] = dialer.startTLS(there, true); errs[0] != nil {
+	if dialed, errs[0] = dialer.startTLS(there, true, 0); errs[0] != nil {
 		there.Close()
 	}
 	<-done
@@ -108,8 +108,8 @@ func TestManInTheMiddle(t *testing.T) {
 		there, toMiddle := pipeOf(t, n, "a", "m")
 		fromMiddle, here := pipeOf(t, n, "m", "b")
 		go func() {
-			left, errLeft := middle.tlsHandshake(toMiddle, false)
-			right, errRight := middle.tlsHandshake(fromMiddle, true)
+			left, errLeft := middle.tlsHandshake(toMiddle, false, time.Second)
+			right, errRight := middle.tlsHandshake(fromMiddle, true, time.Second)
 			if errLeft == nil && errRight == nil {
 				go func() { _, _ = io.Copy(right, left) }()
 				_, _ = io.Copy(left, right)

@@ -45,14 +45,14 @@ func (t *Transport) Proxy(id string) string {
 }
 
 // connectByAnyRoute connects by one route or, if that fails, through a tunnel. The error is that of the first attempt.
-func (p *peer) connectByAnyRoute(first route, downSince time.Time) (*outgoing, error) {
-	conn, err := p.connect(first)
+func (p *peer) connectByAnyRoute(first route, roundTrip time.Duration, downSince time.Time) (*outgoing, error) {
+	conn, err := p.connect(first, roundTrip)
 	_, refused := errors.AsType[refusal](err)
 	if err == nil || refused || time.Since(downSince) < tunnelAfter {
 		return conn, err
 	}
 	for _, r := range p.tunnels() {
-		if conn, err := p.connect(r); err == nil {
+		if conn, err := p.connect(r, 0); err == nil {
 			return conn, nil
 		}
 	}
@@ -83,7 +83,7 @@ func (p *peer) carriesTunnels() bool {
 
 // openTunnel returns a connection that this peer passes on to a target. It closes it if it cannot.
 func (p *peer) openTunnel(ctx context.Context, by route, target string) (net.Conn, error) {
-	conn, err := p.dial(ctx, by)
+	conn, err := p.dial(ctx, by, 0)
 	if err != nil {
 		return nil, err
 	}

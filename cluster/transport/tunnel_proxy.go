@@ -18,7 +18,7 @@ func (t *Transport) serveTunnel(conn net.Conn, from dialerInfo) {
 	if !admitted || t.options.Refuses(from.id) || target == nil || !target.carriesTunnels() {
 		return
 	}
-	onward, err := target.dial(target.ctx, direct)
+	onward, err := target.dial(target.ctx, direct, 0)
 	if err != nil {
 		return
 	}
