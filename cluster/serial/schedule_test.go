@@ -92,7 +92,10 @@ func pick[T any](w *world, from ...T) T { return from[w.intN(len(from))] }
 func runSchedule(t *testing.T, all [machines]*machine, seed uint64) *history {
 	table := []*ring.Table{three, three, three, threeOfFive, five}[seed%5]
 	w := newWorld(t, all, seed, table, []level{onlyOrdered, onlySerial, mixed, mixed}[seed%4])
-	chosen := odds{pick(w, 0, 3, 10, 25), pick(w, 0, 0, 5, 20), pick(w, 0, 5, 20), pick(w, 0, 10, 60)}
+	chosen := odds{pick(w, 0, 3, 10, 25), pick(w, 0, 0, 5, 20), pick(w, 0, 5, 20), pick(w, 0, 10, 60), 0}
+	if seed%3 == 0 {
+		chosen.slowSync = 10
+	}
 	w.locked(func() { w.odds = chosen })
 	h, end := &history{w: w}, time.Now().Add(faultyFor)
 	var running sync.WaitGroup

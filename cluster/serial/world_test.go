@@ -77,7 +77,7 @@ func (m *machine) mergeFrom(other *machine, key object.Key) {
 }
 
 // odds are the probabilities of faults, in percent.
-type odds struct{ late, lost, suspected, misrouted int }
+type odds struct{ late, lost, suspected, misrouted, slowSync int }
 
 // level says to which Service a world's clients send their requests.
 type level uint8
@@ -277,6 +277,9 @@ func (p *process) WriteMeta(name string, value []byte) error {
 
 func (p *process) Sync() error {
 	p.Sleep(p.w.upTo(time.Millisecond))
+	if p.w.chance(&p.w.odds.slowSync) {
+		p.Sleep(p.w.upTo(settings.Timeout / 2))
+	}
 	return p.flush()
 }
 
