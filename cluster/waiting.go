@@ -27,6 +27,7 @@ func (n *Node) newWaiting() *blocking.Service {
 		Self: n.peers.Self, Store: waitingStore{n}, Logger: n.logger,
 		Coordinator: n.offeringNode,
 		Remote:      func(key object.Key) bool { return n.regions.LivesElsewhere([]byte(key.Name)) },
+		Reroutes:    func(key object.Key) uint32 { return n.router.Reroutes(key.Slot()) },
 		Timeout:     func() time.Duration { return n.peers.Settings().Timeout },
 		Stored:      func(db uint8) uint8 { return n.Databases().Stored(db) },
 		Shown:       func(db uint8) uint8 { return n.Databases().Shown(db) },

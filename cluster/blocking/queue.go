@@ -36,6 +36,7 @@ type queue struct {
 	took     int                 // how many clients were served in this round
 	offers   []func(offerResult) // callbacks of the offers that this round responds to
 	arrivals []*Waiter           // new clients that wait for a batch to include them
+	reroutes uint32              // Options.Reroutes when the queue was created or last polled
 	// watched means that the key's coordinator has been notified of the queue.
 	watched bool
 }

@@ -29,6 +29,9 @@ type Options struct {
 	Coordinator func(key object.Key) ring.NodeID
 	// Remote reports whether another region stores a key. Its writes cause no offers, so it is polled. Default: false.
 	Remote func(key object.Key) bool
+	// Reroutes returns a counter that changes whenever a command on a key bypasses its coordinator. It is called with
+	// locks held, and must not block. Default: a constant.
+	Reroutes func(key object.Key) uint32
 	// Call sends a request to another node.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 	// Timeout is how long a command may take.
@@ -74,6 +77,9 @@ func New(o Options) *Service {
 	}
 	if o.Remote == nil {
 		o.Remote = func(object.Key) bool { return false }
+	}
+	if o.Reroutes == nil {
+		o.Reroutes = func(object.Key) uint32 { return 0 }
 	}
 	if o.After == nil {
 		o.After = func(d time.Duration, f func()) { time.AfterFunc(d, f) }
@@ -285,7 +291,7 @@ func (s *Service) announce(keys []Key) {
 	s.sendNotices(notices)
 }
 
-// renew reports all watched queues to their coordinators, and polls the remote keys.
+// renew reports all watched queues to their coordinators, and polls the keys whose offers do not suffice.
 func (s *Service) renew() {
 	s.mu.Lock()
 	notices := make([]notice, 0, len(s.queues))
@@ -297,20 +303,22 @@ func (s *Service) renew() {
 	s.mu.Unlock()
 	s.sendNotices(notices)
 	for _, n := range notices {
-		if s.o.Remote(n.key.Key) {
-			s.poll(n.key)
+		if remote := s.o.Remote(n.key.Key); remote || n.key.shared() {
+			s.poll(n.key, remote)
 		}
 	}
 }
 
-// poll starts a round without an offer, unless one is running.
-func (s *Service) poll(k Key) {
+// poll starts a round without an offer, unless one is running. It does so for a remote key, and if an attempt may have
+// bypassed the coordinator: another replica can lack a change of a shared type, which is offered only once.
+func (s *Service) poll(k Key, remote bool) {
 	s.mu.Lock()
-	if q := s.queues[k]; q != nil && !q.running {
-		q.credit, q.again = unlimited, k.shared()
+	defer s.unlock()
+	q, reroutes := s.queues[k], s.o.Reroutes(k.Key)
+	if q != nil && !q.running && (remote || reroutes != q.reroutes) {
+		q.credit, q.again, q.reroutes = unlimited, k.shared(), reroutes
 		s.advance(q)
 	}
-	s.unlock()
 }
 
 // maxNotices bounds the notices in one message.

@@ -97,7 +97,7 @@ func (s *Service) Wait(w *Waiter) {
 	for _, k := range w.Keys {
 		q := s.queues[k]
 		if q == nil {
-			q = &queue{key: k}
+			q = &queue{key: k, reroutes: s.o.Reroutes(k.Key)}
 			s.queues[k] = q
 		}
 		if last := q.waiters.Back(); last == nil || last.Value.(*Waiter) != w { // a key may be named twice
