@@ -112,7 +112,7 @@ func (s *Service) Add(ctx context.Context, address string) (name string, err err
 	if err := s.o.Register.Apply(changes...); err != nil {
 		return "", err
 	}
-	added := member{id: cmp.Or(c.NextID, rand.Text()), name: c.Name, added: s.now(), addresses: c.Addresses}
+	added := member{id: cmp.Or(c.NextID, rand.Text()), name: c.Name, added: s.regionTime(), addresses: c.Addresses}
 	join := request{Method: methodJoin, Node: added.id, Changes: added.settings(), Body: s.shared.Export()}
 	if _, err := s.call(ctx, newcomer, join); err != nil {
 		return "", fmt.Errorf("%s: %w", address, err)

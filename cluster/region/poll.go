@@ -121,7 +121,8 @@ func (s *Service) ask(node ring.NodeID, q question) (*answer, error) {
 // poll is the answers of this region's nodes.
 type poll struct {
 	table   *ring.Table
-	w       int // the write quorum
+	w       int         // the write quorum
+	horizon causal.Time // no sound clock is beyond it
 	answers map[ring.NodeID]*answer
 	missing map[ring.NodeID]error
 }
@@ -155,6 +156,7 @@ func (s *Service) pollEach(table *ring.Table, of func(ring.NodeID) (question, bo
 		})
 	}
 	all.Wait()
+	p.horizon = causal.TimeAt(s.o.Store.Now().Add(2 * s.o.Store.MaxDrift()).UnixMilli())
 	s.latest.Store(uint64(p.clock()))
 	return p
 }
@@ -214,10 +216,25 @@ func (p *poll) failure() error {
 	return nil
 }
 
-// clock returns a time after all writes that the nodes had when they were asked.
-func (p *poll) clock() (latest causal.Time) {
+// ahead counts the nodes whose hybrid clocks have stayed far ahead after a correction of their wall clocks.
+func (p *poll) ahead() (nodes int) {
 	for _, a := range p.answers {
-		latest = max(latest, a.Clock)
+		if a.Clock > p.horizon {
+			nodes++
+		}
+	}
+	return nodes
+}
+
+// clock returns a time after all writes that the nodes had when they were asked. It leaves out those that are ahead,
+// whose times no watermark would reach, provided that any W stores include one of the others.
+func (p *poll) clock() (latest causal.Time) {
+	ahead := p.ahead()
+	needsAll := len(p.missing)+ahead >= p.w || ahead == len(p.answers)
+	for _, a := range p.answers {
+		if needsAll || a.Clock <= p.horizon {
+			latest = max(latest, a.Clock)
+		}
 	}
 	return latest
 }

@@ -62,7 +62,10 @@ func (s *Service) ReadJournal(after causal.Time) (Batch, []journal.Record, error
 	if len(p.answers) == 0 {
 		return Batch{}, nil, p.require(Acknowledged)
 	}
-	b, skipped := p.batch(after)
+	if len(p.missing) > 0 && p.ahead() == len(p.answers) { // the batch would end beyond the next writes of the others
+		return Batch{}, nil, fmt.Errorf("only nodes whose clocks were ahead answer: %w", p.failure())
+	}
+	b, skipped := p.batch(after, s.o.Store.MaxDrift())
 	b.UpTo.Wall = min(wall, b.UpTo.Time.Milliseconds()) - 1 // more writes may follow in that millisecond
 	var merged []journal.Record
 	for _, a := range p.answers {
@@ -87,19 +90,22 @@ func (s *Service) ReadJournal(after causal.Time) (Batch, []journal.Record, error
 }
 
 // batch describes the answers to opJournal. skipped means that a scan must fetch so much that the records are useless.
-func (p *poll) batch(after causal.Time) (b Batch, skipped bool) {
+func (p *poll) batch(after causal.Time, drift time.Duration) (b Batch, skipped bool) {
 	b = Batch{UpTo: Mark{Time: math.MaxUint64}, Head: math.MaxUint64, Coverage: Complete}
 	if after == 0 {
 		b.omit("the link is new")
 	}
-	for id, a := range p.answers {
+	for _, a := range p.answers {
 		b.UpTo.Time, b.Head = min(b.UpTo.Time, a.UpTo), min(b.Head, a.Journal.Sealed)
+	}
+	for id, a := range p.answers {
 		b.View += xxh3.HashStringSeed(string(id), uint64(a.Journal.Start))
 		if a.Journal.Dropped > after {
 			skipped = true
 			b.omit("the region-backlog of its node %.8s was full", id)
 		}
-		if a.Journal.Start > after {
+		// A start far beyond the head is that of a clock that was ahead. Until that time, only View shows it.
+		if a.Journal.Start > after && before(a.Journal.Start, drift) <= b.Head {
 			b.limit(Partial, "its node %.8s has started", id)
 		}
 		// A node acknowledges nothing while no other is connected to it. Generation shows brief connections.
@@ -164,7 +170,7 @@ func (v *version) appendAt(b []byte, read causal.Time) []byte {
 
 // scanPage returns the next page of a scan, and the cursor that follows it.
 func (s *Service) scanPage(r *request) (body []byte, next engine.Cursor, err error) {
-	read, all, next := s.now(), versions{}, endCursor
+	read, all, next := s.regionTime(), versions{}, endCursor
 	for _, hints := range []bool{true, false} { // in this order, since a hint is deleted after its delivery
 		if hints && mutant.Breaks("region-skips-hints") {
 			continue
@@ -221,7 +227,7 @@ func (s *Service) serveFetch(r *request, send func(*response) error) error {
 		if !t.isShared(c.Key) {
 			continue
 		}
-		read, all := s.now(), versions{}
+		read, all := s.regionTime(), versions{}
 		p := s.poll(question{Op: opFetch, body: encodeKeys(c.Key)}).readable(t.digest)
 		if err := all.add(p); err != nil {
 			return err

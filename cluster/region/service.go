@@ -156,6 +156,14 @@ func (s *Service) now() causal.Time {
 	return t
 }
 
+// regionTime is now for a time that is compared with watermarks, which do not follow a node whose clock is ahead.
+func (s *Service) regionTime() causal.Time {
+	if s.o.Store.ClockAhead() {
+		return cmp.Or(s.poll(question{Op: opClock}).clock(), s.now())
+	}
+	return s.now()
+}
+
 // retryPause is the pause after a failure, and between checks of who the gateway is.
 const retryPause = 500 * time.Millisecond
 
