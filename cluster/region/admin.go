@@ -249,7 +249,8 @@ func (s *Service) Place(ctx context.Context, r Rule, force bool) error {
 	}
 	changes := []metadata.Change{setting(placeSetting+r.Pattern, r.Placement)}
 	if t.linked() && r.Placement == Shared {
-		changes = append(changes, setting(resyncSetting, s.now()))
+		at := s.now() // earlier releases read only the setting without a pattern
+		changes = append(changes, setting(resyncSetting+r.Pattern, at), setting(resyncSetting, at))
 	}
 	return s.o.Register.Apply(changes...)
 }

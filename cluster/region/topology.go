@@ -26,7 +26,7 @@ const (
 	leavingSetting   = "region/leaving/"   // + id
 	removedSetting   = "region/removed/"   // + id: the time
 	placeSetting     = "region/place/"     // + pattern: a Placement
-	resyncSetting    = "region/resync/"    // the time of the latest request
+	resyncSetting    = "region/resync/"    // + a pattern that has become shared, or nothing: the time
 
 	selfSetting     = "region-local/self/"     // this region's id
 	loadingSetting  = "region-local/loading/"  // it has yet to receive the others' data
@@ -107,7 +107,7 @@ type topology struct {
 	others, removed   []member // oldest first
 	cluster           string   // empty if an earlier release has linked it, until a gateway has started
 	rules             rules
-	resync            causal.Time
+	resyncs           []causal.Time
 	loading, archived bool
 	// digest covers everything that regions must agree on before they scan or reap.
 	digest uint64
@@ -121,11 +121,14 @@ func parseTopology(settings []metadata.Setting) *topology {
 			t.digest = xxh3.HashSeed(s.Value, xxh3.HashStringSeed(s.Name, t.digest))
 		}
 	}
-	t.resync, t.self.id, t.cluster = parseTime(values[resyncSetting]), values[selfSetting], values[clusterSetting]
+	t.self.id, t.cluster = values[selfSetting], values[clusterSetting]
 	t.loading, t.archived = values[loadingSetting] != "", values[archivedSetting] != ""
 	for _, s := range settings {
 		if rule, ok := RuleOf(s.Name, s.Value); ok {
 			t.rules = t.rules.with(rule)
+		}
+		if strings.HasPrefix(s.Name, resyncSetting) {
+			t.resyncs = append(t.resyncs, parseTime(string(s.Value)))
 		}
 		if id, ok := strings.CutPrefix(s.Name, memberSetting); ok && t.self.id != "" {
 			added, name, _ := strings.Cut(string(s.Value), " ")
@@ -186,8 +189,11 @@ func find(members []member, region string) (member, bool) {
 // writes of the removed one that never arrived here. A resync copies everything, so clients do not wait for it, but a
 // region that is leaving does.
 func (t *topology) rescans(of member, saved positions) (all []rescan) {
-	if t.resync > of.added {
-		event, cause := fmt.Sprint(t.resync), "all shared keys are copied again"
+	for _, at := range t.resyncs {
+		if at <= of.added {
+			continue
+		}
+		event, cause := fmt.Sprint(at), "all shared keys are copied again"
 		all = append(all, rescan{event, cause, Complete, 0})
 		if of.leaving {
 			all = append(all, rescan{event, cause, Acknowledged, 0})
