@@ -232,12 +232,14 @@ func (s *Service) Place(ctx context.Context, r Rule, force bool) error {
 		return err
 	}
 	t, home := s.topology.Load(), r.Placement.home()
-	_, known := t.other(home)
+	to, known := t.other(home)
 	switch {
 	case len(t.rules.with(r)) > maxRules || len(r.Pattern) > maxPattern || !utf8.ValidString(r.Pattern):
 		return fmt.Errorf("there can be %d patterns, each UTF-8 of up to %d bytes", maxRules, maxPattern)
 	case r.Placement != Shared && r.Placement != Local && !known && (home == "" || home != s.Status().Name):
 		return fmt.Errorf("there is no region %s", home)
+	case to.leaving || (t.linked() && t.self.leaving && home == t.self.name):
+		return fmt.Errorf("region %s is being removed", home)
 	}
 	if err := glob.Check(r.Pattern); err != nil {
 		return err

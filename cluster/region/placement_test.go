@@ -27,3 +27,14 @@ func TestKeysThatBecomeSharedAreMergedDespiteAConcurrentResync(t *testing.T) {
 		}
 	})
 }
+
+// Its keys would be lost as soon as it has left.
+func TestALeavingRegionBecomesNoHome(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.linked(1), w.linked(1)
+		a.expect("REGION REMOVE b", "OK")
+		a.expect("REGION PLACE jobs HOME b", "-ERR region b is being removed")
+		b.await("SET k v", "-READONLY*")
+		b.expect("REGION PLACE jobs HOME b", "-ERR region b is being removed")
+	})
+}
