@@ -2,6 +2,7 @@ package region_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/kindredkv/kindred/resp/acl"
 )
@@ -30,5 +31,29 @@ func TestANodeThatHasLeftRefusesSharedSettings(t *testing.T) {
 			t.Errorf("a configured user keeps the node from starting: %v", err)
 		}
 		a.expect("ACL USERS", "[alice default]")
+	})
+}
+
+// Only c has a write of d. It passes that to b, after a has scanned b, and is lost before a has scanned it.
+func TestWritesOfALostRegionOutlastASecondLoss(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b, c, d := w.linked(1), w.linked(1), w.linked(1), w.linked(1)
+		w.cut(d, a)
+		w.cut(d, b)
+		d.expect("SET k v", "OK")
+		c.await("GET k", "v")
+		d.kill(100, 0)
+		time.Sleep(30 * time.Second) // fake time, in which the watermarks of c pass the write
+		w.cut(c, a)
+		w.cut(c, b)
+		a.expect("REGION REMOVE d FORCE", "OK")
+		time.Sleep(5 * time.Second) // fake time
+		w.settle(a, b)
+		w.net.HealAll()
+		w.cut(c, a)
+		b.await("GET k", "v")
+		c.kill(100, 0)
+		a.expect("REGION REMOVE c FORCE", "OK")
+		a.await("GET k", "v")
 	})
 }

@@ -202,9 +202,21 @@ func (t *topology) rescans(of member, saved positions) (all []rescan) {
 	for _, m := range t.removed {
 		if m.removed > of.added && !mutant.Breaks("region-forgets-removed") {
 			p, cause := saved[m.id], "it may have writes of the removed region "+m.name
-			all = append(all, rescan{m.id, cause, Complete, max(p.Complete.Mark.Time, m.added)},
+			since := max(p.Complete.Mark.Time, m.added)
+			if t.missedRescan(m, &p) {
+				since = 0
+			}
+			all = append(all, rescan{m.id, cause, Complete, since},
 				rescan{m.id, cause, Acknowledged, max(p.Acknowledged.Mark.Time, m.added)})
 		}
 	}
 	return all
+}
+
+// missedRescan reports whether a rescan of a removed region was never completed. Its watermarks then do not bound the
+// age of what it may have passed to others only.
+func (t *topology) missedRescan(of member, p *position) bool {
+	missed := func(event string, at causal.Time) bool { return at > of.added && !slices.Contains(p.Rescanned, event) }
+	return slices.ContainsFunc(t.resyncs, func(at causal.Time) bool { return missed(fmt.Sprint(at), at) }) ||
+		slices.ContainsFunc(t.removed, func(m member) bool { return m.id != of.id && missed(m.id, m.removed) })
 }
