@@ -216,11 +216,16 @@ func TestNoWritePassesARaisedFence(t *testing.T) {
 
 // keyOn returns a key with a preference list.
 func (c *clients) keyOn(nodes ...int) string {
+	return c.keyWhere(func(list []int) bool { return slices.Equal(list, nodes) })
+}
+
+// keyWhere returns a key whose preference list fits.
+func (c *clients) keyWhere(fits func(list []int) bool) string {
 	for i := range 100_000 {
-		if key := itoa(i); slices.Equal(c.preferred(key), nodes) {
+		if key := itoa(i); fits(c.preferred(key)) {
 			return key
 		}
 	}
-	c.t.Fatalf("no key has the preference list %v", nodes)
+	c.t.Fatal("no key has such a preference list")
 	return ""
 }

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -181,6 +182,30 @@ func TestSomeNodeLeadsAfterAllHaveMadeWay(t *testing.T) {
 			c.DelayVotes(node, time.Second)
 		}
 		c.awaitReply(2, "get k", "6")
+	})
+}
+
+// On five nodes, each primary of a key can make way for the two other nodes.
+func TestSomePrimaryLeadsAfterAllHaveMadeWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.SerialKeys, config.Settings.SlowThreshold = []string{"*"}, 0
+		c := newClients(t, config)
+		defer c.Close()
+		nodes := c.preferred("k")
+		for _, slow := range nodes[:3] {
+			c.DelayVotes(slow, time.Second)
+			key := c.keyWhere(func(list []int) bool {
+				return list[0] == slow && slices.Contains(list[:3], nodes[3]) && slices.Contains(list[:3], nodes[4])
+			})
+			c.wantWords(t, nodes[3], "set "+key+" 1", "OK")
+		}
+		trio{c, t, nodes}.awaitReply(3, "set k 1", "OK") // the takeover needs several slow syncs
+		c.wantWords(t, nodes[3], "incr k", "(integer) 2")
+		for _, slow := range nodes[:3] {
+			c.DelayVotes(slow, 0)
+		}
+		time.Sleep(time.Minute) // fake time, until the last slow sync has ended
 	})
 }
 

@@ -105,21 +105,21 @@ func (r *round) awaitsOnlyOwnDisk() bool {
 	return r.quickOthers && s.syncsVotes() && slices.Contains(r.awaited, s.Self) && time.Since(r.due) >= 2*s.slowVote()
 }
 
-// makesWay reports whether this node leaves the group to others because of its disk.
+// makesWay reports whether this node leaves the group to others because of its disk. The last responsive primary never
+// does, since all others may have made way too.
 func (l *leader) makesWay() bool {
 	if !l.s.slowDisk.Load() {
 		return false
 	}
+	later := l.Primaries[slices.Index(l.Primaries, l.s.Self)+1:]
 	others := slices.DeleteFunc(slices.Clone(l.Replicas), func(id ring.NodeID) bool { return id == l.s.Self })
-	return l.s.mayReachQuorum(l.group, nil, others, time.Time{})
+	return slices.ContainsFunc(later, l.s.responsive) && l.s.mayReachQuorum(l.group, nil, others, time.Time{})
 }
 
 // probeName is a metadata entry that never exists. Deleting it gives a sync something to write.
 const probeName = "sync-probe"
 
 // noteSlowDisk has this node make way until a sync is quick. It syncs now and then, since there may be no more votes.
-//
-// Not all nodes can make way at once: a node begins to only after quick votes of a quorum, which end it for those.
 func (c *Consensus) noteSlowDisk() {
 	if before := c.slowDisk.Swap(true); before {
 		return
