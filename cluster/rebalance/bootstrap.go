@@ -209,7 +209,7 @@ func (b *Rebalancer) handOffAll(table *ring.Table, owners func(object.Slot) []ri
 	held := slices.Collect(b.store.NonEmptySlots().All())
 	for len(held) > 0 {
 		some := held[:min(len(held), dropSlots)]
-		if failed := b.cover(table, some, owners); *failed != (engine.SlotSet{}) {
+		if failed := b.cover(table, some, owners); len(failed) > 0 {
 			return false
 		}
 		held = held[len(some):]

@@ -19,8 +19,9 @@ import (
 //     primary in the same ring version.
 //  3. The copy is dropped key by key, provided that the slot has not changed since before phase 2.
 //
-// If a primary is unreachable or restarts, the ring changes again, or a delayed write arrives, the slot is kept and
-// retried. A failure at any point leaves an extra copy, never a missing one.
+// A primary that is unreachable or restarts is asked again. The others are not: they have taken newer writes, so the
+// same keys would differ, and be sent, each time. If the ring changes again or a delayed write arrives, the slot starts
+// over. A failure at any point leaves an extra copy, never a missing one.
 const (
 	// dropPause is the interval between checks for copies to drop.
 	dropPause = time.Second
@@ -30,15 +31,19 @@ const (
 
 // dropLoop drops the copies of slots that this node does not own, until the node stops.
 func (b *Rebalancer) dropLoop() {
+	var h handoff
 	for b.peers.Sleep(dropPause) {
 		table := b.peers.Ring()
 		if table.Changing() || !b.peers.AtRest(table) {
 			continue
 		}
+		if h.table != table {
+			h = handoff{table, map[object.Slot]*extraCopy{}}
+		}
 		left := b.unownedSlots(table)
 		for len(left) > 0 && b.peers.Context().Err() == nil && b.peers.Ring() == table {
 			some := left[:min(len(left), dropSlots)]
-			b.handOver(table, some, table.Primaries)
+			b.handOver(h, some)
 			left = left[len(some):]
 		}
 	}
@@ -77,20 +82,36 @@ func ownershipOf(id ring.NodeID, table *ring.Table) *ownership {
 	return out
 }
 
-// handOver makes the owners of slots cover this node's copies, and drops each copy that all its owners cover.
-func (b *Rebalancer) handOver(table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID) {
-	seen := make([]uint64, len(slots))
-	for i, slot := range slots {
-		seen[i] = b.store.Changed(slot)
+// handoff is the progress of dropping the extra copies under one ring.
+type handoff struct {
+	table  *ring.Table
+	copies map[object.Slot]*extraCopy
+}
+
+// extraCopy is one state of a slot in the local store.
+type extraCopy struct {
+	changed   uint64        // see engine.Store.Changed
+	uncovered []ring.NodeID // the primaries that have yet to cover it
+}
+
+// handOver makes the primaries of slots cover this node's copies, and drops each copy that all of them cover.
+func (b *Rebalancer) handOver(h handoff, slots []object.Slot) {
+	for _, slot := range slots {
+		if c, changed := h.copies[slot], b.store.Changed(slot); c == nil || c.changed != changed {
+			h.copies[slot] = &extraCopy{changed, slices.Clone(h.table.Primaries(slot))}
+		}
 	}
-	failed := b.cover(table, slots, owners)
+	failed := b.cover(h.table, slots, func(slot object.Slot) []ring.NodeID { return h.copies[slot].uncovered })
 	dropped := 0
-	for i, slot := range slots {
-		if failed.Has(slot) || b.peers.Ring() != table {
+	for _, slot := range slots {
+		c := h.copies[slot]
+		c.uncovered = slices.DeleteFunc(c.uncovered, func(id ring.NodeID) bool { return !slices.Contains(failed, id) })
+		if len(c.uncovered) > 0 || b.peers.Ring() != h.table {
 			continue
 		}
+		delete(h.copies, slot)
 		mutant.Reach(mutant.AmidHandoff, uint64(b.store.Node()))
-		count, err := antientropy.DropSlot(b.store, slot, seen[i])
+		count, err := antientropy.DropSlot(b.store, slot, c.changed)
 		if err != nil {
 			b.logger.Warn("a slot could not be dropped", "slot", slot, "error", err)
 			break
@@ -103,13 +124,12 @@ func (b *Rebalancer) handOver(table *ring.Table, slots []object.Slot, owners fun
 	}
 }
 
-// cover makes the owners of slots cover this node's copies. It returns the slots for which some owner failed.
+// cover makes the owners of slots cover this node's copies, and returns those that have failed to.
 func (b *Rebalancer) cover(
 	table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID,
-) *engine.SlotSet {
-	failed := &engine.SlotSet{}
+) (failed []ring.NodeID) {
 	if mutant.DropsUncovered {
-		return failed
+		return nil
 	}
 	parts := map[ring.NodeID]*engine.SlotSet{}
 	for _, slot := range slots {
@@ -126,7 +146,7 @@ func (b *Rebalancer) cover(
 	for id, part := range parts {
 		if err := b.coverBy(table, id, part); err != nil {
 			b.logger.Debug("handoff to a peer failed, will retry", "peer", id, "error", err)
-			unite(failed, part)
+			failed = append(failed, id)
 		}
 	}
 	return failed
