@@ -63,6 +63,9 @@ func (s *Store) SyncMark() SyncMark { return s.db.SyncMark() }
 // Synced reports whether all commits before m are on disk. It is false for a SyncMark from before the store was opened.
 func (s *Store) Synced(m SyncMark) bool { return s.db.Synced(m) }
 
+// Failed reports whether the store has failed. The node is then about to stop.
+func (s *Store) Failed() bool { return s.db.Failed() }
+
 // DiskNearlyFull reports whether writes that add data must be refused with ErrDiskFull.
 func (s *Store) DiskNearlyFull() bool { return s.db.NearlyFull() }
 

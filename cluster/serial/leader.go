@@ -162,7 +162,7 @@ func (l *leader) mayLead() status {
 	switch s := l.s; {
 	case l.stopped, s.stopping(), s.Peers.NeedsBootstrap(), s.direct.Load() > 0, l.view != s.view.Load(),
 		!slices.Contains(l.Primaries, s.Self), !l.abstains.IsZero() && time.Now().Before(l.abstains),
-		l.makesWay():
+		s.Store.Failed(), l.makesWay():
 		return statusNotDone
 	case s.hasMajority(l.group):
 		return statusOK

@@ -102,6 +102,7 @@ type Store interface {
 	Run(tasks ...*engine.Task)
 	After(slot object.Slot, done func(error))
 	DiskNearlyFull() bool
+	Failed() bool
 	Peek(object.Key) (*object.Object, error)
 	Covers(object.Key, causal.Context) bool
 	EachContext(keys iter.Seq[object.Key], visit func(causal.Context) bool) bool
