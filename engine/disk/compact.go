@@ -19,6 +19,8 @@ type Usage struct {
 	// Released is what compactions have kept for snapshots, once all are closed. It is 1 if an earlier run may have.
 	Released   int64
 	Ingestions int64
+	// Lookups counts the rows that were read by key. Each consults up to Depth tables.
+	Lookups, Depth int64
 }
 
 // Usage returns the current figures.
@@ -27,6 +29,7 @@ func (d *Disk) Usage() Usage {
 	u := Usage{
 		Deleted: int64(m.Table.Garbage.PointDeletionsBytesEstimate + m.Table.Garbage.RangeDeletionsBytesEstimate),
 		Space:   d.Space(), Ingestions: d.ingestions.Load(),
+		Lookups: d.reads.lookups.Load(), Depth: int64(m.ReadAmp()),
 	}
 	if m.Snapshots.Count == 0 {
 		u.Released = 1 + int64(m.Snapshots.PinnedSize) - d.reclaimed.Load()

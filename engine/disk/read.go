@@ -21,7 +21,10 @@ type Reader interface {
 type Iterator = *pebble.Iterator
 
 // Get implements Reader.
-func (d *Disk) Get(buf, key []byte) ([]byte, error) { return get(d.db, buf, key) }
+func (d *Disk) Get(buf, key []byte) ([]byte, error) {
+	d.reads.lookups.Add(1)
+	return get(d.db, buf, key)
+}
 
 // Iterate implements Reader.
 func (d *Disk) Iterate(end []byte) (Iterator, error) {

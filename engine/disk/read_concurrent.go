@@ -24,6 +24,7 @@ const slowReads, slowRead = 3, 250 * time.Microsecond
 
 // reads is the state of the random reads from tables.
 type reads struct {
+	lookups  atomic.Int64 // calls of Disk.Get
 	missedAt atomic.Int64 // in Unix nanoseconds; 0 after deviceTime
 	slow     atomic.Int32 // see slowReads
 	readers  atomic.Int32 // goroutines that Overlap has started

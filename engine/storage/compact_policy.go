@@ -13,6 +13,10 @@ const (
 	restFactor = 4
 	// maxRewritten is how many bytes a compaction may rewrite for each that the data in memory has lost.
 	maxRewritten = 16
+	// lookupBytes is how many bytes a compaction rewrites in the CPU time that a lookup spends on one more table.
+	lookupBytes = 256
+	// minDepth is the number of tables for each key that the next checkpoint would bring back anyway.
+	minDepth = 2
 )
 
 // compactionPolicy decides when a store compacts by itself.
@@ -21,13 +25,14 @@ type compactionPolicy struct {
 
 	peak            int64 // of the data in memory, since it last halved
 	ingestions      int64
+	lookups         int64 // at the latest ingestion, or the compaction that they have caused
 	quietAt, restAt time.Time
 }
 
 // due takes a sample of the disk and of the data in memory, and returns the reason for a compaction, or "".
 func (p *compactionPolicy) due(now time.Time, u disk.Usage, data int64) (reason string) {
 	if u.Ingestions != p.ingestions || p.quietAt.IsZero() {
-		p.ingestions, p.quietAt = u.Ingestions, now.Add(quietPeriod)
+		p.ingestions, p.lookups, p.quietAt = u.Ingestions, u.Lookups, now.Add(quietPeriod)
 	}
 	p.peak = max(p.peak, data)
 	if lost := p.peak - data; lost >= max(data, p.minGain) { // the disk learns of that only by a checkpoint
@@ -45,6 +50,9 @@ func (p *compactionPolicy) due(now time.Time, u disk.Usage, data int64) (reason 
 		return "the disk is nearly full"
 	case !now.Before(p.quietAt) && obsolete > max(u.Tables/2, p.minGain):
 		return "half of the files may be obsolete"
+	case (u.Lookups-p.lookups)*(u.Depth-minDepth)*lookupBytes > max(u.Tables, p.minGain):
+		p.lookups = u.Lookups
+		return "reads since the last checkpoint have lost as much time as a compaction takes"
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ func TestWhenAStoreCompacts(t *testing.T) {
 		name                  string
 		upper, deleted, spare int64 // of 1,000 in all tables
 		lost                  int64 // of 100 in memory
+		reads, depth          int64 // per second, and tables for each
 		busy                  bool
 		want                  int // seconds after a compaction that took 2
 	}{
@@ -26,13 +27,17 @@ func TestWhenAStoreCompacts(t *testing.T) {
 		{name: "overwrites fill the disk", upper: 200, spare: 150, busy: true, want: 0},
 		{name: "full, and enough was deleted", upper: 1, deleted: 200, spare: -150, busy: true, want: 0},
 		{name: "full, and little was deleted", upper: 1, spare: -150, busy: true, want: 8},
+		{name: "reads of many tables", upper: 200, spare: 9000, reads: 1, depth: 3, want: 8},
+		{name: "those between checkpoints", upper: 200, spare: 9000, reads: 1, depth: 3, busy: true, want: never},
+		{name: "reads of two tables", upper: 200, spare: 9000, reads: 1000, depth: 2, want: never},
+		{name: "many tables, and no reads", upper: 200, spare: 9000, depth: 12, want: never},
 	} {
 		p, start, got := compactionPolicy{minGain: 50, peak: 100}, time.Unix(1, 0), never
 		p.ended(start, 2*time.Second)
 		u := disk.Usage{Space: disk.Space{Headroom: 512, Spare: c.spare}, Tables: 1000, Upper: c.upper}
-		u.Deleted = c.deleted
+		u.Deleted, u.Depth = c.deleted, c.depth
 		for second := 0; second < 100 && got == never; second++ {
-			if c.busy {
+			if u.Lookups += c.reads; c.busy {
 				u.Ingestions++
 			}
 			if p.due(start.Add(time.Duration(second)*time.Second), u, 100-c.lost) != "" {
