@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // A node that gains slots in a ring change is bootstrapped before it serves reads. Once a coordinator knows of the
@@ -31,6 +32,7 @@ type bootstrapState struct {
 	gains  map[ring.NodeID]*engine.SlotSet // the slots that each node gains; computed lazily
 	done   map[ring.NodeID]*engine.SlotSet
 	cursor map[ring.NodeID]uint64 // the next page, by primary
+	retry  map[ring.NodeID]*throttle.Backoff
 	// blank is the set of slots that were empty on this node and have not been streamed yet. It is computed lazily.
 	blank     *engine.SlotSet
 	fetched   bool
@@ -39,7 +41,10 @@ type bootstrapState struct {
 }
 
 func newBootstrapState(id uint64) *bootstrapState {
-	return &bootstrapState{id: id, done: map[ring.NodeID]*engine.SlotSet{}, cursor: map[ring.NodeID]uint64{}}
+	return &bootstrapState{
+		id: id, done: map[ring.NodeID]*engine.SlotSet{}, cursor: map[ring.NodeID]uint64{},
+		retry: map[ring.NodeID]*throttle.Backoff{},
+	}
 }
 
 // add notes that slots have been fetched from a primary.
@@ -52,7 +57,7 @@ func (f *bootstrapState) add(id ring.NodeID, set *engine.SlotSet) {
 
 // changeLoop does this node's part in every ring change, until the node stops.
 func (b *Rebalancer) changeLoop() {
-	f := &bootstrapState{}
+	f := newBootstrapState(0)
 	for b.peers.Context().Err() == nil {
 		updates := b.peers.Updates()
 		table := b.peers.Ring()
@@ -204,16 +209,27 @@ func (b *Rebalancer) takesPart(table *ring.Table, state ring.State) bool {
 	return ok && table.Nodes()[i].State == state && table.Participates(&table.Nodes()[i])
 }
 
-// handOffAll makes the owners cover all data on this node, and reports whether they do.
+// handOffAll makes the owners cover all data on this node, and reports whether they do. Each attempt starts over, so
+// none is made while an owner is down.
 func (b *Rebalancer) handOffAll(table *ring.Table, owners func(object.Slot) []ring.NodeID) bool {
+	if b.leaveRetry.Err() != nil {
+		return false
+	}
 	held := slices.Collect(b.store.NonEmptySlots().All())
+	for id := range b.byOwner(held, owners) {
+		if !b.peers.Up(string(id)) {
+			return false
+		}
+	}
 	for len(held) > 0 {
 		some := held[:min(len(held), dropSlots)]
-		if failed := b.cover(table, some, owners); len(failed) > 0 {
+		if failed, refusal := b.cover(table, some, owners); len(failed) > 0 {
+			b.leaveRetry.Record(refusal)
 			return false
 		}
 		held = held[len(some):]
 	}
+	b.leaveRetry.Record(nil)
 	return true
 }
 
@@ -286,6 +302,12 @@ func (b *Rebalancer) sources(
 
 // bootstrapFrom fetches all objects of the slots from a primary, and reports whether it succeeded.
 func (b *Rebalancer) bootstrapFrom(f *bootstrapState, table *ring.Table, id ring.NodeID, set *engine.SlotSet) bool {
+	if f.retry[id] == nil {
+		f.retry[id] = newBackoff()
+	}
+	if f.retry[id].Err() != nil {
+		return false
+	}
 	pages := f.pages(b.store, id, set)
 	b.transfers.begin(id, set, pages)
 	err := b.copyRegisters(id, set)
@@ -300,6 +322,7 @@ func (b *Rebalancer) bootstrapFrom(f *bootstrapState, table *ring.Table, id ring
 		}
 		err = b.handoff.Fetch(b.peers.Context(), id, &rest)
 	}
+	f.retry[id].Record(refusalOf(err))
 	switch {
 	case err == nil:
 		b.transfers.finish(id)

@@ -1,6 +1,7 @@
 package rebalance
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // A former primary of a slot keeps its copy until all current primaries cover it:
@@ -38,14 +40,19 @@ func (b *Rebalancer) dropLoop() {
 			continue
 		}
 		if h.table != table {
-			h = handoff{table, map[object.Slot]*extraCopy{}}
+			h = handoff{table, map[object.Slot]*extraCopy{}, newBackoff()}
 		}
+		if h.retry.Err() != nil {
+			continue
+		}
+		var refusal error
 		left := b.unownedSlots(table)
 		for len(left) > 0 && b.peers.Context().Err() == nil && b.peers.Ring() == table {
 			some := left[:min(len(left), dropSlots)]
-			b.handOver(h, some)
+			refusal = cmp.Or(b.handOver(h, some), refusal)
 			left = left[len(some):]
 		}
+		h.retry.Record(refusal)
 	}
 }
 
@@ -86,6 +93,7 @@ func ownershipOf(id ring.NodeID, table *ring.Table) *ownership {
 type handoff struct {
 	table  *ring.Table
 	copies map[object.Slot]*extraCopy
+	retry  *throttle.Backoff
 }
 
 // extraCopy is one state of a slot in the local store.
@@ -94,14 +102,16 @@ type extraCopy struct {
 	uncovered []ring.NodeID // the primaries that have yet to cover it
 }
 
-// handOver makes the primaries of slots cover this node's copies, and drops each copy that all of them cover.
-func (b *Rebalancer) handOver(h handoff, slots []object.Slot) {
+// handOver makes the primaries of slots cover this node's copies, and drops each copy that all of them cover. It
+// returns the error of a primary that has refused some.
+func (b *Rebalancer) handOver(h handoff, slots []object.Slot) error {
 	for _, slot := range slots {
 		if c, changed := h.copies[slot], b.store.Changed(slot); c == nil || c.changed != changed {
 			h.copies[slot] = &extraCopy{changed, slices.Clone(h.table.Primaries(slot))}
 		}
 	}
-	failed := b.cover(h.table, slots, func(slot object.Slot) []ring.NodeID { return h.copies[slot].uncovered })
+	uncovered := func(slot object.Slot) []ring.NodeID { return h.copies[slot].uncovered }
+	failed, refusal := b.cover(h.table, slots, uncovered)
 	dropped := 0
 	for _, slot := range slots {
 		c := h.copies[slot]
@@ -122,15 +132,30 @@ func (b *Rebalancer) handOver(h handoff, slots []object.Slot) {
 		b.Dropped.Add(uint64(dropped))
 		b.logger.Info("handed-over keys were dropped", "keys", dropped)
 	}
+	return refusal
 }
 
-// cover makes the owners of slots cover this node's copies, and returns those that have failed to.
+// cover makes the owners of slots cover this node's copies, and returns those that have failed to. refusal is the error
+// of one whose failure is not transient.
 func (b *Rebalancer) cover(
 	table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID,
-) (failed []ring.NodeID) {
+) (failed []ring.NodeID, refusal error) {
 	if mutant.DropsUncovered {
-		return nil
+		return nil, nil
 	}
+	for id, part := range b.byOwner(slots, owners) {
+		if err := b.coverBy(table, id, part); err != nil {
+			b.logger.Debug("handoff to a peer failed, will retry", "peer", id, "error", err)
+			failed, refusal = append(failed, id), cmp.Or(refusal, refusalOf(err))
+		}
+	}
+	return failed, refusal
+}
+
+// byOwner divides slots among their owners, other than this node.
+func (b *Rebalancer) byOwner(
+	slots []object.Slot, owners func(object.Slot) []ring.NodeID,
+) map[ring.NodeID]*engine.SlotSet {
 	parts := map[ring.NodeID]*engine.SlotSet{}
 	for _, slot := range slots {
 		for _, id := range owners(slot) {
@@ -143,13 +168,7 @@ func (b *Rebalancer) cover(
 			parts[id].Add(slot)
 		}
 	}
-	for id, part := range parts {
-		if err := b.coverBy(table, id, part); err != nil {
-			b.logger.Debug("handoff to a peer failed, will retry", "peer", id, "error", err)
-			failed = append(failed, id)
-		}
-	}
-	return failed
+	return parts
 }
 
 func (b *Rebalancer) coverBy(table *ring.Table, id ring.NodeID, part *engine.SlotSet) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Options are the dependencies of a Rebalancer.
@@ -65,6 +66,8 @@ type Rebalancer struct {
 	warned    bool                      // that no node has founded the cluster
 	// handedOffAt is the ring version at which this leaving node completed finalHandoff.
 	handedOffAt atomic.Uint64
+	// leaveRetry spaces the attempts of handOffAll.
+	leaveRetry *throttle.Backoff
 	// waits holds the nodes that a settling change waited for at the last check.
 	waits atomic.Pointer[waitingFor]
 }
@@ -74,7 +77,7 @@ func New(o Options) *Rebalancer {
 	return &Rebalancer{
 		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, handoff: o.Handoff, copies: o.Copies,
 		copyRegisters: o.CopyRegisters, closeSlots: o.CloseSlots, planner: o.Planner, autoRemoval: o.AutoRemoval,
-		founder: o.Founder, removed: o.Removed, logger: o.Logger,
+		founder: o.Founder, removed: o.Removed, logger: o.Logger, leaveRetry: newBackoff(),
 	}
 }
 
