@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/engine"
@@ -11,6 +12,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/throttle"
 )
+
+// maxScanPause bounds the backoff of a scan that a full disk refuses.
+const maxScanPause = 15 * time.Second
 
 // catchUp scans the region's stores whenever its journal has missed writes, until the context ends.
 func (s *source) catchUp(ctx context.Context) {
@@ -40,6 +44,9 @@ func (s *source) scan(ctx context.Context) error {
 	if c == Partial {
 		return nil
 	}
+	if err := s.refused[c].Err(); err != nil {
+		return err
+	}
 	plan, known := p.watermark(c).Scan, map[string]causal.Time(nil)
 	whole := plan.Since == 0 && plan.Next == engine.Cursor{}
 	r := request{Method: methodScan, Since: plan.Since, From: plan.Next, Coverage: c}
@@ -49,6 +56,9 @@ func (s *source) scan(ctx context.Context) error {
 		}
 		return s.applyPage(ctx, m, c)
 	})
+	if err == nil || errors.Is(err, engine.ErrDiskFull) {
+		s.refused[c].Record(err)
+	}
 	if err != nil {
 		return err
 	}

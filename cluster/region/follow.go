@@ -27,6 +27,8 @@ type source struct {
 	member
 	rescans []rescan
 	copying copyBuffers
+	// refused spaces the scans of each coverage while a full disk refuses their next page. Only catchUp uses it.
+	refused [Complete + 1]throttle.Backoff
 
 	// Guarded by gateway.mu.
 	position   position
@@ -43,6 +45,9 @@ type source struct {
 func (g *gateway) newSource(m member, saved positions) *source {
 	s := &source{gateway: g, member: m, rescans: g.t.rescans(m, saved), position: saved[m.id], failure: connecting}
 	s.link, s.applied, s.active = g.progress.link(m.id), s.position.Cursor.Time, time.Now()
+	for c := range s.refused {
+		s.refused[c] = throttle.Backoff{Min: retryPause, Max: maxScanPause}
+	}
 	if m.added > g.t.self.added {
 		s.position.Known = max(s.position.Known, m.added)
 	}

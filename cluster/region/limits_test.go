@@ -18,6 +18,28 @@ func (s *site) setFree(node int, bytes uint64) {
 	s.restart(node)
 }
 
+// A scan stops at the first page that a full disk refuses, and each attempt fetches that page again.
+func TestScanTowardsFullDiskBacksOff(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		simulate(t, func(w *world) {
+			a, b := w.linked(1), w.linked(nodes)
+			w.settle()
+			b.setFree(nodes-1, 1<<20)
+			a.fill(2000)
+			time.Sleep(time.Minute) // fake time
+
+			before := w.net.Sent()
+			time.Sleep(time.Minute) // fake time
+			if sent := w.net.Sent() - before; sent > 10<<20 {
+				w.t.Errorf("with %d nodes, idle regions have sent %d bytes in a minute", nodes, sent)
+			}
+			b.SetFree(nodes-1, 1<<40)
+			w.settle()
+			b.expect("DBSIZE", "2000")
+		})
+	}
+}
+
 // Deletes must reach a full region: it keeps expired keys until it has all writes of the others.
 func TestFullRegionReceivesDeletes(t *testing.T) {
 	simulate(t, func(w *world) {
