@@ -47,6 +47,9 @@ type Options struct {
 const (
 	// pollInterval is how often the owners are checked. A reconnecting owner is checked at once.
 	pollInterval = time.Second
+	// expiryPasses limits the passes that drop expired hints, per Settings.MaxAge. Each reads all hints of the owner,
+	// and under continuous writes some expire every second.
+	expiryPasses = 16
 	// retryMin and retryMax bound the exponential backoff after a failure.
 	retryMin, retryMax = time.Second, time.Minute
 	// The limit on hints per message varies between minBatch and maxBatch. A message is also full at maxBatchBytes,

@@ -264,6 +264,30 @@ func TestAnOldHintGoesOnlyWhenOthersHaveIt(t *testing.T) {
 	})
 }
 
+// While writes go on, some hint for an owner that stays down expires every second. Each pass reads all its hints.
+func TestOldHintsAreDroppedInFewPasses(t *testing.T) {
+	withHarness(t, func(w *harness) {
+		w.change(func() { w.settings.MaxAge = 10 * time.Minute })
+		w.arrive(w.ids[1], w.ids[2])
+		keys := w.keys(600)
+		for _, key := range keys {
+			w.keep(key, "v", w.ids[0])
+			time.Sleep(time.Second) // fake time
+		}
+		passes := 0
+		for range 660 {
+			before := w.left()
+			time.Sleep(time.Second) // fake time
+			if w.left() < before {
+				passes++
+			}
+		}
+		if passes > 20 || w.left() != 0 {
+			t.Errorf("%d passes have left %d of %d hints", passes, w.left(), len(keys))
+		}
+	})
+}
+
 // The holder may run on an old copy of its disk, whose hints would bring back deleted keys.
 func TestHintsWaitUntilTheOwnerHasCheckedTheStore(t *testing.T) {
 	withHarness(t, func(w *harness) {

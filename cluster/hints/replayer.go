@@ -28,8 +28,9 @@ type Replayer struct {
 // owner is the state of the replay to one node.
 type owner struct {
 	replaying bool
-	ring      uint64 // the ring version at the last pass; 0 after a failure
-	failures  int    // consecutive
+	began     time.Time // the last pass
+	ring      uint64    // the ring version at the last pass; 0 after a failure
+	failures  int       // consecutive
 	retryAt   time.Time
 	lastError string // empty if the last pass succeeded
 }
@@ -85,7 +86,8 @@ func (r *Replayer) Returned(peer ring.NodeID) {
 // begin reports whether a pass over an owner's hints should start, and if so marks it as running.
 func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	table := r.o.Ring()
-	aged := r.o.Now().Sub(stats.Oldest) >= r.o.Settings().MaxAge
+	maxAge := r.o.Settings().MaxAge
+	aged := r.o.Now().Sub(stats.Oldest) >= maxAge
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	o := r.owners[stats.Owner]
@@ -100,10 +102,11 @@ func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	itself := stats.Owner == engine.Owner(r.o.Self)
 	// Hints for a removed node may arrive at any time, from coordinators with an older ring.
 	awaited := !itself && !isGone(table, ring.NodeID(stats.Owner)) && !r.o.Peers.Up(string(stats.Owner))
-	if awaited && !aged && o.ring == table.Version() {
+	expires := aged && time.Since(o.began) >= maxAge/expiryPasses
+	if awaited && !expires && o.ring == table.Version() {
 		return false
 	}
-	o.replaying, o.ring = true, table.Version()
+	o.replaying, o.began, o.ring = true, time.Now(), table.Version()
 	return true
 }
 
