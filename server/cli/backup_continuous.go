@@ -57,8 +57,14 @@ type archiver struct {
 	task      chan taskResult // of the backup or check in progress; nil if there is none
 	backupRun uint64          // the run of the latest backup
 	backupDue time.Time
+	retry     throttle.Backoff  // a failed backup starts over, and leaves its files until one succeeds
 	latest    *archive.Manifest // the backup to check; nil while a new one is needed
 	checkDue  time.Time
+}
+
+func newArchiver(c *BackupCommand, to archive.Archive) *archiver {
+	retry := throttle.Backoff{Min: reportInterval, Max: c.Every / 4}
+	return &archiver{BackupCommand: c, to: to, given: c.Server, retry: retry}
 }
 
 // taskResult is the outcome of a backup, or of a check, which writes none.
@@ -72,7 +78,7 @@ func (c *BackupCommand) runContinuous(ctx context.Context, to archive.Archive, o
 	if c.Every < time.Second {
 		return errors.New("--every takes a duration of at least a second, such as 1h")
 	}
-	a := &archiver{BackupCommand: c, to: to, given: c.Server}
+	a := newArchiver(c, to)
 	before, err := to.Backups(ctx)
 	if err = cmp.Or(err, a.reconnect()); err != nil {
 		return err
@@ -264,11 +270,12 @@ func (a *archiver) backUp(ctx context.Context, out io.Writer) error {
 	default:
 	}
 	if done.written != nil {
+		a.retry.Record(nil)
 		a.latest = done.written
 		a.Adopt = false // a cluster that restarts empty later must not adopt too
 	}
 	if done.err != nil {
-		a.latest, a.backupDue = nil, time.Now().Add(reportInterval)
+		a.latest, a.backupDue = nil, time.Now().Add(a.retry.Record(done.err))
 	}
 	run, result := a.segment.After.Run, make(chan taskResult, 1)
 	switch {
