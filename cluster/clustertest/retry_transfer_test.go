@@ -20,15 +20,40 @@ func withBlockedTransfer(t *testing.T, block func(*clients) (release func())) {
 		defer c.Close()
 		c.writeLarge("a")
 		release := block(c)
-		time.Sleep(time.Minute) // fake time
-
-		before := c.Net.Sent()
-		time.Sleep(time.Minute) // fake time
-		if sent := c.Net.Sent() - before; sent > 10<<20 {
-			t.Errorf("an idle cluster has sent %d bytes in a minute", sent)
-		}
+		c.wantIdle(10 << 20)
 		release()
 	})
+}
+
+// wantIdle lets a minute pass, and checks that the nodes send at most so many bytes in the next.
+func (c *clients) wantIdle(limit uint64) {
+	time.Sleep(time.Minute) // fake time
+	before := c.Net.Sent()
+	time.Sleep(time.Minute) // fake time
+	if sent := c.Net.Sent() - before; sent > limit {
+		c.t.Errorf("an idle cluster has sent %d bytes in a minute", sent)
+	}
+}
+
+func (c *clients) awaitNoExtraCopies() {
+	c.Await("rid of the extra copies", func() bool {
+		stored := int64(0)
+		for _, node := range c.Nodes {
+			stored += node.Store.Keys(nil)
+		}
+		return stored == 3*200
+	})
+}
+
+// leaveTowardsFullDisk blocks a leave, and returns how to release it.
+func (c *clients) leaveTowardsFullDisk() (release func()) {
+	c.SetFree(0, 1<<20)
+	time.Sleep(2 * time.Second) // fake time, until the node has noticed
+	c.beginLeave(4)
+	return func() {
+		c.SetFree(0, 1<<30)
+		c.awaitMembers(4)
+	}
 }
 
 func (c *clients) writeLarge(letter string) {
@@ -71,15 +96,7 @@ func TestRebuildWithFullDiskBacksOff(t *testing.T) {
 }
 
 func TestLeaveTowardsFullDiskBacksOff(t *testing.T) {
-	withBlockedTransfer(t, func(c *clients) func() {
-		c.SetFree(0, 1<<20)
-		time.Sleep(2 * time.Second) // fake time, until the node has noticed
-		c.beginLeave(4)
-		return func() {
-			c.SetFree(0, 1<<30)
-			c.awaitMembers(4)
-		}
-	})
+	withBlockedTransfer(t, (*clients).leaveTowardsFullDisk)
 }
 
 // Slots are handed off in batches. The first has only tombstones, which a full disk accepts.
@@ -94,13 +111,7 @@ func TestLeaveThatFailsMidwayBacksOff(t *testing.T) {
 				c.do(1, []string{"set", key, strings.Repeat("a", 4000)})
 			}
 		}
-		c.SetFree(0, 1<<20)
-		time.Sleep(2 * time.Second) // fake time, until the node has noticed
-		c.beginLeave(4)
-		return func() {
-			c.SetFree(0, 1<<30)
-			c.awaitMembers(4)
-		}
+		return c.leaveTowardsFullDisk()
 	})
 }
 
@@ -113,13 +124,7 @@ func TestExtraCopiesForFullDiskBackOff(t *testing.T) {
 		c.Add()
 		return func() {
 			c.SetFree(0, 1<<30)
-			c.Await("rid of the extra copies", func() bool {
-				stored := int64(0)
-				for _, node := range c.Nodes {
-					stored += node.Store.Keys(nil)
-				}
-				return stored == 3*200
-			})
+			c.awaitNoExtraCopies()
 		}
 	})
 }
@@ -139,5 +144,19 @@ func TestLeaveSendsNothingWhileAPrimaryIsDown(t *testing.T) {
 			c.Start(0)
 			c.awaitMembers(4)
 		}
+	})
+}
+
+// A former primary keeps its copies while a primary is down. They soon differ from those of the other primaries.
+func TestCopiesThatCannotBeDroppedAreSentOnce(t *testing.T) {
+	onOrderedCluster(t, 4, func(t *testing.T, c *clients) {
+		c.writeLarge("a")
+		c.Crash(0)
+		c.Add()
+		time.Sleep(time.Minute) // fake time, until the ring is at rest
+		c.writeLarge("b")
+		c.wantIdle(2_000_000) // the size of the data
+		c.Start(0)
+		c.awaitNoExtraCopies()
 	})
 }
