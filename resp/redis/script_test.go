@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -239,13 +240,20 @@ func TestScriptsReadLargeCollections(t *testing.T) {
 
 // A script in a transaction locks its keys, but only for a limited time.
 func TestScriptsInTransactionsAreBounded(t *testing.T) {
-	n := newKeyspace(t)
-	n.settings.BusyReplyThreshold = time.Millisecond
+	var settings atomic.Pointer[command.Settings]
+	n := newKeyspace(t, func(o *command.Options) {
+		settings.Store(o.Settings())
+		o.Settings = settings.Load
+	})
+	strict := *n.settings
+	strict.BusyReplyThreshold = time.Millisecond
+	settings.Store(&strict)
 	s := n.session()
 	n.expect(t, s, "multi", "OK", "set k 1", "QUEUED", "eval 'while true do end' 0", "QUEUED")
 	if got := fmt.Sprint(n.reply(t, s, batchOf("exec"))); !strings.HasPrefix(got, "ERR "+eval.ErrKeptWaiting) {
 		t.Errorf("EXEC replies %v", got)
 	}
+	settings.Store(n.settings) // on a busy machine any script can take a millisecond
 	n.expect(t, s, "exists k", "0", "multi", "OK", "eval 'return redis.call(\"incr\", KEYS[1])' 1 k",
 		"QUEUED", "incr k", "QUEUED", "exec", "[1 2]")
 }
