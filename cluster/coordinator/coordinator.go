@@ -32,8 +32,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/journal"
 	"github.com/kindredkv/kindred/cluster/pubsub"
@@ -148,7 +146,6 @@ type Coordinator struct {
 	latestLoss  atomic.Pointer[time.Time] // the latest of those times
 	remainders  remainders
 	gaps        gaps
-	gapLog      rate.Sometimes // a replica with a full disk fails every catch-up
 	lag         lag
 	hintBudget  throttle.RateLimiter // see hintOf
 	replyBudget throttle.RateLimiter // see mayPassOn
@@ -189,7 +186,7 @@ type Stats struct {
 
 // New returns a Coordinator.
 func New(o Options) *Coordinator {
-	c := &Coordinator{Options: o, gapLog: rate.Sometimes{Interval: 10 * time.Second}}
+	c := &Coordinator{Options: o}
 	c.replica.init(&c.Options, &c.Stats, &c.running, c.isSettled)
 	c.replica.copyFrom = c.copyFrom
 	if c.Votes == nil {

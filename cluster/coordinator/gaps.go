@@ -154,7 +154,7 @@ func (c *Coordinator) closeGap(at peerKey) {
 		case errors.Is(err, engine.ErrTooLarge):
 			c.replica.copyLater(at) // the waiting deliveries count as unacknowledged
 		default:
-			c.gapLog.Do(func() { c.Logger.Warn("a replica could not be caught up", "peer", at.peer, "error", err) })
+			c.replica.warn("a replica could not be caught up", at.peer, err)
 			c.replica.touch(at.peer, at.key)
 		}
 		c.resume(at, true, err)

@@ -197,7 +197,7 @@ func (c *Coordinator) copyFrom(at peerKey) (copied chan struct{}) {
 		if errors.Is(err, engine.ErrTooLarge) {
 			c.Logger.Warn("a large object changed by more than repl-backlog-size while it was copied", "peer", at.peer)
 		} else if err != nil {
-			c.Logger.Warn("a large object could not be copied", "peer", at.peer, "error", err)
+			c.replica.warn("a large object could not be copied", at.peer, err)
 		}
 		c.lag.mu.Lock()
 		delete(c.lag.copies, at.key)

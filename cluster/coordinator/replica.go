@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/singleflight"
+	"golang.org/x/time/rate"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -53,6 +54,7 @@ type replica struct {
 	wholes  chan struct{} // limits how many whole objects are read at once
 
 	replaying sync.Map // the peerKeys whose running pull has got several deltas
+	warnings  rate.Sometimes
 
 	pullsMu sync.Mutex // guards the two below
 	pulls   map[peerKey][]func(error)
@@ -63,6 +65,7 @@ func (rep *replica) init(o *Options, stats *Stats, running *background, isSettle
 	rep.Options, rep.stats, rep.running, rep.isSettled = o, stats, running, isSettled
 	rep.requestIDs = dedup.New(rememberEffects, rememberPromises)
 	rep.inDoubt.begun = time.Now()
+	rep.warnings.Interval = 10 * time.Second
 	rep.loadSuperseded()
 	rep.wholes = make(chan struct{}, wholesAtOnce)
 	rep.pulls, rep.copying = map[peerKey][]func(error){}, map[peerKey]bool{}

@@ -61,10 +61,15 @@ func (rep *replica) copyLater(at peerKey) {
 		delete(rep.copying, at)
 		rep.pullsMu.Unlock()
 		if err != nil {
-			rep.Logger.Warn("a large object could not be copied", "peer", at.peer, "error", err)
+			rep.warn("a large object could not be copied", at.peer, err)
 		}
 		rep.touch(at.peer, at.key) // it misses what was written during the copy
 	})
+}
+
+// warn logs a failed catch-up, at a limited rate: with a full disk each command on the key can cause one.
+func (rep *replica) warn(message string, peer ring.NodeID, err error) {
+	rep.warnings.Do(func() { rep.Logger.Warn(message, "peer", peer, "error", err) })
 }
 
 var (
