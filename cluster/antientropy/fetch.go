@@ -45,6 +45,7 @@ func (r *Repairer) compare(
 
 // pull fetches and merges the peer's objects of the differing keys.
 func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Difference) error {
+	j := &job{peer: peer}
 	for len(found) > 0 {
 		if err := r.awaitFetch(ctx); err != nil {
 			return err
@@ -65,14 +66,14 @@ func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Differenc
 		if slices.ContainsFunc(theirs, func(f foundObject) bool { return f.state == objectMoved }) {
 			return errWithheld
 		}
-		items, err := r.mergeResponse(ctx, peer, found, theirs)
+		items, err := r.mergeResponse(ctx, j, found, theirs)
 		if err != nil {
 			return err
 		}
 		r.stats.pulled.Add(uint64(len(items)))
 		found = found[len(theirs):]
 	}
-	return nil
+	return j.noSpace
 }
 
 // errWithheld is about a node of an earlier version, which does not give a key that is in doubt.

@@ -89,7 +89,7 @@ func (n *harnessNode) start() {
 	if n.fs != nil {
 		o.Dir, o.FS = "/data", n.fs
 	}
-	o.Shards, o.Sync, o.CacheBytes = 1, engine.SyncNever, 8<<20
+	o.Shards, o.Sync, o.CacheBytes, o.MaxWhole = 1, engine.SyncNever, 8<<20, 1<<20
 	o.Now = func() time.Time { return (*n.wall.Load())() }
 	o.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	o.Random = rand.New(rand.NewPCG(rand.Uint64(), 0))

@@ -54,7 +54,7 @@ func (r *Repairer) exchange(ctx context.Context, j *job) error {
 			err = r.verify(ctx, slot)
 		}
 	}
-	return cmp.Or(j.failure, err)
+	return cmp.Or(j.failure, err, j.noSpace)
 }
 
 // roundTrip sends a comparison request and handles its response.
@@ -105,7 +105,7 @@ func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) er
 //  2. They are merged locally.
 //  3. The result is sent to the peer if it is missing any of it.
 func (r *Repairer) repairSome(ctx context.Context, j *job, keys []Difference) (rest []Difference, err error) {
-	if keys, err = r.catchUp(ctx, j.peer, keys); err != nil || len(keys) == 0 {
+	if keys, err = r.catchUp(ctx, j, keys); err != nil || len(keys) == 0 {
 		return nil, err
 	}
 	done, err := r.syncKeys(ctx, j, keys)
@@ -133,7 +133,7 @@ func digestOf(o *object.Object) causal.Digest {
 }
 
 // catchUp reconciles large collections, and returns the remaining keys.
-func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Difference) (rest []Difference, err error) {
+func (r *Repairer) catchUp(ctx context.Context, j *job, keys []Difference) (rest []Difference, err error) {
 	if r.o.CatchUp == nil {
 		return keys, nil
 	}
@@ -146,7 +146,11 @@ func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Differe
 			rest = append(rest, d)
 			continue
 		}
-		if err := await(ctx, r.o.CatchUp, peer, d.Key); err != nil {
+		err = await(ctx, r.o.CatchUp, j.peer, d.Key)
+		if skipped := r.skip(j, err); skipped {
+			continue
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errPeerGone, err)
 		}
 		if held, err := r.o.Store.Digest(d.Key); err == nil && held != d.Own {
@@ -173,7 +177,7 @@ func (r *Repairer) syncKeys(ctx context.Context, j *job, keys []Difference) (don
 	if err != nil {
 		return 0, err
 	}
-	items, err := r.mergeResponse(ctx, j.peer, keys, theirs)
+	items, err := r.mergeResponse(ctx, j, keys, theirs)
 	if err != nil {
 		return 0, err
 	}
@@ -190,7 +194,7 @@ func (r *Repairer) syncKeys(ctx context.Context, j *job, keys []Difference) (don
 // mergeResponse merges the objects in a peer's response, and fetches those that were too large for it. It returns the
 // objects of the response.
 func (r *Repairer) mergeResponse(
-	ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject,
+	ctx context.Context, j *job, keys []Difference, theirs []foundObject,
 ) ([]*PageItem, error) {
 	var items []*PageItem
 	for i, f := range theirs {
@@ -198,19 +202,34 @@ func (r *Repairer) mergeResponse(
 			items = append(items, &PageItem{Key: keys[i].Key, Object: f.object})
 		}
 	}
-	if err := r.merge(peer, items); err != nil {
+	if err := r.merge(j.peer, items); err != nil {
 		return nil, err
 	}
 	for i, f := range theirs {
 		if f.state != objectLarge {
 			continue
 		}
-		if err := r.o.Copies.Fetch(ctx, peer, keys[i].Key, r.Spend); err != nil {
+		if err := r.o.Copies.Fetch(ctx, j.peer, keys[i].Key, r.Spend); err == nil {
+			r.stats.pulled.Add(1)
+		} else if skipped := r.skip(j, err); !skipped {
 			return nil, err
 		}
-		r.stats.pulled.Add(1)
 	}
 	return items, nil
+}
+
+// skip records the error of a large key and returns true, if that error is no reason to stop repairing other keys.
+func (r *Repairer) skip(j *job, err error) bool {
+	switch {
+	case errors.Is(err, causal.ErrDrift):
+		r.o.Logger.Warn("a peer's object was refused", "peer", j.peer, "error", err)
+		j.refused++
+	case errors.Is(err, errNoSpace):
+		j.noSpace = err
+	default:
+		return false
+	}
+	return true
 }
 
 // merge merges a peer's objects. Those refused for clock drift are logged and skipped.

@@ -70,6 +70,7 @@ type Transfers struct {
 	fetching  map[object.Key]*largeFetch // at most one per key
 	requested map[object.Key]*largeFetch // fetches requested by peers
 	served    map[uint64]*servedObject   // by id
+	shortages map[object.Key]shortage
 }
 
 // largeFetch is an object that is being fetched.
@@ -85,7 +86,7 @@ func NewTransfers(ctx context.Context, o TransferOptions) *Transfers {
 	return &Transfers{
 		TransferOptions: o, ctx: ctx, fetchSem: make(chan struct{}, maxConcurrentFetches),
 		fetching: map[object.Key]*largeFetch{}, requested: map[object.Key]*largeFetch{},
-		served: map[uint64]*servedObject{},
+		served: map[uint64]*servedObject{}, shortages: map[object.Key]shortage{},
 	}
 }
 
@@ -172,39 +173,53 @@ func (c *Transfers) fetch(
 	if c.Store.Covers(key, theirs) {
 		return nil
 	}
+	if err := c.checkSpace(key); err != nil {
+		return err
+	}
+	begun, spare := time.Now(), c.Store.DiskSpare()
 	into, err := c.Store.Copy(key, theirs)
 	if err != nil {
 		return err
 	}
 	defer into.Close()
-	begun, size := time.Now(), 0
-	pending := c.requestPage(ctx, peer, id, "")
-	for more := true; more; {
-		p := <-pending
-		if p.err != nil {
-			return fmt.Errorf("page of a large object: %w", p.err)
-		}
-		more = p.more
-		if more {
-			pending = c.requestPage(ctx, peer, id, p.next)
-		}
-		if err := into.Add(p.cells); err != nil {
-			return err
-		}
-		size += len(p.cells)
-		mutant.Reach(mutant.AmidHandoff, uint64(c.Store.Node()))
-		if charge != nil {
-			if err := charge(ctx, len(p.cells)); err != nil {
-				return err
-			}
-		}
+	size, err := c.receive(ctx, peer, id, into, charge)
+	if errors.Is(err, engine.ErrDiskFull) {
+		c.noteShortage(key, spare, size)
 	}
-	if err := into.Finish(); err != nil {
+	if err != nil {
 		return err
 	}
 	c.Fetched.Add(1)
 	c.Logger.Info("a large object was fetched", "peer", peer, "bytes", size, "took", time.Since(begun))
 	return nil
+}
+
+// receive completes a copy with the pages of a peer's snapshot. It returns the bytes received, also with an error.
+func (c *Transfers) receive(
+	ctx context.Context, peer ring.NodeID, id uint64, into *engine.Copy, charge func(context.Context, int) error,
+) (size int, _ error) {
+	pending := c.requestPage(ctx, peer, id, "")
+	for more := true; more; {
+		p := <-pending
+		if p.err != nil {
+			return size, fmt.Errorf("page of a large object: %w", p.err)
+		}
+		more = p.more
+		if more {
+			pending = c.requestPage(ctx, peer, id, p.next)
+		}
+		size += len(p.cells)
+		if err := into.Add(p.cells); err != nil {
+			return size, err
+		}
+		mutant.Reach(mutant.AmidHandoff, uint64(c.Store.Node()))
+		if charge != nil {
+			if err := charge(ctx, len(p.cells)); err != nil {
+				return size, err
+			}
+		}
+	}
+	return size, into.Finish()
 }
 
 // Push makes a peer cover this store's current version of a key. sent is false if it already did.
