@@ -24,10 +24,10 @@ type peer struct {
 	// skippedAt is when buckets were first skipped since the last thorough exchange, or zero.
 	skippedAt time.Time
 
-	lastRound time.Time     // the end of the last exchange of all shared slots
-	tried     time.Time     // the start of the last periodic exchange
-	retryAt   time.Time     // no exchange starts earlier
-	retry     time.Duration // the current backoff; 0 after a success
+	lastRound time.Time // the end of the last exchange of all shared slots
+	tried     time.Time // the start of the last periodic exchange
+	retryAt   time.Time // no exchange starts earlier
+	retry     throttle.Backoff
 	failures  uint64
 	lastError string
 }
@@ -58,7 +58,10 @@ func (p *peer) take(set *engine.SlotSet) *engine.SlotSet {
 }
 
 // resetBackoff allows the next exchange to start at once.
-func (p *peer) resetBackoff() { p.retry, p.retryAt = 0, time.Time{} }
+func (p *peer) resetBackoff() {
+	p.retry.Reset()
+	p.retryAt = time.Time{}
+}
 
 // overdue reports whether buckets have been skipped for so long that the next exchange must be thorough.
 func (p *peer) overdue() bool {
@@ -99,6 +102,5 @@ func (p *peer) succeed(j *job) {
 func (p *peer) fail(err error) {
 	p.failures++
 	p.lastError = err.Error()
-	p.retry = min(max(retryMin, 2*p.retry), retryMax)
-	p.retryAt = time.Now().Add(p.retry)
+	p.retryAt = time.Now().Add(p.retry.Record(err))
 }

@@ -124,7 +124,7 @@ func (r *Repairer) notify() {
 func (r *Repairer) peer(id ring.NodeID) *peer {
 	p := r.peers[id]
 	if p == nil {
-		p = &peer{}
+		p = &peer{retry: throttle.Backoff{Min: retryMin, Max: retryMax}}
 		r.peers[id] = p
 	}
 	return p

@@ -30,8 +30,7 @@ type owner struct {
 	replaying bool
 	began     time.Time // the last pass
 	ring      uint64    // the ring version at the last pass; 0 after a failure
-	failures  int       // consecutive
-	retryAt   time.Time
+	retry     throttle.Backoff
 	lastError string // empty if the last pass succeeded
 }
 
@@ -72,7 +71,7 @@ func (r *Replayer) Run(ctx context.Context) {
 func (r *Replayer) Returned(peer ring.NodeID) {
 	r.mu.Lock()
 	if o := r.owners[engine.Owner(peer)]; o != nil {
-		o.failures, o.retryAt = 0, time.Time{}
+		o.retry.Reset()
 	}
 	r.mu.Unlock()
 	select {
@@ -90,10 +89,10 @@ func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	defer r.mu.Unlock()
 	o := r.owners[stats.Owner]
 	if o == nil {
-		o = &owner{}
+		o = &owner{retry: throttle.Backoff{Min: retryMin, Max: retryMax}}
 		r.owners[stats.Owner] = o
 	}
-	if o.replaying || time.Now().Before(o.retryAt) {
+	if o.replaying || o.retry.Left() > 0 {
 		return false
 	}
 	// A fallback that becomes a primary can hold hints for itself. It is not a peer, and is always reachable.
@@ -117,17 +116,15 @@ func (r *Replayer) end(ctx context.Context, id engine.Owner, err error) {
 	if ctx.Err() != nil {
 		return
 	}
+	if errors.Is(err, errOtherRing) {
+		o.retry.Reset() // gossip soon resolves that
+	}
+	pause := o.retry.Record(err)
 	if err == nil {
-		o.failures, o.lastError = 0, ""
+		o.lastError = ""
 		return
 	}
 	o.ring = 0 // some hints may still need reassigning
-	pause := retryMin
-	if !errors.Is(err, errOtherRing) { // gossip resolves that, so it needs no backoff
-		pause = min(retryMin<<min(o.failures, 16), retryMax)
-		o.failures++
-	}
-	o.retryAt = time.Now().Add(pause)
 	o.lastError = err.Error()
 	level := r.o.Logger.Warn
 	if errors.Is(err, errGone) || errors.Is(err, errOtherRing) {
@@ -159,5 +156,5 @@ func (r *Replayer) Status(id engine.Owner) Status {
 	if o == nil {
 		return Status{}
 	}
-	return Status{Replaying: o.replaying, Retry: max(0, time.Until(o.retryAt)), LastError: o.lastError}
+	return Status{Replaying: o.replaying, Retry: o.retry.Left(), LastError: o.lastError}
 }

@@ -22,9 +22,15 @@ func (b *Backoff) Record(err error) time.Duration {
 	return b.pause
 }
 
+// Reset ends the pause, and forgets the failures.
+func (b *Backoff) Reset() { b.Record(nil) }
+
+// Left returns what remains of the pause.
+func (b *Backoff) Left() time.Duration { return max(0, time.Until(b.until)) }
+
 // Err returns the error of the latest attempt until its pause is over, and then nil.
 func (b *Backoff) Err() error {
-	if time.Now().Before(b.until) {
+	if b.Left() > 0 {
 		return b.err
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -27,24 +28,29 @@ type attempt struct {
 	full     bool // the master was asked for a snapshot, which costs it a fork
 	advanced bool // commands of the stream were applied
 	took     time.Duration
+	err      error // why it ended; never nil
 }
 
-// backoff counts the attempts in a row that have failed.
-type backoff struct{ connections, snapshots int }
+// pauses spaces the connections to a master, and more widely those that ask for a snapshot.
+type pauses struct{ connections, snapshots throttle.Backoff }
 
-// after is the pause after an attempt: from 100 ms, doubling up to 5 s. After a second snapshot in a row it is from
-// 2 s, doubling up to a minute.
-func (b *backoff) after(a attempt) time.Duration {
-	if a.advanced && (!a.full || a.took > time.Minute) {
-		*b = backoff{}
+func newPauses() pauses {
+	return pauses{
+		connections: throttle.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second},
+		snapshots:   throttle.Backoff{Min: time.Second, Max: time.Minute},
 	}
-	pause := min(100*time.Millisecond<<min(b.connections, 10), 5*time.Second)
-	b.connections++
+}
+
+// after is the pause after an attempt. The first snapshot in a row counts as any other connection.
+func (p *pauses) after(a attempt) time.Duration {
+	if a.advanced && (!a.full || a.took > time.Minute) {
+		*p = newPauses()
+	}
+	pause := p.connections.Record(a.err)
 	if a.full {
-		if b.snapshots > 0 {
-			pause = min(time.Second<<min(b.snapshots, 10), time.Minute)
+		if longer := p.snapshots.Record(a.err); longer > p.snapshots.Min {
+			return longer
 		}
-		b.snapshots++
 	}
 	return pause
 }

@@ -144,7 +144,7 @@ func (f *sourceFollower) reconnect() {
 
 // run reconnects in a loop. After a permanent error it waits to be woken.
 func (f *sourceFollower) run(ctx context.Context) {
-	var failures backoff
+	pause := newPauses()
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
 		if before := f.progress(); before.Phase != command.FollowFailed {
@@ -156,7 +156,7 @@ func (f *sourceFollower) run(ctx context.Context) {
 			after := f.progress()
 			advanced := after.Phase == command.FollowStream && after.Offset > f.base
 			f.report(before, err)
-			retry = time.After(failures.after(attempt{full: full, advanced: advanced, took: time.Since(began)}))
+			retry = time.After(pause.after(attempt{full: full, advanced: advanced, took: time.Since(began), err: err}))
 		}
 		select {
 		case <-retry:

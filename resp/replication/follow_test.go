@@ -177,18 +177,22 @@ func TestDrained(t *testing.T) {
 }
 
 func TestBackoff(t *testing.T) {
-	var b backoff
+	b := newPauses()
+	after := func(a attempt) time.Duration {
+		a.err = io.EOF
+		return b.after(a)
+	}
 	var got []time.Duration
 	for _, a := range []attempt{{}, {}, {full: true}, {full: true, advanced: true}, {full: true}, {advanced: true}} {
-		got = append(got, b.after(a))
+		got = append(got, after(a))
 	}
 	if want := "[100ms 200ms 400ms 2s 4s 100ms]"; fmt.Sprint(got) != want {
 		t.Errorf("%v, want %s", got, want)
 	}
 	for range 100 {
-		b.after(attempt{full: true})
+		after(attempt{full: true})
 	}
-	if connection, snapshot := b.after(attempt{}), b.after(attempt{full: true}); connection != 5*time.Second ||
+	if connection, snapshot := after(attempt{}), after(attempt{full: true}); connection != 5*time.Second ||
 		snapshot != time.Minute {
 		t.Errorf("the longest pauses are %v and %v", connection, snapshot)
 	}
