@@ -11,17 +11,18 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// fetchRows returns a peer's rows of some slots. It blocks.
+// fetchRows returns a peer's rows of some slots. Those of a bootstrapping peer come with an error. It blocks.
 func (s *Service) fetchRows(id ring.NodeID, slots []object.Slot) ([]row, error) {
 	if s.Peers.SpeaksOnlyBelow(string(id), s.versionFor(kindCopy)) {
 		return nil, nil // it has never voted
 	}
 	payload := appendList(nil, slots, appendSlot)
 	r := await(func(done func(response)) { s.call(s.view.Load(), id, kindCopy, payload, done) })
+	rows, err := decode(r.payload, readRows)
 	if r.status != statusOK {
-		return nil, peers.ErrNotYet
+		err = peers.ErrNotYet
 	}
-	return decode(r.payload, readRows)
+	return rows, err
 }
 
 func (s *Service) copyFrom(id ring.NodeID, slots *engine.SlotSet) error {
@@ -42,9 +43,9 @@ func (s *Service) serveCopy(payload []byte, respond func(response)) error {
 		return err
 	}
 	s.start(func() {
+		outcome := statusOK
 		if s.Peers.NeedsBootstrap() {
-			respond(response{status: statusNotDone})
-			return
+			outcome = statusNotDone // votes may be missing, but CloseSlots needs the promises that it has
 		}
 		var rows []row
 		wanted := setOf(slots)
@@ -55,7 +56,7 @@ func (s *Service) serveCopy(payload []byte, respond func(response)) error {
 				rows = append(rows, r)
 			}
 		}
-		respond(response{payload: appendList(nil, rows, appendRow)})
+		respond(response{outcome, appendList(nil, rows, appendRow)})
 	})
 	return nil
 }

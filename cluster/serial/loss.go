@@ -72,7 +72,8 @@ func (all *registers) noteClosed(slots []object.Slot, since time.Time) {
 }
 
 // promisesOfPeers returns the rows of all other nodes, without their entries. All must respond, except for those that
-// are permanently gone or have yet to bootstrap.
+// are permanently gone or have yet to bootstrap. The latter are asked too, since they may have copied a promise from a
+// store that was lost afterwards.
 func (s *Service) promisesOfPeers() (all []*row, err error) {
 	v, slots := s.view.Load(), make([]object.Slot, object.Slots)
 	for i := range slots {

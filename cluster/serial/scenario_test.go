@@ -47,6 +47,7 @@ func TestScenarios(t *testing.T) {
 		"a closed slot waits for the operator":             closedSlot,
 		"slots of different epochs reopen together":        closedBesideReopened,
 		"a ballot of another slot reopens none":            closedBesideLaterBallot,
+		"nor does one of a bootstrapping node":             closedBesideBootstrap,
 		"closing waits for the promises of all nodes":      closingWaits,
 		"a tombstone stays while an entry names it":        entryHoldsTombstone,
 		"a minority acknowledges nothing":                  minorityRefuses,
@@ -335,12 +336,19 @@ func closedBesideReopened(s script) {
 }
 
 // closedBesideLaterBallot has a slot that was reopened after an earlier loss, at nodes that do not close the next one.
-func closedBesideLaterBallot(s script) {
+func closedBesideLaterBallot(s script) { closeBesideLaterBallot(s, false) }
+
+// closedBesideBootstrap has that ballot only at a node that has copied it, and has yet to finish its bootstrap.
+func closedBesideBootstrap(s script) { closeBesideLaterBallot(s, true) }
+
+func closeBesideLaterBallot(s script, bootstrapping bool) {
 	s.wantReply(0, setA, "")
-	if err := cmp.Or(s.service(0).CloseSlots([]object.Slot{neighbour.Slot()}), s.service(3).AcceptLoss(),
-		s.service(1).CloseSlots(slotA), s.service(2).CloseSlots(slotA)); err != nil {
+	err := cmp.Or(s.service(0).CloseSlots([]object.Slot{neighbour.Slot()}), s.service(3).AcceptLoss())
+	s.locked(func() { s.nodes[0].incomplete = bootstrapping })
+	if err := cmp.Or(err, s.service(1).CloseSlots(slotA), s.service(2).CloseSlots(slotA)); err != nil {
 		s.t.Fatal(err)
 	}
+	s.locked(func() { s.nodes[0].incomplete = false })
 	s.try(0, s.command(0, getA)) // ends its earlier term
 	for node := range 3 {
 		s.want(node, s.command(node, getA), statusClosed)

@@ -320,7 +320,6 @@ func (p *process) Sleep(d time.Duration) bool         { return throttle.Sleep(p.
 func (p *process) Speaks(string, uint8) bool          { return true }
 func (p *process) SpeaksOnlyBelow(string, uint8) bool { return false }
 func (p *process) AllSpeak(uint8) bool                { return true }
-func (p *process) IsBootstrapping(ring.NodeID) bool   { return false }
 func (p *process) MissedSwap(time.Time) bool          { return false }
 func (p *process) Reconnecting() bool                 { return false }
 func (p *process) IsSlow(ring.NodeID) bool            { return false }
@@ -330,6 +329,16 @@ func (p *process) Suspect(string, time.Duration)      {}
 func (p *process) NeedsBootstrap() (incomplete bool) {
 	p.w.locked(func() { incomplete = p.n.incomplete })
 	return incomplete
+}
+
+// IsBootstrapping is only a hint, which random schedules do without.
+func (p *process) IsBootstrapping(id ring.NodeID) (is bool) {
+	if p.w.scripted {
+		p.w.locked(func() {
+			is = slices.ContainsFunc(p.w.nodes[:], func(n *node) bool { return n.incomplete && idOf(n.index) == id })
+		})
+	}
+	return is
 }
 
 func (p *process) IsReachable(id ring.NodeID) bool {
