@@ -186,3 +186,29 @@ func TestElementsAtTheBoundsOfListpackLengths(t *testing.T) {
 		}
 	}
 }
+
+// Only a server that writes such a length without its leading zero cannot read what Kindred writes.
+func TestServersReadElementsAtTheBounds(t *testing.T) {
+	for _, server := range testkit.All {
+		t.Run(server.String(), func(t *testing.T) {
+			p := startPeer(t, server, "--rdbcompression", "no")
+			for _, size := range []int{16_378, 2_097_146} {
+				value := strings.Repeat("x", size)
+				p.do("XADD s * a", value, value, "b")
+			}
+			own := p.do("DUMP s").([]byte)
+			if bytes.Contains(own, []byte("x\x7f\xff")) {
+				t.Skip("this release reads only its own form")
+			}
+			v, err := Decode(own, 1<<30)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p.do("RESTORE copy 0", Redis70.Encode(v))
+			if !reflect.DeepEqual(p.do("XRANGE copy - +"), p.do("XRANGE s - +")) ||
+				!reflect.DeepEqual(p.do("XREVRANGE copy + -"), p.do("XREVRANGE s + -")) {
+				t.Error("the entries have changed")
+			}
+		})
+	}
+}

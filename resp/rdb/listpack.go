@@ -55,7 +55,8 @@ func (w *listpackWriter) end(before int) {
 	w.n++
 }
 
-// lengthSize is how many bytes the length of an element takes before Redis 8.8: see listpackEntry.
+// lengthSize is how many bytes the length of an element takes. The servers that differ (see listpackEntry) accept only
+// their own form. No form suits all, since a string of 4096 bytes or more has only one encoding.
 func lengthSize(size int) int {
 	switch {
 	case size <= 127:

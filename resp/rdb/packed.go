@@ -140,7 +140,8 @@ func (d *decoder) listpack() [][]byte {
 }
 
 // listpackEntry: the encoding, the value, and the length of both for reverse iteration. That has 7 bits in a byte.
-// Before Redis 8.8 and Valkey 9.1, a length that fills all bits of 2 to 4 bytes has a leading zero.
+// A length that fills all bits of 2 to 4 bytes has a leading zero, except in the first releases of Redis 8.8, Redis
+// 8.10 and Valkey 9.1.
 func (d *decoder) listpackEntry() []byte {
 	before := len(d.b)
 	value := d.listpackValue()
