@@ -86,6 +86,9 @@ func (n *Node) RaiseReadQuorum(choice ring.Quorum) ring.Quorum {
 	return n.keyspace.RaiseReadQuorum(choice)
 }
 
+// MayMissWrites reports whether a flush would miss so many primaries that acknowledged writes could survive it.
+func (n *Node) MayMissWrites() bool { return n.keyspace.MayMissWrites() }
+
 // Hold queues subsequent commands until Release, so that they share commits and messages. Every Hold must be followed
 // promptly by one Release.
 func (n *Node) Hold() { n.coordinator.Hold() }

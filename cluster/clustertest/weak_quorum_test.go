@@ -126,8 +126,24 @@ func TestTheLastNodeFlushesInATransaction(t *testing.T) {
 		c.Stop(c.nodes[1])
 		c.Stop(c.nodes[2])
 		time.Sleep(15 * time.Second) // fake time
-		c.repeat(c.nodes[0], 0, "multi;flushdb;set other 1;exec")
+		if got, _ := c.repeat(c.nodes[0], 0, "multi;flushdb;set other 1;exec"); !strings.Contains(got, "may return") {
+			c.t.Errorf("EXEC does not say that the flush may be incomplete: %s", got)
+		}
 		c.want(0, "exists k", "(integer) 0")
 		c.want(0, "get other", "1")
+	})
+}
+
+func TestAFlushIsConfirmedByAMajority(t *testing.T) {
+	withWeakQuorums(t, 3, 3, func(c trio) {
+		for i, want := range []string{"OK", "(error) NOQUORUM"} {
+			c.Stop(c.nodes[1+i])
+			time.Sleep(15 * time.Second) // fake time
+			c.want(0, "set k v", "OK")
+			if got, _ := c.repeat(c.nodes[0], 0, "flushall"); !strings.HasPrefix(got, want) {
+				c.t.Errorf("with %d nodes down: %s, want %s", 1+i, got, want)
+			}
+			c.want(0, "exists k", "(integer) 0")
+		}
 	})
 }

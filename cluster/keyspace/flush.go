@@ -14,6 +14,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -23,9 +25,13 @@ const flushTimeout = 10 * time.Minute
 // maxLeaseTimeouts bounds the lease of a page, for which the loss of its node delays a flush.
 const maxLeaseTimeouts = 4
 
+// ErrPartialFlush means that a flush has deleted the keys that it could reach, but may have missed acknowledged writes.
+var ErrPartialFlush = fmt.Errorf("%w: keys may return with the missing nodes, so flush again when they are back",
+	coordinator.ErrNoQuorum)
+
 // Flush removes all keys of a database, or of all databases if db is negative. A standalone node clears its store,
-// unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
-// with ordinary deletes. A write that none of them has seen, such as one across a partition, survives.
+// unless other databases have keys. Otherwise each reachable node deletes the keys it holds with ordinary deletes. A
+// write that none of them has seen survives, so the flush fails if that could be an acknowledged one.
 func (k *Keyspace) Flush(db int) error {
 	if cleared, err := k.Store.ClearOnly(db); cleared || err != nil {
 		return err
@@ -47,7 +53,7 @@ func (k *Keyspace) Flush(db int) error {
 			return err
 		}
 		begun = true
-		return k.flushPrimaries(requested, db)
+		return k.flushEverywhere(requested, db)
 	})
 	if begun && err != nil && !errors.Is(err, coordinator.ErrNoQuorum) {
 		// Keys may have been deleted, so only the text of the cause is kept.
@@ -59,7 +65,7 @@ func (k *Keyspace) Flush(db int) error {
 // isCutOff reports whether too few nodes are reachable for a flush. Without keys of its own, no delete would fail.
 func (k *Keyspace) isCutOff() bool {
 	up, _, quorum := k.Peers.ReachableMembers()
-	return up < int(quorum.W) && !k.coveredWithout(nil)
+	return up < int(quorum.W) && k.MayMissWrites()
 }
 
 // flushTargets returns the coordinators of all slots.
@@ -71,25 +77,36 @@ func (k *Keyspace) flushTargets() (targets, error) {
 	return k.scope(Whole, 0, ring.Quorum{Strict: ring.Strict})
 }
 
-func (k *Keyspace) flushPrimaries(requested targets, db int) error {
+// flushEverywhere goes through the fallbacks, the coordinators and the other primaries. Fallbacks are first, or a hint
+// could move to a primary that has finished. A coordinator may lack the writes that it missed while it was down.
+func (k *Keyspace) flushEverywhere(coordinators targets, db int) error {
+	absent := k.absent() // such a node misses a step even if it returns
 	refused := map[ring.NodeID]error{}
-	if err := k.flushNodes(requested, db, refused); err != nil {
-		return err
-	}
-
-	// A node that was down may coordinate its slots before it has the writes it missed, so the other primaries then
-	// delete what remains.
-	others := k.chooseReaders(requested, math.MaxInt)
-	for to, set := range requested {
+	others := k.chooseReaders(coordinators, math.MaxInt)
+	for to, set := range coordinators {
 		others[to] = others[to].Without(set)
 	}
-	if err := k.flushNodes(others, db, refused); err != nil {
-		return err
+	for _, step := range []targets{k.fallbacksExcept(absent), coordinators, others} {
+		if err := k.flushNodes(step, db, refused); err != nil {
+			return err
+		}
 	}
-	if len(refused) == 0 || k.coveredWithout(refused) {
+	if k.coveredWithout(slices.AppendSeq(append(absent, k.absent()...), maps.Keys(refused))) {
 		return nil
 	}
-	return cmp.Or(slices.Collect(maps.Values(refused))...)
+	return cmp.Or(append(slices.Collect(maps.Values(refused)), ErrPartialFlush)...)
+}
+
+// fallbacksExcept returns the targets that may have hints: each node, for the slots of which it is no primary.
+func (k *Keyspace) fallbacksExcept(absent []ring.NodeID) targets {
+	table, all, out := k.Peers.Ring(), &engine.SlotSet{}, targets{}
+	all.AddRun(0, object.Slots)
+	for _, node := range table.Nodes() {
+		if set := all.Without(table.SlotsOf(node.ID)); set.Len() > 0 && !slices.Contains(absent, node.ID) {
+			out[target{node.ID, true}] = set
+		}
+	}
+	return out
 }
 
 // refusal is the error of a node that could not delete its keys, for example because it alone reaches no quorum.
@@ -98,16 +115,30 @@ type refusal struct {
 	node ring.NodeID
 }
 
-// coveredWithout reports whether the other reachable primaries have every acknowledged write between them.
-func (k *Keyspace) coveredWithout(refused map[ring.NodeID]error) bool {
+// MayMissWrites reports whether so many primaries of a slot are absent that only they may have an acknowledged write.
+func (k *Keyspace) MayMissWrites() bool { return !k.coveredWithout(k.absent()) }
+
+// absent returns the nodes that are unreachable or bootstrapping.
+func (k *Keyspace) absent() (ids []ring.NodeID) {
+	for _, node := range k.Peers.Ring().Nodes() {
+		if !k.Peers.IsReachable(node.ID) || k.Peers.IsBootstrapping(node.ID) {
+			ids = append(ids, node.ID)
+		}
+	}
+	return ids
+}
+
+// coveredWithout reports whether the other primaries of each slot are a majority, and have every acknowledged write
+// between them. If R and W do not overlap, a majority is enough, as it is for expiry.
+func (k *Keyspace) coveredWithout(absent []ring.NodeID) bool {
 	for _, g := range k.Peers.Ring().Groups().All {
 		n, missing := len(g.Primaries), 0
 		for _, id := range g.Primaries {
-			if refused[id] != nil || !k.Peers.IsReachable(id) || k.Peers.IsBootstrapping(id) {
+			if slices.Contains(absent, id) {
 				missing++
 			}
 		}
-		if missing >= min(int(k.Peers.Settings().Quorum.Within(n).W), (n+1)/2) {
+		if missing >= min(int(k.Peers.Settings().Quorum.Overlapping(n).W), (n+1)/2) {
 			return false
 		}
 	}
@@ -119,7 +150,7 @@ func (k *Keyspace) coveredWithout(refused map[ring.NodeID]error) bool {
 func (k *Keyspace) flushNodes(requested targets, db int, refused map[ring.NodeID]error) error {
 	results := make(chan error, len(requested))
 	for to, set := range requested {
-		k.Peers.Go(func() { results <- k.flushNode(to.id, flushRequest{slots: set, db: db}) })
+		k.Peers.Go(func() { results <- k.flushNode(to.id, flushRequest{slots: set, db: db, hints: to.hints}) })
 	}
 	var lost, failed error
 	for range requested {
@@ -141,6 +172,8 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 	timeout := k.Peers.Settings().Timeout
 	if !k.Peers.SpeaksOnlyBelow(string(id), transport.VersionKeyspace) {
 		q.lease = timeout / 2
+	} else if q.hints {
+		return nil
 	}
 	for advanced := time.Now(); time.Since(advanced) < flushTimeout; {
 		next, sent, err := k.requestFlush(id, q)
@@ -150,7 +183,9 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 			return nodeError{id, err}
 		case errors.Is(err, transport.ErrNotSent), id == k.Peers.Self && lacksQuorum(err):
 			return nodeError{id, err}
-		case err != nil && q.lease > 0 && id != k.Peers.Self:
+		case err != nil && q.hints && err.Error() == coordinator.ErrMalformed.Error():
+			return nil // an earlier release, which cannot flush its hints
+		case err != nil && q.lease > 0 && (id != k.Peers.Self || q.hints):
 			return refusal{fmt.Errorf("node %.8s: %w", id, err), id}
 		case err != nil:
 			return fmt.Errorf("node %.8s: %w", id, err)

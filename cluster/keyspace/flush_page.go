@@ -10,6 +10,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
@@ -26,6 +27,7 @@ type flushRequest struct {
 	// lease is for how long after the request was sent a delete may start. Below transport.VersionKeyspace it is 0,
 	// which asks for all pages.
 	lease time.Duration
+	hints bool // it asks for the keys of the node's hints instead, and needs a lease
 }
 
 func (q flushRequest) encode() []byte {
@@ -33,7 +35,11 @@ func (q flushRequest) encode() []byte {
 	if q.lease == 0 {
 		return b
 	}
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, q.from), uint64(q.lease))
+	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, q.from), uint64(q.lease))
+	if q.hints {
+		return wire.AppendBool(b, true)
+	}
+	return b
 }
 
 func decodeFlushRequest(payload []byte) (flushRequest, error) {
@@ -45,6 +51,7 @@ func decodeFlushRequest(payload []byte) (flushRequest, error) {
 	}
 	if r.Len() > 0 {
 		q.from, q.lease = r.Uint64(), time.Duration(r.Uint64())
+		q.hints = q.lease > 0 && r.Len() > 0 && r.Bool()
 	}
 	if err != nil || !r.Done() || q.from >= peers.EndOfKeys || q.lease < 0 || (q.lease == 0 && q.from > 0) {
 		return q, coordinator.ErrMalformed
@@ -58,7 +65,7 @@ func (k *Keyspace) ServeFlush(payload []byte, sent time.Time) ([]byte, error) {
 		return nil, peers.ErrBootstrapping
 	}
 	q, err := decodeFlushRequest(payload)
-	if err == nil && q.from == 0 && !k.Serial.CatchUp(q.slots) {
+	if err == nil && q.from == 0 && !q.hints && !k.Serial.CatchUp(q.slots) {
 		err = coordinator.ErrNoQuorum // an acknowledged write might survive
 	}
 	for more := true; more && err == nil; more = q.lease == 0 && q.from < peers.EndOfKeys {
@@ -81,6 +88,9 @@ func (k *Keyspace) flushPage(q flushRequest, sent time.Time) (next uint64, err e
 		batch[i].Silent = true // as in Redis
 		if q.lease > 0 {
 			batch[i].Before = sent.Add(q.lease)
+		}
+		if q.hints { // the primaries delete their own versions later, so those are not fetched
+			batch[i].Quorum = ring.Quorum{R: 1, Strict: ring.Sloppy}
 		}
 	}
 	k.executeWhileReconnecting(batch, sent)
@@ -114,11 +124,14 @@ func (k *Keyspace) executeWhileReconnecting(batch []*coordinator.Command, began 
 
 // keysToFlush returns the keys of a page. It leaves most of the lease for deleting them.
 func (k *Keyspace) keysToFlush(q flushRequest) (keys []object.Key, next uint64, err error) {
-	if q.db >= 0 {
+	scan := k.Store.Scan
+	if q.hints {
+		scan = k.Store.ScanHintObjects
+	} else if q.db >= 0 {
 		q.slots = k.narrowToDB(q.slots, uint8(q.db))
 	}
 	next, last, began := peers.EndOfKeys, peers.PositionOf(q.from), time.Now()
-	err = k.Store.Scan(q.slots, last, func(at engine.Cursor, key object.Key, o *object.Object) bool {
+	err = scan(q.slots, last, func(at engine.Cursor, key object.Key, o *object.Object) bool {
 		if at != last && (len(keys) >= flushBatch || (q.lease > 0 && time.Since(began) > q.lease/4)) {
 			next = peers.CursorAt(at)
 			return false

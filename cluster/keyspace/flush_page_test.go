@@ -11,7 +11,10 @@ import (
 
 func FuzzDecodeFlushRequest(f *testing.F) {
 	slots := &engine.SlotSet{5}
-	for _, q := range []flushRequest{{slots, -1, 0, 0}, {slots, 255, 0, 0}, {slots, 0, 1 << 50, time.Second}} {
+	for _, q := range []flushRequest{
+		{slots, -1, 0, 0, false}, {slots, 255, 0, 0, false}, {slots, 0, 1 << 50, time.Second, false},
+		{slots, -1, 0, time.Second, true},
+	} {
 		if got, err := decodeFlushRequest(q.encode()); err != nil || !reflect.DeepEqual(got, q) {
 			f.Errorf("%+v is decoded as %+v, %v", q, got, err)
 		}

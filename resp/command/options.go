@@ -46,6 +46,8 @@ type Cluster interface {
 	OverlappingQuorum() ring.Quorum
 	// RaiseReadQuorum is for a transaction that flushes. It raises R only as far as primaries are reachable.
 	RaiseReadQuorum(choice ring.Quorum) ring.Quorum
+	// MayMissWrites reports whether those are so few that acknowledged writes could survive the flush.
+	MayMissWrites() bool
 	// ValidatesReads reports whether a read-only transaction on so many keys first tries to run without locks.
 	ValidatesReads(choice ring.Quorum, keys int) bool
 	// ReportUses tells the coordinators of some keys, which decide on their eviction, that a transaction has used them.

@@ -124,6 +124,7 @@ func (c *fakeCluster) Standalone() bool { return c.store.Standalone() }
 func (c *fakeCluster) OverlappingQuorum() ring.Quorum { return ring.Quorum{Strict: ring.Strict} }
 
 func (c *fakeCluster) RaiseReadQuorum(choice ring.Quorum) ring.Quorum { return choice }
+func (c *fakeCluster) MayMissWrites() bool                            { return false }
 
 func (c *fakeCluster) LeavesRegion([]*cluster.Command) bool { return false }
 func (c *fakeCluster) ConfirmRegions(uint8) error           { return nil }

@@ -58,8 +58,9 @@ type deferred struct {
 	swaps   [][2]uint8
 	// swapsFirst means that a flush followed a swap. The order does not affect the result, but other clients see it.
 	swapsFirst bool
-	// hasFlushed means that the transaction has deleted the keys for a flush itself.
-	hasFlushed bool
+	// hasFlushed means that the transaction has deleted the keys for a flush itself, and partial that absent nodes may
+	// have more.
+	hasFlushed, partial bool
 	// messages publish what followed a flush or swap.
 	messages []func()
 }
@@ -92,6 +93,9 @@ func finishDeferred(r *command.Request, d deferred) error {
 		if !r.Handler.Cluster.Standalone() {
 			r.Handler.Cluster.WaitReplicas(r.Ctx, cluster.Writes{}, math.MaxInt)
 		}
+	}
+	if err == nil && d.partial {
+		return keyspace.ErrPartialFlush
 	}
 	return inDoubt(err)
 }
@@ -229,7 +233,10 @@ func (s *Txn) flushListed(limit int64) error {
 		return nil
 	}
 	list, ok := s.cachedQuery(fmt.Sprint("flush", pending, done, limit), func(s *Txn) queryResult {
-		return s.listKeys(pending, done, limit)
+		partial := s.h.Cluster.MayMissWrites()
+		list := s.listKeys(pending, done, limit)
+		list.partial = partial || s.h.Cluster.MayMissWrites()
+		return list
 	})
 	switch {
 	case !ok:
@@ -239,6 +246,7 @@ func (s *Txn) flushListed(limit int64) error {
 		s.Abort(list.err)
 	default:
 		s.completeFlushes(list.keys)
+		s.deferredOps.partial = s.deferredOps.partial || list.partial
 	}
 	return nil
 }

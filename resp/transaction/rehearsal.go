@@ -49,9 +49,10 @@ type query struct {
 
 // queryResult is the reply to a command, or a list of keys.
 type queryResult struct {
-	reply []byte
-	keys  []object.Key
-	err   error
+	reply   []byte
+	keys    []object.Key
+	partial bool // keys may lack some that only absent nodes have
+	err     error
 }
 
 // queryCluster runs such a command, and corrects its reply for the transaction's changes. It reports false if the run
