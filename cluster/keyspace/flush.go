@@ -102,7 +102,10 @@ func (k *Keyspace) fallbacksExcept(absent []ring.NodeID) targets {
 	table, all, out := k.Peers.Ring(), &engine.SlotSet{}, targets{}
 	all.AddRun(0, object.Slots)
 	for _, node := range table.Nodes() {
-		if set := all.Without(table.SlotsOf(node.ID)); set.Len() > 0 && !slices.Contains(absent, node.ID) {
+		if slices.Contains(absent, node.ID) || k.Peers.SpeaksOnlyBelow(string(node.ID), transport.VersionFlushHints) {
+			continue
+		}
+		if set := all.Without(table.SlotsOf(node.ID)); set.Len() > 0 {
 			out[target{node.ID, true}] = set
 		}
 	}
@@ -172,8 +175,6 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 	timeout := k.Peers.Settings().Timeout
 	if !k.Peers.SpeaksOnlyBelow(string(id), transport.VersionKeyspace) {
 		q.lease = timeout / 2
-	} else if q.hints {
-		return nil
 	}
 	for advanced := time.Now(); time.Since(advanced) < flushTimeout; {
 		next, sent, err := k.requestFlush(id, q)
@@ -183,8 +184,6 @@ func (k *Keyspace) flushNode(id ring.NodeID, q flushRequest) error {
 			return nodeError{id, err}
 		case errors.Is(err, transport.ErrNotSent), id == k.Peers.Self && lacksQuorum(err):
 			return nodeError{id, err}
-		case err != nil && q.hints && err.Error() == coordinator.ErrMalformed.Error():
-			return nil // an earlier release, which cannot flush its hints
 		case err != nil && q.lease > 0 && (id != k.Peers.Self || q.hints):
 			return refusal{fmt.Errorf("node %.8s: %w", id, err), id}
 		case err != nil:

@@ -27,7 +27,7 @@ type flushRequest struct {
 	// lease is for how long after the request was sent a delete may start. Below transport.VersionKeyspace it is 0,
 	// which asks for all pages.
 	lease time.Duration
-	hints bool // it asks for the keys of the node's hints instead, and needs a lease
+	hints bool // it asks for the keys of the node's hints instead; from transport.VersionFlushHints on
 }
 
 func (q flushRequest) encode() []byte {

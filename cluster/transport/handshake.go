@@ -30,7 +30,7 @@ const (
 // The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
-	maxVersion       = VersionHistory
+	maxVersion       = VersionFlushHints
 )
 
 const (
@@ -75,6 +75,8 @@ const (
 	VersionPromiseTimes uint8 = 38
 	// VersionHistory adds the history id to the challenge.
 	VersionHistory uint8 = 39
+	// VersionFlushHints lets a flush delete the keys of hints. A bootstrapping node adds its registers to a refusal.
+	VersionFlushHints uint8 = 40
 )
 
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
