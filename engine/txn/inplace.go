@@ -28,8 +28,12 @@ type InPlace struct {
 	absences []*atomic.Uint32 // to be incremented by Unlatch
 }
 
-// The cells that a function may scan in place, and the size of a record or element that it may read.
-const maxInPlaceScan, maxInPlaceBytes = 128, storage.MaxPacked
+// Limits on what one function may read in place.
+const (
+	maxInPlaceScan  = 128               // cells
+	maxInPlaceBytes = storage.MaxPacked // of a record or element
+	maxInPlaceCopy  = 32 << 10          // of all its elements
+)
 
 // NewInPlace returns an InPlace for a store.
 func NewInPlace(base *Base) *InPlace {

@@ -28,7 +28,20 @@ func (access *Access) MayAllocate(bytes int64) bool {
 // read.
 func (access *Access) MayCopy(bytes int) bool {
 	access.copied += bytes
-	return access.copied <= access.base.LongBytes || access.mayContinue(true)
+	tooMuch := access.copied > access.base.LongBytes || (access.inPlace && access.copied > maxInPlaceCopy)
+	return !tooMuch || access.mayContinue(true)
+}
+
+// MayScan is MayAllocate for a number of cells to read. Asking first saves a scan that would be stopped and repeated.
+func (access *Access) MayScan(cells int) bool {
+	switch {
+	case access.inPlace:
+		return access.mayContinue(cells > maxInPlaceScan)
+	case access.opts.ReadOnly || access.opts.Transaction:
+		return access.mayContinue(cells > ScanLimit)
+	default:
+		return access.mayTouch(cells)
+	}
 }
 
 // mayTouch is MayAllocate for a number of cells to change.
@@ -91,14 +104,7 @@ type limit Access
 // Scan implements record.Limit.
 func (l *limit) Scan() bool {
 	l.scanned++
-	access := (*Access)(l)
-	if l.inPlace {
-		return access.mayContinue(l.scanned > maxInPlaceScan)
-	}
-	if l.opts.ReadOnly || l.opts.Transaction {
-		return access.mayContinue(l.scanned > ScanLimit)
-	}
-	return access.mayTouch(l.scanned)
+	return (*Access)(l).MayScan(l.scanned)
 }
 
 // maxMisses is how many lookups may need the disk while others wait.

@@ -15,7 +15,7 @@ func BitmapSpecs() []command.Spec {
 	access := []command.KeyFlags{command.KeyRO | command.KeyAccess}
 	specs := []command.Spec{
 		{
-			Name: "bitcount", Usage: "<key> [<start> <end> [BYTE|BIT]]",
+			Name: "bitcount", InPlace: true, Usage: "<key> [<start> <end> [BYTE|BIT]]",
 			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: "2.6.0", Complexity: "O(N)", Mode: reads,
 			Run: bitCount, Summary: "Counts the bits that are 1 in a string or a part of it.",
 		},
@@ -44,7 +44,7 @@ func BitmapSpecs() []command.Spec {
 			Summary: "Combines strings bit by bit and stores the result.",
 		},
 		{
-			Name: "bitpos", Usage: "<key> <bit> [<start> [<end> [BYTE|BIT]]]",
+			Name: "bitpos", InPlace: true, Usage: "<key> <bit> [<start> [<end> [BYTE|BIT]]]",
 			Arity: -3, Flags: command.ReadOnly, KeyFlags: access, Since: "2.8.7", Complexity: "O(N)",
 			Mode: reads, Run: bitPos, Summary: "Finds the first bit that is 1 or 0 in a string or a part of it.",
 		},

@@ -146,6 +146,10 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 //
 // A reply that scans many cells or bytes is not built in memory. It is sent in pages during the scan.
 func replyList(c *command.Call, known int64, header func(n int), body func(add func())) {
+	if known > 0 && !c.Access.MayScan(int(known)) {
+		header(0) // the command runs again
+		return
+	}
 	if !pageable(c) {
 		listInPlace(c, max(0, int(known)), header, body)
 		return

@@ -40,7 +40,7 @@ func GeoSpecs() []command.Spec {
 	}
 	specs := []command.Spec{
 		{
-			Name: "geoadd", Usage: "<key> [NX|XX] [CH] (<longitude> <latitude> <member>) ...",
+			Name: "geoadd", InPlace: true, Usage: "<key> [NX|XX] [CH] (<longitude> <latitude> <member>) ...",
 			Arity: -5, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: since, ModeOf: geoAddMode,
 			Run:        geoAdd,
@@ -48,19 +48,19 @@ func GeoSpecs() []command.Spec {
 			Summary:    "Adds one or more members to a geospatial index. The key is created if it doesn't exist.",
 		},
 		{
-			Name: "geodist", Usage: "<key> <member1> <member2> [M|KM|FT|MI]",
+			Name: "geodist", InPlace: true, Usage: "<key> <member1> <member2> [M|KM|FT|MI]",
 			Arity: -4, Flags: command.ReadOnly, KeyFlags: access, Since: since, Complexity: "O(1)",
 			Mode: readsCells, Run: geoDist,
 			Summary: "Returns the distance between two members of a geospatial index.",
 		},
 		{
-			Name: "geohash", Usage: "<key> [<member> ...]",
+			Name: "geohash", InPlace: true, Usage: "<key> [<member> ...]",
 			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: since, Mode: readsCells, Run: geoHash,
 			Complexity: "O(1) for each member requested.",
 			Summary:    "Returns members from a geospatial index as geohash strings.",
 		},
 		{
-			Name: "geopos", Usage: "<key> [<member> ...]",
+			Name: "geopos", InPlace: true, Usage: "<key> [<member> ...]",
 			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: since, Mode: readsCells, Run: geoPos,
 			Complexity: "O(1) for each member requested.",
 			Summary:    "Returns the longitude and latitude of members from a geospatial index.",

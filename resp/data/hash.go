@@ -29,7 +29,7 @@ func HashSpecs() []command.Spec {
 			Summary: "Returns the value of a field in a hash.",
 		},
 		{
-			Name: "hgetall", Usage: "<key>",
+			Name: "hgetall", InPlace: true, Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly, KeyFlags: access, Tips: unordered, Complexity: whole,
 			Mode: reads, Run: hGetAll,
 			Summary: "Returns all fields and values in a hash.",
@@ -51,7 +51,7 @@ func HashSpecs() []command.Spec {
 				"field doesn't exist.",
 		},
 		{
-			Name: "hkeys", Usage: "<key>",
+			Name: "hkeys", InPlace: true, Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly, KeyFlags: access, Tips: unordered, Complexity: whole,
 			Mode: reads, Run: hKeys,
 			Summary: "Returns all fields in a hash.",
@@ -109,7 +109,7 @@ func HashSpecs() []command.Spec {
 			Summary: "Returns the length of the value of a field.",
 		},
 		{
-			Name: "hvals", Usage: "<key>",
+			Name: "hvals", InPlace: true, Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly, KeyFlags: access, Tips: unordered, Complexity: whole,
 			Mode: reads, Run: hVals,
 			Summary: "Returns all values in a hash.",

@@ -24,7 +24,7 @@ func HyperloglogSpecs() []command.Spec {
 			Summary: "Adds elements to a HyperLogLog. Creates the key if it doesn't exist.",
 		},
 		{
-			Name: "pfcount", Usage: "<key> ...",
+			Name: "pfcount", InPlace: true, Usage: "<key> ...",
 			Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, KeyStep: 1,
 			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess},
 			Complexity: "O(N) where N is the number of keys", Mode: reads, Run: pfCount,

@@ -33,7 +33,7 @@ func ListSpecs() []command.Spec {
 			Summary:    "Returns an element from a list by its index.",
 		},
 		{
-			Name: "linsert", Usage: "<key> (BEFORE|AFTER) <pivot> <element>",
+			Name: "linsert", InPlace: true, Usage: "<key> (BEFORE|AFTER) <pivot> <element>",
 			Arity: 5, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: insert, Since: "2.2.0",
 			Mode: changes, Run: lInsert,
 			Complexity: "O(N) where N is the number of elements to traverse before seeing the pivot.",
@@ -66,7 +66,7 @@ func ListSpecs() []command.Spec {
 				"was popped.",
 		},
 		{
-			Name: "lpos", Usage: "<key> <element> [RANK <rank>] [COUNT <num-matches>] [MAXLEN <len>]",
+			Name: "lpos", InPlace: true, Usage: "<key> <element> [RANK <rank>] [COUNT <num-matches>] [MAXLEN <len>]",
 			Arity: -3, Flags: command.ReadOnly, KeyFlags: access, Since: "6.0.6", Mode: reads, Run: lPos,
 			Complexity: "O(N) where N is the number of elements in the list.",
 			Summary:    "Returns the index of matching elements in a list.",
@@ -85,14 +85,14 @@ func ListSpecs() []command.Spec {
 			Summary: "Prepends one or more elements to a list only when the list exists.",
 		},
 		{
-			Name: "lrange", Usage: "<key> <start> <stop>",
+			Name: "lrange", InPlace: true, Usage: "<key> <start> <stop>",
 			Arity: 4, Flags: command.ReadOnly, KeyFlags: access, Mode: reads, Run: lRange,
 			Complexity: "O(log(S)+N) where S is the distance from the nearer end and N is the number of elements in " +
 				"the range.",
 			Summary: "Returns a range of elements from a list.",
 		},
 		{
-			Name: "lrem", Usage: "<key> <count> <element>",
+			Name: "lrem", InPlace: true, Usage: "<key> <count> <element>",
 			Arity: 4, Flags: command.WriteFlag, KeyFlags: remove, ModeOf: lRemMode, Run: lRem,
 			Complexity: "O(N) where N is the number of elements in the list.",
 			Summary:    "Removes elements from a list. Deletes the list if the last element was removed.",

@@ -63,7 +63,7 @@ func SetSpecs() []command.Spec {
 			Summary: "Determines whether a member belongs to a set.",
 		},
 		{
-			Name: "smembers", Usage: "<key>",
+			Name: "smembers", InPlace: true, Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly, KeyFlags: access, Tips: unordered, Mode: reads, Run: sMembers,
 			Complexity: "O(N) where N is the set cardinality.", Summary: "Returns all members of a set.",
 		},

@@ -64,7 +64,7 @@ func StreamSpecs() []command.Spec {
 			Summary:    "Returns a summary of what is pending in a consumer group, or pending entries.",
 		},
 		{
-			Name: "xrange", Usage: "<key> <start> <end> [COUNT <count>]",
+			Name: "xrange", InPlace: true, Usage: "<key> <start> <end> [COUNT <count>]",
 			Arity: -4, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Mode: reads, Run: xRange,
 			Complexity: "O(N) with the number of entries returned.",
@@ -89,7 +89,7 @@ func StreamSpecs() []command.Spec {
 			Summary:    "Delivers new or pending entries of streams to a consumer of a group, optionally blocking.",
 		},
 		{
-			Name: "xrevrange", Usage: "<key> <end> <start> [COUNT <count>]",
+			Name: "xrevrange", InPlace: true, Usage: "<key> <end> <start> [COUNT <count>]",
 			Arity: -4, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Mode: reads, Run: xRevRange,
 			Complexity: "O(N) with the number of entries returned.",

@@ -71,7 +71,7 @@ func StringSpecs() []command.Spec {
 			Summary: "Returns the string value of a key after setting its expiration time.",
 		},
 		{
-			Name: "getrange", Usage: "<key> <start> <end>",
+			Name: "getrange", InPlace: true, Usage: "<key> <start> <end>",
 			Arity: 4, Flags: command.ReadOnly, KeyFlags: access, Since: "2.4.0", Complexity: substring, Mode: reads,
 			Run: getRange, Summary: "Returns a substring of the string stored at a key.",
 		},
@@ -163,7 +163,7 @@ func StringSpecs() []command.Spec {
 			Mode: changes, Run: setNX, Summary: "Set the string value of a key only when the key doesn't exist.",
 		},
 		{
-			Name: "setrange", Usage: "<key> <offset> <value>",
+			Name: "setrange", InPlace: true, Usage: "<key> <offset> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "2.2.0",
 			Complexity: "O(M) with M being the length of the string",
@@ -178,7 +178,7 @@ func StringSpecs() []command.Spec {
 			Summary: "Returns the length of a string value.",
 		},
 		{
-			Name: "substr", Usage: "<key> <start> <end>",
+			Name: "substr", InPlace: true, Usage: "<key> <start> <end>",
 			Arity: 4, Flags: command.ReadOnly, KeyFlags: access, Since: "1.0.0", Complexity: substring, Mode: reads,
 			Run: getRange, Summary: "Returns a substring from a string value.", Deprecated: "`GETRANGE`",
 			DeprecatedSince: "2.0.0",

@@ -159,7 +159,7 @@ func zsetRangeSpecs() []command.Spec {
 	query := func(name, first, instead, summary string, is rangeKind) command.Spec {
 		s := command.Spec{
 			Name: name, Arity: -4, Flags: command.ReadOnly, KeyFlags: access, Since: first, Complexity: part,
-			Mode: reads, Run: zRange(is), Summary: summary,
+			Mode: reads, InPlace: true, Run: zRange(is), Summary: summary,
 		}
 		if instead != "" {
 			s.Deprecated, s.DeprecatedSince = instead, since

@@ -147,6 +147,15 @@ func (q *rangeQuery) each(o *object.Object, visit func(kind.SortKey) bool) {
 	kind.Between(o, object.ZSet, r, q.reverse, skip, limit)(visit)
 }
 
+// count returns the number of members that each visits, or -1 if only a scan can tell.
+func (q *rangeQuery) count(o *object.Object) int64 {
+	if o == nil || q.by != byRank {
+		return -1
+	}
+	_, n := kind.RankWindow(o.Count(object.ZSet), q.first, q.last)
+	return n
+}
+
 // of is each as an iterator.
 func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
 	return func(yield func(kind.SortKey) bool) { q.each(o, yield) }
@@ -164,7 +173,7 @@ func zRange(is rangeKind) func(*command.Call) {
 		if !ok {
 			return
 		}
-		replyList(c, -1, func(n int) { pairs(c, n, q.scores) }, func(add func()) {
+		replyList(c, q.count(o), func(n int) { pairs(c, n, q.scores) }, func(add func()) {
 			scores := q.scores // the visitor is on the heap, and would take q there
 			q.each(o, func(s kind.SortKey) bool {
 				if scores {

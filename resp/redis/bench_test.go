@@ -2,9 +2,12 @@ package redis
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/engine"
 )
 
 // instantCluster answers every command with the same bytes, so that only dispatch is measured.
@@ -64,5 +67,48 @@ func BenchmarkRun(b *testing.B) {
 		if err := n.cluster.store.View(fakeTask{n.Handler.Handler, c}); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// BenchmarkInPlace measures pipelines of 16 commands on the small keys of a standalone store on disk, without sockets.
+// An @ is the number of a key, and a # is one that changes.
+func BenchmarkInPlace(b *testing.B) {
+	const keys, depth = 1024, 16
+	repeat := func(n int, words string) (all string) {
+		for i := range n {
+			all += " " + strings.ReplaceAll(words, "#", strconv.Itoa(i))
+		}
+		return all
+	}
+	hash, list := "hset k@"+repeat(40, "field-# some-value-#"), "rpush k@"+repeat(60, "item-#")
+	zset, sketch := "zadd k@"+repeat(60, "# member-#"), "pfadd k@"+repeat(200, "visitor-#")
+	for _, c := range []struct{ setup, line string }{
+		{"set k@ 1", "set k@ #"}, {"set k@ 1", "incr k@"}, {sketch, "pfcount k@"},
+		{hash, "hget k@ field-5"}, {hash, "hset k@ field-5 #"}, {hash, "hgetall k@"},
+		{list, "lrange k@ 0 9"}, {list, "lmove k@ k@ left right"},
+		{zset, "zadd k@ # member-7"}, {zset, "zrange k@ 0 9"},
+	} {
+		b.Run(strings.Fields(c.line)[0], func(b *testing.B) {
+			o := engine.DefaultOptions()
+			o.Dir = b.TempDir()
+			n := newKeyspaceOver(b, o)
+			n.cluster.store.SetStandalone(true)
+			n.cluster.store.SetCacheBytes(1 << 30)
+			s := n.session()
+			var commands [][][]byte
+			for i := range 4 * keys {
+				fill := strings.NewReplacer("@", strconv.Itoa(i%keys), "#", strconv.Itoa(10_000+i))
+				if i < keys {
+					n.run(s, fill.Replace(c.setup))
+				}
+				commands = append(commands, batchOf(fill.Replace(c.line))...)
+			}
+			b.ReportAllocs()
+			for i, done := 0, func() {}; b.Loop(); i = (i + depth) % len(commands) {
+				s.Out.Buf = s.Out.Buf[:0]
+				n.Serve(s, commands[i:i+depth], done)
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*depth), "ns/command")
+		})
 	}
 }

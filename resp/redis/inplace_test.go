@@ -131,7 +131,10 @@ func compareInPlace(t *testing.T, f *family, l layout) {
 
 func TestWhatRunsInPlace(t *testing.T) {
 	long := strings.Repeat("v", 5000)
-	setup := []string{"set long " + long, "hset h a 1 b 2 long " + long, "rpush l" + strings.Repeat(" element", 300)}
+	setup := []string{
+		"set long " + long, "hset h a 1 b 2 long " + long, "rpush l" + strings.Repeat(" element", 300),
+		"rpush wide" + strings.Repeat(" "+long[:2000], 20),
+	}
 	for _, c := range []struct {
 		lines []string
 		tasks int // how many of the last lines
@@ -144,7 +147,13 @@ func TestWhatRunsInPlace(t *testing.T) {
 		{[]string{"rpoplpush l m", "sadd s a b", "smove s t a", "scard t"}, 0},
 		{[]string{"set a 1", "mget a {a}b", "mget long {long}b", "get a"}, 2},
 		{[]string{"set a 1", "mset {serial}a 1 serial 1", "get a"}, 2},
-		{[]string{"set a 1", "lrange l 0 0", "get a"}, 2},
+		{[]string{"set a 1", "lrange l 0 99", "zadd z 1 a 2 b", "zrange z 0 -1", "smembers s", "pfcount p", "get a"}, 0},
+		{[]string{"hset g a 1", "hgetall g", "lrem l 1 element", "xadd x 1-1 a 1", "xrange x - +", "getrange a 0 1"}, 0},
+		{[]string{"set a 1", "lrange l 0 199", "get a"}, 2},
+		{[]string{"set a 1", "lpos l absent", "get a"}, 2},
+		{[]string{"set a 1", "hgetall h", "get a"}, 2},
+		{[]string{"lrange wide 0 9", "lrange wide 0 19", "get a"}, 2},
+		{[]string{"set a 1", "hrandfield absent 2", "get a"}, 2},
 		{[]string{"get a", "get long", "get a"}, 2},
 		{[]string{"set a 1", "set serial 1", "get a"}, 2},
 		{[]string{"get serial"}, 1},
@@ -215,7 +224,7 @@ func TestInPlaceLosesNoUpdate(t *testing.T) {
 				case c == 0:
 					lines = slices.Concat([]string{"multi"}, lines, []string{"exec"})
 				case i%4 == c:
-					lines = slices.Insert(lines, i%5, "lrange l 0 -1")
+					lines = slices.Insert(lines, i%5, "sort l alpha") // a task
 				}
 				n.run(s, lines...)
 			}
