@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kindredkv/kindred/internal/testkit"
@@ -18,6 +19,14 @@ func ticking(t *testing.T, step time.Duration) *node {
 	var passed atomic.Int64
 	return newKeyspace(t, func(o *command.Options) {
 		o.Now = func() time.Time { return time.Unix(1700000000, passed.Add(int64(step))) }
+	})
+}
+
+// onTicking runs a test on such a node in fake time, in which no script is restarted because the machine is busy.
+func onTicking(t *testing.T, step time.Duration, test func(*testing.T, *node)) {
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Minute) // fake time: the watcher of scripts ends
+		test(t, ticking(t, step))
 	})
 }
 
@@ -42,11 +51,12 @@ func TestPipelinedTransactionsShareOne(t *testing.T) {
 		strings.Repeat("sinter s t;incr c;", 16):                     16,
 		"setrange c 999999 x;" + strings.Repeat(exec+"get c;", 16):   16,
 	} {
-		n := ticking(t, 0)
-		n.replies(t, n.session(), batchOf(strings.Split(pipeline+"ping", ";")...))
-		if n.cluster.txns != want {
-			t.Errorf("%.80s: %d transactions, want %d", pipeline, n.cluster.txns, want)
-		}
+		onTicking(t, 0, func(t *testing.T, n *node) {
+			n.replies(t, n.session(), batchOf(strings.Split(pipeline+"ping", ";")...))
+			if n.cluster.txns != want {
+				t.Errorf("%.80s: %d transactions, want %d", pipeline, n.cluster.txns, want)
+			}
+		})
 	}
 }
 

@@ -43,8 +43,7 @@ func TestScriptsInPipelines(t *testing.T) {
 		{"slow ones", []line{incr(raise), incr(raise), incr(raise), incr(raise)},
 			[]any{int64(1), int64(2), int64(3), int64(4)}, 4, 10 * time.Millisecond},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			n := ticking(t, c.takes)
+		check := func(t *testing.T, n *node) {
 			var batch [][][]byte
 			for _, words := range c.batch {
 				var args [][]byte
@@ -63,6 +62,7 @@ func TestScriptsInPipelines(t *testing.T) {
 			if got := n.cluster.txns + int(n.cluster.slotTxns.Load()); got != c.steps {
 				t.Errorf("%d transactions, want %d", got, c.steps)
 			}
-		})
+		}
+		t.Run(c.name, func(t *testing.T) { onTicking(t, c.takes, check) })
 	}
 }
