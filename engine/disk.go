@@ -72,6 +72,14 @@ func (s *Store) DiskNearlyFull() bool { return s.db.NearlyFull() }
 // DirectoryMissing reports whether the store's directory was deleted, moved or replaced. DiskNearlyFull is then true.
 func (s *Store) DirectoryMissing() bool { return !s.db.InMemory() && s.db.Disk().DirectoryMissing() }
 
+// DescriptorWaits is disk.Disk.DescriptorWaits, or nil for a store in memory.
+func (s *Store) DescriptorWaits() <-chan struct{} {
+	if s.db.InMemory() {
+		return nil
+	}
+	return s.db.Disk().DescriptorWaits()
+}
+
 // DiskSpare returns how many bytes may be written before the disk is nearly full. It is updated every second.
 func (s *Store) DiskSpare() int64 { return s.db.Spare() }
 

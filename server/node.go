@@ -130,7 +130,9 @@ func start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		return fail(err)
 	}
 	n.store.SetMemoryBound(n.bound.Load().bytes)
-	undo = append(undo, func() { _ = n.store.Close() })
+	undo = append(undo, func() {
+		_, _ = n.closeUnlessStarved(stop, func(context.Context) (obstacle, error) { return "", n.store.Close() })
+	})
 	if err := n.locateAmongMembers(stop); err != nil {
 		return fail(err)
 	}

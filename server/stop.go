@@ -35,9 +35,17 @@ type stopper struct {
 	once sync.Once
 	done chan struct{} // closed when the node has stopped
 	// These two are set before that.
-	err       error
-	abandoned bool // commands were still running
+	err      error
+	leftOpen obstacle
 }
+
+// obstacle is what has kept a node that stopped from closing its store, or "".
+type obstacle string
+
+const (
+	runningCommands obstacle = "commands were running"
+	noDescriptors   obstacle = "no file descriptor was free"
+)
 
 // stopRequest holds the parameters of a shutdown.
 type stopRequest struct {
@@ -184,8 +192,8 @@ func (n *Node) stop(hurry context.Context, o stopRequest) error {
 	}
 	err := n.Stop(limit)
 	switch {
-	case err == nil && n.stopper.abandoned:
-		n.log.Warn("stopped while commands were running: the store is synced, but not closed")
+	case err == nil && n.stopper.leftOpen != "":
+		n.log.Warn("stopped while " + string(n.stopper.leftOpen) + ": the store is synced, but not closed")
 	case err == nil:
 		n.log.Info("stopped cleanly")
 	case o.Force:
@@ -228,13 +236,57 @@ func (n *Node) Stop(ctx context.Context) error { return n.stopFor(ctx, nil) }
 func (n *Node) stopFor(ctx context.Context, why error) error {
 	s := &n.stopper
 	s.once.Do(func() {
-		s.err = errors.Join(why, n.close(ctx))
+		var err error
+		if s.leftOpen, err = n.closeUnlessStarved(ctx, n.close); s.leftOpen != "" {
+			err = errors.Join(err, n.store.Sync())
+		}
+		s.err = errors.Join(why, err)
 		close(s.done)
 	})
 	return s.err
 }
 
-func (n *Node) close(ctx context.Context) error {
+// closeUnlessStarved runs a function that closes the store, and parts that use it. Any of them may wait for a file
+// descriptor without end. If the store starves, the function's context is canceled, which cuts off the clients and
+// frees their descriptors. If it starves again, the function is left running.
+func (n *Node) closeUnlessStarved(
+	ctx context.Context, closeParts func(context.Context) (obstacle, error),
+) (obstacle, error) {
+	ctx, cutOff := context.WithCancel(ctx)
+	defer cutOff()
+	var leftOpen obstacle
+	var err error
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		leftOpen, err = closeParts(ctx)
+	}()
+	if n.starves(closed) {
+		cutOff()
+		if n.starves(closed) {
+			return noDescriptors, nil
+		}
+	}
+	return leftOpen, err
+}
+
+// starves waits for done. It returns true instead if the store waits for a file descriptor, and again after minGrace.
+func (n *Node) starves(done <-chan struct{}) bool {
+	waits := n.store.DescriptorWaits()
+	return before(done, waits) && before(done, time.After(minGrace)) && before(done, waits)
+}
+
+// before reports whether an event comes before done is closed.
+func before[T any](done <-chan struct{}, event <-chan T) bool {
+	select {
+	case <-event:
+		return true
+	case <-done:
+		return false
+	}
+}
+
+func (n *Node) close(ctx context.Context) (leftOpen obstacle, err error) {
 	var errs []error
 	if n.web != nil {
 		errs = append(errs, n.web.Close())
@@ -253,12 +305,10 @@ func (n *Node) close(ctx context.Context) error {
 	n.running.Wait()
 	errs = append(errs, n.cluster.Close())
 	if cut != nil && !n.awaitCommands() {
-		n.stopper.abandoned = true
-		errs = append(errs, n.store.Sync())
 		go func() { _ = n.closeStore() }() // unless the process ends first
-		return errors.Join(errs...)
+		return runningCommands, errors.Join(errs...)
 	}
-	return errors.Join(append(errs, n.closeStore())...)
+	return "", errors.Join(append(errs, n.closeStore())...)
 }
 
 // awaitCommands waits briefly for the commands of clients that were cut off, and reports whether the store has finished

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"syscall"
 	"time"
 
@@ -15,15 +14,18 @@ import (
 // that needs no new file continues. During Open the wait is limited, so that the node can report why it does not start.
 type descriptorFS struct {
 	vfs.FS
-	opened func() bool
-	log    *slog.Logger
+	disk *Disk
 }
 
 const (
-	maxDescriptorPause     = time.Second
+	maxDescriptorPause     = 100 * time.Millisecond
 	descriptorTimeout      = 10 * time.Second
 	descriptorWarnInterval = 10 * time.Second
 )
+
+// DescriptorWaits returns a channel that delivers several times a second while the store waits for a file descriptor.
+// Any operation may be held up by that wait, including Close, but not appending to the log and syncing it.
+func (d *Disk) DescriptorWaits() <-chan struct{} { return d.descriptorWaits }
 
 // lacksDescriptor reports that a file could not be opened because too many are open.
 func lacksDescriptor(err error) bool {
@@ -32,20 +34,24 @@ func lacksDescriptor(err error) bool {
 
 // retryOpen calls open until a descriptor is available.
 func retryOpen[T any](d descriptorFS, name string, open func() (T, error)) (T, error) {
-	begun, warned := time.Now(), time.Time{}
+	begun, warned, log := time.Now(), time.Time{}, d.disk.options.Logger
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, maxDescriptorPause) {
 		opened, err := open()
 		if !lacksDescriptor(err) {
+			if !warned.IsZero() {
+				log.Info("the store no longer waits for a file descriptor", "file", name, "waited", time.Since(begun))
+			}
 			return opened, err
 		}
-		if !d.opened() && time.Since(begun) > descriptorTimeout {
+		if !d.disk.opened.Load() && time.Since(begun) > descriptorTimeout {
 			return opened, fmt.Errorf("%w: raise the limit of open files, as by ulimit -n", err)
 		}
 		if time.Since(warned) > descriptorWarnInterval {
 			warned = time.Now()
-			d.log.Warn("the store waits for a file descriptor: too many files and connections are open",
+			log.Warn("the store waits for a file descriptor: too many files and connections are open",
 				"file", name, "error", err)
 		}
+		notify(d.disk.descriptorWaits)
 		time.Sleep(pause)
 	}
 }

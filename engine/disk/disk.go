@@ -59,6 +59,8 @@ type Disk struct {
 	turn         chan struct{} // see compactPart
 	reclaimed    atomic.Int64  // the sum of Usage.Released before each Compact
 
+	descriptorWaits chan struct{} // unbuffered, so that it tells of no past wait
+
 	failed     atomic.Bool
 	pebbleOpen atomic.Bool // db has been opened
 	opened     atomic.Bool // Open has succeeded, so failures call Fatal

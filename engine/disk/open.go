@@ -14,7 +14,10 @@ const cleanupTimeout = time.Second
 // makes Open fail instead of calling Fatal. load runs on its own goroutine, which Pebble may end on a fatal error.
 func Open(o Options, load func(*Disk) error) (*Disk, error) {
 	d := &Disk{options: o, turn: make(chan struct{}, 1), openResult: make(chan error, 1)}
-	d.options.FS = descriptorFS{directoryFS{o.FS, &d.directory}, d.opened.Load, o.Logger}
+	d.descriptorWaits = make(chan struct{})
+	present := directoryFS{o.FS, &d.directory}
+	d.options.FS = descriptorFS{present, d}
+	d.space.fs, d.space.dir, d.space.logger = present, o.Dir, o.Logger
 	d.guarded = d.guard(d.options.FS)
 	if err := d.open(load); err != nil {
 		return nil, fmt.Errorf("open store %q: %w", o.Dir, err)
@@ -27,7 +30,7 @@ func (d *Disk) open(load func(*Disk) error) (err error) {
 	if err := makeDirectory(d.options.FS, d.options.Dir); err != nil {
 		return err
 	}
-	d.space.init(&d.options)
+	d.space.findReserve()
 	if d.lock, err = lockDirectory(d.guarded, d.options.Dir); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ import (
 // The free space that the system reports may ignore a limit, such as a quota or the number of inodes. Once a write has
 // exceeded one, the disk counts as having no free space until a trial allocation succeeds.
 type space struct {
-	fs     FS
+	fs     FS // does not wait for descriptors, because writes to the log check the space
 	dir    string
 	logger *slog.Logger
 
@@ -49,9 +49,8 @@ const (
 	maxHeadroom, maxReserve         = 512 << 20, 96 << 20
 )
 
-// init finds the reserve of an earlier run. It changes no files.
-func (s *space) init(o *Options) {
-	s.fs, s.dir, s.logger = o.FS, o.Dir, o.Logger
+// findReserve finds the reserve of an earlier run. It changes no files.
+func (s *space) findReserve() {
 	for ; s.reserved < reserveFiles+urgentFiles; s.reserved++ {
 		if _, err := s.fs.Stat(s.reservePath(s.reserved)); err != nil {
 			break
