@@ -72,7 +72,10 @@ func (s *Service) accept(ctx context.Context, port net.Listener, secrets []strin
 	for ctx.Err() == nil {
 		raw, err := port.Accept()
 		if err != nil {
-			_ = throttle.Sleep(ctx, retryPause) // the port is closed, or descriptors have run out
+			if !errors.Is(err, net.ErrClosed) {
+				s.o.Logger.Warn("cannot accept links from other regions", "error", err)
+			}
+			_ = throttle.Sleep(ctx, retryPause)
 			continue
 		}
 		handshakes <- struct{}{}
