@@ -17,6 +17,7 @@ import (
 type contest struct {
 	title       string
 	contestants []contestant
+	peers       []peer // those that are contestants unless they are missing
 	rounds      []round
 	// interleaved runs the servers side by side, and takes turns at each step. The speed of a shared machine changes
 	// within seconds, so rates are comparable only if they are measured in quick succession.
@@ -133,10 +134,15 @@ func (f *fleet) hold(c contest) (string, error) {
 		return "", nil
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "## %s\nMeasured on %s, repeats: %d. %s\n%s",
-		c.title, time.Now().UTC().Format(time.DateOnly), repeats, machine(), f.missingText())
+	b.WriteString(f.heading(c, repeats))
 	printTables(&b, columns, scores)
 	return b.String(), nil
+}
+
+// heading returns the lines above the tables of a contest.
+func (f *fleet) heading(c contest, repeats int) string {
+	return fmt.Sprintf("## %s\nMeasured on %s, repeats: %d. %s\n%s",
+		c.title, time.Now().UTC().Format(time.DateOnly), repeats, machine(), missingText(f.missingOf(c.peers)))
 }
 
 // runRound runs a round on fresh servers of some contestants, and appends each step's figures to their series, which

@@ -52,7 +52,7 @@ func (f *fleet) residentSize() contest {
 	for _, kind := range collectionKinds {
 		rounds = append(rounds, round{holding(kind+" of 1 M", 1_000_000, writeMembers("large", kind))})
 	}
-	return contest{title: "Memory", once: true, rounds: rounds, contestants: slices.Concat(
+	return contest{title: "Memory", once: true, peers: []peer{valkeyPeer}, rounds: rounds, contestants: slices.Concat(
 		f.singleNodes(", `dir \"\"`", 1.25, "--dir", ""), f.singleNodes(", on disk", 1.5),
 		[]contestant{f.singleServer(f.valkey(), "--appendonly", "no")},
 	)}
@@ -68,7 +68,7 @@ func (f *fleet) evictingCache() contest {
 	}}
 	writes := load{test: "set", pipeline: 16, requests: 600_000, random: 100_000_000}
 	return contest{
-		title: "A full cache",
+		title: "A full cache", peers: []peer{valkeyPeer},
 		contestants: append(f.singleNodes("", 0, slices.Concat(limit, []string{"--dir", ""})...),
 			f.singleServer(f.valkey(), slices.Concat(limit, []string{"--appendonly", "no"})...)),
 		rounds: []round{{hits, f.rate(table, "SET P16 /s", 0.8, writes), f.bounded(table)}},
@@ -151,7 +151,7 @@ func (f *fleet) onDisk(title, items string, populate func(*system) error, loads 
 	}
 	c := contest{
 		title: title, once: true, interleaved: true, rounds: []round{append(r, f.bounded(table))},
-		contestants: f.singleNodes("", 0, "--maxmemory", fmt.Sprint(maxmemoryMB, "mb")),
+		contestants: f.singleNodes("", 0, "--maxmemory", fmt.Sprint(maxmemoryMB, "mb")), peers: []peer{kvrocksPeer},
 	}
 	for _, p := range f.kvrocks {
 		start := func() (*system, error) { return f.startKvrocks(p) }

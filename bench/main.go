@@ -92,7 +92,7 @@ func run(s settings) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(os.Stderr, peers.missingText())
+	fmt.Fprint(os.Stderr, missingText(peers.missing))
 	if s.short && s.brief {
 		s.repeats, s.part, s.update = 1, 200, false
 	} else if s.short {

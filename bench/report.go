@@ -31,7 +31,7 @@ func report(s settings, peers programs, p page) error {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, introduction, time.Now().UTC().Format(time.DateOnly), machine(), peers.missingText())
+	fmt.Fprintf(&b, introduction, time.Now().UTC().Format(time.DateOnly), machine(), missingText(peers.missing))
 	b.WriteString(p.sections)
 	if len(p.results) > 0 {
 		own := reportAllRows(&b, s, peers, p)

@@ -25,7 +25,7 @@ func (f *fleet) serialNodes() []contestant {
 
 // serialLocks compares locks on serial keys with etcd's. Both sync every write on a majority of three nodes.
 func (f *fleet) serialLocks() contest {
-	c := contest{title: "Serial locks", interleaved: true}
+	c := contest{title: "Serial locks", interleaved: true, peers: []peer{etcdPeer}}
 	if len(f.etcd) == 0 {
 		c.skipped = "etcd is missing"
 		return c

@@ -34,7 +34,7 @@ func (f *fleet) collections(title string, keys, requests int, write writer, comm
 		l := load{command: command, pipeline: 16, requests: requests, random: keys}
 		r = append(r, f.rateInBursts("requests /s, P16", command[0], 0, l))
 	}
-	c := contest{title: title, interleaved: true, rounds: []round{r}}
+	c := contest{title: title, interleaved: true, peers: []peer{redis8Peer}, rounds: []round{r}}
 	for _, empty := range append(f.singleNodes("", 0), f.singleServer(f.servers[0])) {
 		filled := empty
 		filled.start = func() (*system, error) {

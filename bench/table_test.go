@@ -79,12 +79,36 @@ func TestFindPrograms(t *testing.T) {
 	t.Setenv("KINDRED_VALKEY", valkey)
 	got, err := findPrograms()
 	if err != nil || !slices.Equal(got.servers, []program{{"Valkey 9.1.2", valkey}}) ||
-		len(got.missing) != 4 || !strings.Contains(got.missingText(), "KINDRED_REDIS8") {
+		len(got.missing) != 4 || !strings.Contains(missingText(got.missing), "KINDRED_REDIS8") {
 		t.Errorf("%+v, %v", got, err)
 	}
 	t.Setenv("KINDRED_REDIS8", filepath.Join(dir, "absent"))
 	if _, err := findPrograms(); err == nil {
 		t.Error("no error for a variable that names no program")
+	}
+}
+
+func TestSectionsNameTheirMissingPeers(t *testing.T) {
+	const redis8, valkey = "Redis 8.8 (set `KINDRED_REDIS8`)", "Valkey 9.1 (set `KINDRED_VALKEY`)"
+	const kvrocks, etcd = "Kvrocks (set `KINDRED_KVROCKS`)", "etcd (set `KINDRED_ETCD`)"
+	for name, test := range map[string]struct {
+		missing []peer
+		want    map[string]string // by section; the others name none
+	}{
+		"none":      {},
+		"Redis 7.0": {[]peer{redis7Peer}, map[string]string{"one": "Redis 7.0 (set `KINDRED_REDIS7`)"}},
+		"all but Redis 7.0": {[]peer{redis8Peer, valkeyPeer, kvrocksPeer, etcdPeer}, map[string]string{
+			"one": redis8 + ", " + valkey, "three": redis8, "small": redis8, "medium": redis8,
+			"memory": valkey, "cache": valkey, "disk": kvrocks, "hash": kvrocks, "locks": etcd,
+		}},
+	} {
+		f := &fleet{part: 1, servers: []program{{name: "Redis"}}, missing: test.missing}
+		for section, contestOf := range contests {
+			_, got, _ := strings.Cut(f.heading(contestOf(f), 1), "Missing peers: ")
+			if got = strings.TrimSuffix(got, ".\n"); got != test.want[section] {
+				t.Errorf("with %s missing, %s names %q, want %q", name, section, got, test.want[section])
+			}
+		}
 	}
 }
 

@@ -43,6 +43,7 @@ func (f *fleet) oneNode() contest {
 	}
 	r = append(r, f.halfLoadLatency())
 	c := contest{title: "One node", interleaved: true, contestants: f.singleNodes("", 0), rounds: []round{r}}
+	c.peers = []peer{redis8Peer, valkeyPeer, redis7Peer}
 	for _, p := range f.servers {
 		c.contestants = append(c.contestants, f.singleServer(p))
 	}
@@ -57,11 +58,11 @@ func (f *fleet) clusterRate(test string, pipeline, requests int, aim float64) st
 
 // threeNodes has runs of several seconds, because with --cluster redis-benchmark ends on a 250 ms tick.
 func (f *fleet) threeNodes() contest {
-	peer := contestant{name: f.servers[0].name + ", three masters", peer: true}
-	peer.start = func() (*system, error) { return f.startRedisNodes(f.base+10, 0) }
+	masters := contestant{name: f.servers[0].name + ", three masters", peer: true}
+	masters.start = func() (*system, error) { return f.startRedisNodes(f.base+10, 0) }
 	return contest{
-		title: "Three nodes with cluster clients", interleaved: true,
-		contestants: append(f.kindreds("", 0, f.steady(f.startClusterPorts)), peer),
+		title: "Three nodes with cluster clients", interleaved: true, peers: []peer{redis8Peer},
+		contestants: append(f.kindreds("", 0, f.steady(f.startClusterPorts)), masters),
 		rounds: []round{{
 			f.clusterRate("set", 1, 150_000, 0.6), f.clusterRate("get", 1, 200_000, 0.75),
 			f.clusterRate("set", 16, 800_000, 0.45), f.clusterRate("get", 16, 1_600_000, 0.7),
