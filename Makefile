@@ -40,12 +40,10 @@ RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -vet=off -timeout 30m -ra
 # Comparisons with a real Redis and two long tests of the engine have one client, and are slow under the detector.
 SEQUENTIAL := Conformance|Behaves?LikeRedis|AgreeWithRedis|RedisOrder|ProgramsUnderTheDebugger
 SEQUENTIAL := $(SEQUENTIAL)|ExpiringFollowsDeadlines|ManyCommandsOnAKeyTakeWork
-# Whole clusters on fake time get one processor, because the detector crashes when two timers of one synctest bubble
-# run at once (golang/go#78156).
 race: ## run the shorter tests under the race detector; LONG=1 adds whole clusters and comparisons with Redis
 	$(RACE) $(if $(LONG),,-skip '$(SEQUENTIAL)') $$($(SHARE) | grep -Ev '/clustertest|/region')
 	$(if $(LONG),$(RACE) ./cluster/clustertest/sim)
-	$(if $(LONG),$(RACE) -cpu 1 ./cluster/clustertest ./cluster/region)
+	$(if $(LONG),$(RACE) ./cluster/clustertest ./cluster/region)
 
 soak: ## the long form of all randomized checks; as root it includes chaos
 	KINDRED_SOAK=1 $(MAKE) test LONG=1

@@ -51,8 +51,7 @@ func TestSchedules(t *testing.T) {
 	})
 }
 
-// onFakeTime runs a test on one processor. That makes schedules more repeatable, and the race detector crashes when two
-// timers of a bubble run at once (golang/go#78156).
+// onFakeTime runs a test on one processor, which makes schedules more repeatable.
 func onFakeTime(t *testing.T, test func(*testing.T, [machines]*machine)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) { test(t, openMachines(t)) })
