@@ -40,7 +40,7 @@ func copyPiece(to, p []byte) { copy(to, p) }
 
 // Append is like the built-in append, but preemptible: see Copy.
 func Append(b, p []byte) []byte {
-	if len(p) <= piece {
+	if len(b)+len(p) <= piece {
 		return append(b, p...)
 	}
 	return appendPieces(b, p)

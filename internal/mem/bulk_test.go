@@ -3,6 +3,9 @@ package mem
 import (
 	"bytes"
 	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
+	"sync/atomic"
 	"testing"
 )
 
@@ -28,6 +31,23 @@ func TestCopyAndAppend(t *testing.T) {
 		if got := Append(append(room, "head"...), from); !bytes.Equal(got, append([]byte("head"), from...)) {
 			t.Errorf("%d bytes appended in a room are others", n)
 		}
+	}
+}
+
+// Appending a little to a long slice that is full copies all of it.
+func TestAppendYieldsWhileItGrows(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would yield too
+	long := bytes.Repeat([]byte("x"), 4*yieldBytes)
+	var yielded atomic.Bool
+	runtime.Gosched() // begins a time slice
+	go yielded.Store(true)
+	got := Append(long[:len(long):len(long)], []byte("end"))
+	if !yielded.Load() {
+		t.Error("no other goroutine has run")
+	}
+	if !bytes.Equal(got, append(long, "end"...)) {
+		t.Error("the bytes are others")
 	}
 }
 
