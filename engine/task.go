@@ -30,7 +30,9 @@ type (
 	View = apply.View
 	// InPlace runs small commands of a standalone store without tasks, and Flush makes their results durable.
 	InPlace = apply.InPlace
-	Flush   = apply.Flush
+	// SimpleFunc is a Func that has a shortcut for strings and counters in place.
+	SimpleFunc = txn.SimpleFunc
+	Flush      = apply.Flush
 )
 
 // Errors of tasks.

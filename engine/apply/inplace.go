@@ -36,6 +36,16 @@ func (p *InPlace) Run(n int, fn txn.Func, writes bool, f *Flush) bool {
 	return p.InPlace.Run(n, fn, writes, &f.commit)
 }
 
+// RunSimple is txn.InPlace.RunSimple, likewise.
+func (p *InPlace) RunSimple(fn txn.SimpleFunc, f *Flush) (wasAbsent, done bool) {
+	if keys := p.Next(1); !p.owns(keys) {
+		if owned := p.own(keys); !owned {
+			return false, false
+		}
+	}
+	return p.InPlace.RunSimple(fn, &f.commit)
+}
+
 func (p *InPlace) owns(keys []storage.Key) bool {
 	for i := range keys {
 		if !slices.Contains(p.owned, p.all.index(storage.SlotOf(keys[i].Group))) {
@@ -45,7 +55,7 @@ func (p *InPlace) owns(keys []storage.Key) bool {
 	return true
 }
 
-// own locks the shards of some keys instead of the present ones, and reports whether all are idle.
+// own locks the shards of some keys instead of the present ones. If one is busy, it keeps none and reports false.
 func (p *InPlace) own(keys []storage.Key) (idle bool) {
 	p.Unlatch()
 	p.disown()
@@ -59,7 +69,10 @@ func (p *InPlace) own(keys []storage.Key) (idle bool) {
 		sh.mu.Lock()
 		idle = idle && !sh.draining && !sh.dead && len(sh.slowRuns) == 0
 	}
-	return idle && p.all.base.AllowsInPlace()
+	if idle = idle && p.all.base.AllowsInPlace(); !idle {
+		p.disown()
+	}
+	return idle
 }
 
 func (p *InPlace) disown() {

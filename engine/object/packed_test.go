@@ -101,3 +101,29 @@ func FuzzDecodePacked(f *testing.F) {
 		}
 	})
 }
+
+func FuzzDecodeSimple(f *testing.F) {
+	e := NewEdit(nil, dot(7, 100, 100))
+	for _, name := range []CellName{ValueCell, ExpiryCell, ValueCell + "+", ValueCell + "."} {
+		e.Put(name, []byte("12345678"))
+		whole := AppendPacked(nil, e.Result(), 7)
+		for i := range whole {
+			damaged := bytes.Clone(whole)
+			damaged[i] ^= 0x0f
+			f.Add(damaged)
+			f.Add(whole[:i+1])
+		}
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var simple, again Simple
+		if !simple.Decode(b, 7) || !simple.Exists() {
+			return
+		}
+		if _, err := DecodePacked(nil, b, 7); err != nil {
+			t.Fatalf("%x is simple, but no object: %v", b, err)
+		}
+		if encoded := simple.Append(nil); !again.Decode(encoded, 7) || !bytes.Equal(again.Append(nil), encoded) {
+			t.Fatalf("%x is %+v, and then %+v", b, simple, again)
+		}
+	})
+}

@@ -33,20 +33,23 @@ func SplitIndexKey(s string) (due int64, key object.Key) {
 	return int64(binary.BigEndian.Uint64([]byte(s[:8]))), object.Key{DB: s[8], Name: s[9:]}
 }
 
-// index updates a key's entry for a new earliest deadline, and returns the entry's time.
-func (w *Writer) index(old *Stored, due, keepAfter int64) int64 {
-	listed := old.Header.Due
-	if listed == due || (listed != object.NoDeadline && keepAfter < listed && listed < due) {
+// nextListed returns the time of a key's entry, which is listed, after a write that leaves the earliest deadline due.
+func nextListed(listed, due, keepAfter int64) int64 {
+	if listed != object.NoDeadline && keepAfter < listed && listed < due {
 		return listed
 	}
+	return due
+}
+
+// relist moves a key's entry to another time. With object.NoDeadline it has none.
+func (w *Writer) relist(key object.Key, from, to int64) {
 	w.batch.EditTree(0, storage.IndexTree)
-	if listed != object.NoDeadline {
-		w.buf = AppendIndexKey(w.buf[:0], listed, old.Key.Key)
+	if from != object.NoDeadline {
+		w.buf = AppendIndexKey(w.buf[:0], from, key)
 		w.batch.Delete(mem.AsString(w.buf))
 	}
-	if due != object.NoDeadline {
-		w.buf = AppendIndexKey(w.buf[:0], due, old.Key.Key)
+	if to != object.NoDeadline {
+		w.buf = AppendIndexKey(w.buf[:0], to, key)
 		w.batch.Set(mem.AsString(w.buf), nil)
 	}
-	return due
 }

@@ -68,7 +68,9 @@ func (w *Writer) Put(old *Stored, o *object.Object, keepAfter int64) []byte {
 		fields = kind.NextFieldDeadline(o)
 	}
 	h.ExpiringFields = fields != object.NoDeadline
-	h.Due = w.index(old, earlier(o.Deadline(), fields), keepAfter)
+	if h.Due = nextListed(old.Header.Due, earlier(o.Deadline(), fields), keepAfter); h.Due != old.Header.Due {
+		w.relist(old.Key.Key, old.Header.Due, h.Due)
+	}
 	return w.put(old, flat, &h)
 }
 

@@ -17,13 +17,17 @@ type Absence struct{ Created, Removed uint32 }
 const absenceBuckets = 1 << 13
 
 type absences struct {
-	buckets [absenceBuckets]struct{ created, removed atomic.Uint32 }
+	buckets [absenceBuckets]absenceCounters
 	clears  atomic.Uint32
 }
 
+type absenceCounters struct{ created, removed atomic.Uint32 }
+
+func (a *absences) of(key *storage.Key) *absenceCounters { return &a.buckets[key.Hash%absenceBuckets] }
+
 // counter returns what to increment after a write has committed, or nil.
 func (a *absences) counter(e *entry, now int64) *atomic.Uint32 {
-	switch bucket := &a.buckets[e.Key.Hash%absenceBuckets]; {
+	switch bucket := a.of(&e.Key); {
 	case e.size == 0:
 		return &bucket.removed
 	case e.origin != reindexed && e.absent(now):
@@ -47,7 +51,7 @@ func (access *Access) Absence(key object.Key) (Absence, bool) {
 		return Absence{}, false
 	}
 	access.RequireShards() // the counts are not validated with the keys
-	bucket := &all.buckets[e.Key.Hash%absenceBuckets]
+	bucket := all.of(&e.Key)
 	version := Absence{bucket.created.Load(), bucket.removed.Load() + all.clears.Load()}
 	if access.opts.ReadOnly && !access.unchanged(e) { // the count may include a creation that followed the read
 		version.Created--

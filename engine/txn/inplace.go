@@ -20,6 +20,7 @@ import (
 type InPlace struct {
 	access   Access
 	store    record.InPlace
+	simple   record.Simple
 	entries  []entry  // of the current function's keys, and beyond them of earlier ones
 	stale    []*entry // those that put reports to client-side caches
 	open     bool     // the only entry is a collection in a tree, and is valid for the next function
@@ -178,9 +179,9 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 				return false
 			}
 			continue
-		case p.open && !p.observed(e) && p.store.Fold(&e.Stored, e.edit):
+		case p.open && !p.observed(e.Key.Key) && p.store.Fold(&e.Stored, e.edit):
 			g.wrote, g.changes = true, g.changes+e.edit.Changes()
-			p.invalidate(e, g)
+			p.invalidate(e.Key.Key, g)
 			return true
 		default:
 			e.result = access.prunedResultOf(e.Key.Key, e.edit)
@@ -208,33 +209,40 @@ func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
 			p.stale = append(p.stale, e)
 		}
 		if counter := access.base.absences.counter(e, access.opts.Now); counter != nil {
-			p.absences = append(p.absences, counter)
-			mem.Prefetch(counter)
+			p.countLater(counter)
 		}
 	}
 	p.store.Acquire()
-	if slices.ContainsFunc(entries, p.observed) {
-		return false
+	for _, e := range entries {
+		if p.observed(e.Key.Key) {
+			return false
+		}
 	}
 	p.store.Commit()
 	g.wrote, g.changes = true, g.changes+changes
 	for _, e := range p.stale {
-		p.invalidate(e, g)
+		p.invalidate(e.Key.Key, g)
 	}
 	return true
 }
 
+// countLater has Unlatch increment a counter of absences.
+func (p *InPlace) countLater(counter *atomic.Uint32) {
+	p.absences = append(p.absences, counter)
+	mem.Prefetch(counter)
+}
+
 // observed reports whether a change to a key must be published while its shard is held. Whoever begins to observe it
 // later reads it afterwards, and so waits for the latch.
-func (p *InPlace) observed(e *entry) bool {
+func (p *InPlace) observed(key object.Key) bool {
 	base := p.access.base
-	return base.Watched.Has(e.Key.Key) || base.ChangeLog.On()
+	return base.Watched.Has(key) || base.ChangeLog.On()
 }
 
 // invalidate has the group's flush report a key to client-side caches. No other store does, so it needs no digest.
-func (p *InPlace) invalidate(e *entry, g *GroupCommit) {
+func (p *InPlace) invalidate(key object.Key, g *GroupCommit) {
 	if p.access.base.Observer.On() {
-		key := object.Key{DB: e.Key.DB, Name: strings.Clone(e.Key.Name)} // it is part of the client's input
+		key.Name = strings.Clone(key.Name) // it is part of the client's input
 		g.observed = append(g.observed, Observed{Key: key, By: p.origin})
 	}
 }
@@ -254,6 +262,7 @@ func (p *InPlace) End() {
 	p.Unlatch()
 	access := &p.access
 	p.entries, access.writes = reuse(p.entries), access.writes[:0]
+	p.simple.Simple = object.Simple{}
 	access.writer.Reset()
 	access.objects.Clear()
 	access.edits.Clear()

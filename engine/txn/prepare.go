@@ -112,17 +112,24 @@ func (access *Access) isLong(e *entry) bool {
 
 // put adds an entry to the writer's batch, and returns its record.
 func (access *Access) put(e *entry) (value []byte) {
-	base := access.base
 	switch {
 	case e.isHint():
 		value = access.writer.PutHint(&e.Stored, e.hint.OrNone())
-	case e.origin == reindexed || base.DB.InMemory(): // a store in memory evicts by the index, which must be exact
+	case e.origin == reindexed:
 		value = access.writer.Put(&e.Stored, e.result, math.MaxInt64)
 	default:
-		value = access.writer.Put(&e.Stored, e.result, access.opts.Now)
+		value = access.writer.Put(&e.Stored, e.result, access.keepAfter())
 	}
 	e.flags, e.size = storage.FlagsOf(value), len(value)
 	return value
+}
+
+// keepAfter returns that argument of record.Writer.Put. A store in memory evicts by the index, which must be exact.
+func (access *Access) keepAfter() int64 {
+	if access.base.DB.InMemory() {
+		return math.MaxInt64
+	}
+	return access.opts.Now
 }
 
 // encode is put, and also sets the entry's Change.

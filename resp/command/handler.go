@@ -175,6 +175,16 @@ func (h *Handler) noteUse(access *engine.Access, key object.Key, spec *Spec, tou
 	}
 }
 
+// noteSimpleWrite is noteUse for Spec.RunSimple.
+func (h *Handler) noteSimpleWrite(key object.Key, absent bool, now int64) {
+	if h.Hot.Sampled() {
+		h.Hot.Note(key, true, now)
+	}
+	if table := h.Usage.Table(); table != nil && table.Counts(absent) {
+		table.Touch(key, now)
+	}
+}
+
 // Read records an access to a key that this node coordinates, for a follower read served by another node.
 func (h *Handler) Read(key object.Key, absent bool) {
 	if h.Hot.Sampled() {

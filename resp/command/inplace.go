@@ -141,23 +141,53 @@ func (r *Run) execute(h *Handler, s *frontend.Session) (ran int) {
 		if full && p.Spec.Flags&DenyOOM != 0 {
 			break
 		}
-		c.spec, c.Args, c.command.Mode = p.Spec, p.Args, p.Spec.ModeFor(p.Args)
-		fn := engine.Func(c)
-		if r.blocker.spec != nil && ran == len(r.pending)-1 {
-			fn = (*immediateCall)(r)
-		}
-		if done := in.Run(p.keys(), fn, c.command.Mode&cluster.Write != 0, &r.flush); !done {
+		if done := r.runSimple(in, p) || r.run(in, p); !done {
 			break
 		}
-		for i := p.firstKey; i <= p.lastKey; i += p.step {
-			h.noteUse(c.Access, c.Key(i), p.Spec, c.command.Mode&cluster.NoTouch == 0)
-		}
-		r.queueEvents(c.command.Events)
 		s.Out.Buf, p.replyEnd, counted = c.Reply.Buf, len(c.Reply.Buf), c.lookups
 	}
 	h.Stats.AddLookups(counted)
 	c.Call = Call{}
 	return ran
+}
+
+// run executes a command, unless the store declines it.
+func (r *Run) run(in *engine.InPlace, p *Pending) bool {
+	c := &r.call
+	c.spec, c.Args, c.command.Mode = p.Spec, p.Args, p.Spec.ModeFor(p.Args)
+	fn := engine.Func(c)
+	if r.blocker.spec != nil && p == &r.pending[len(r.pending)-1] {
+		fn = (*immediateCall)(r)
+	}
+	if done := in.Run(p.keys(), fn, c.command.Mode&cluster.Write != 0, &r.flush); !done {
+		return false
+	}
+	for i := p.firstKey; i <= p.lastKey; i += p.step {
+		c.Handler.noteUse(c.Access, c.Key(i), p.Spec, c.command.Mode&cluster.NoTouch == 0)
+	}
+	r.queueEvents(c.command.Events)
+	return true
+}
+
+// SimpleRun is Spec.Run for the usual arguments, if the command's only key is simple: see engine.SimpleFunc. The Call
+// has no Access. If it reports false, its changes and its reply are discarded.
+type SimpleRun func(c *Call, o *object.Simple, now int64) bool
+
+// runSimple is run with Spec.RunSimple. It leaves keyspace events to run.
+func (r *Run) runSimple(in *engine.InPlace, p *Pending) bool {
+	c := &r.call
+	if p.Spec.RunSimple == nil || c.Settings.Events != 0 {
+		return false
+	}
+	start := len(c.Reply.Buf)
+	c.spec, c.Args = p.Spec, p.Args
+	wasAbsent, done := in.RunSimple(c, &r.flush)
+	if !done {
+		c.Reply.Buf = c.Reply.Buf[:start]
+		return false
+	}
+	c.Handler.noteSimpleWrite(c.Key(1), wasAbsent, c.now)
+	return true
 }
 
 // declare lists the keys and elements of the commands.
@@ -179,6 +209,13 @@ func (r *Run) declare(in *engine.InPlace, db uint8) {
 type inPlaceCall struct {
 	Call
 	command cluster.Command
+	now     int64 // of the latest RunSimple
+}
+
+// RunSimple implements engine.SimpleFunc.
+func (c *inPlaceCall) RunSimple(o *object.Simple, now int64) bool {
+	c.now = now
+	return c.spec.RunSimple(&c.Call, o, now)
 }
 
 // Run implements engine.Func.

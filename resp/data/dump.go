@@ -142,7 +142,7 @@ func restore(c *command.Call) {
 	}
 	at := object.NoDeadline
 	if ttl > 0 {
-		at, ok = deadline(c, ttl, unit)
+		at, ok = deadline(c.Access.Now(), ttl, unit)
 		if !ok {
 			failExpireTime(c)
 			return

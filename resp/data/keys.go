@@ -30,12 +30,12 @@ func KeySpecs() []command.Spec {
 		s.FirstKey, s.LastKey, s.KeyStep = 1, 2, 1
 		return row(s)
 	}
-	expire := func(name, since, summary string, run func(*command.Call)) command.Spec {
+	expire := func(name, since, summary string, unit timeUnit) command.Spec {
 		return one(command.Spec{
 			Name: name, Arity: -3, Flags: command.WriteFlag | command.Fast,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
 			Since:    since,
-			ModeOf:   expireMode, Run: run, Summary: summary,
+			ModeOf:   expireMode, Run: expireIn(unit), RunSimple: expireSimple(unit), Summary: summary,
 		})
 	}
 	ttl := func(name, since, summary string, changing bool, run func(*command.Call)) command.Spec {
@@ -87,14 +87,14 @@ func KeySpecs() []command.Spec {
 			Since:    "1.0.0", Mode: Looks, Run: typeOf,
 			Summary: "Determines the type of value stored at a key.",
 		}),
-		expire("expire", "1.0.0", "Sets the expiration time of a key in seconds.", expireIn(inSeconds)).
+		expire("expire", "1.0.0", "Sets the expiration time of a key in seconds.", inSeconds).
 			WithUsage("<key> <seconds> [NX|XX|GT|LT]"),
-		expire("pexpire", "2.6.0", "Sets the expiration time of a key in milliseconds.", expireIn(inMilliseconds)).
+		expire("pexpire", "2.6.0", "Sets the expiration time of a key in milliseconds.", inMilliseconds).
 			WithUsage("<key> <milliseconds> [NX|XX|GT|LT]"),
-		expire("expireat", "1.2.0", "Sets the expiration time of a key to a Unix timestamp.", expireIn(atSecond)).
+		expire("expireat", "1.2.0", "Sets the expiration time of a key to a Unix timestamp.", atSecond).
 			WithUsage("<key> <unix-time-seconds> [NX|XX|GT|LT]"),
 		expire("pexpireat", "2.6.0", "Sets the expiration time of a key to a Unix milliseconds timestamp.",
-			expireIn(atMillisecond)).WithUsage("<key> <unix-time-milliseconds> [NX|XX|GT|LT]"),
+			atMillisecond).WithUsage("<key> <unix-time-milliseconds> [NX|XX|GT|LT]"),
 		ttl("ttl", "1.0.0", "Returns the expiration time in seconds of a key.", true, ttlSeconds).WithUsage("<key>"),
 		ttl("pttl", "2.6.0", "Returns the expiration time in milliseconds of a key.", true, ttlMilliseconds).
 			WithUsage("<key>"),

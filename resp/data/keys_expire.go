@@ -49,7 +49,7 @@ func setDeadline(c *command.Call, arg []byte, unit timeUnit) (at int64, ok bool)
 		c.Fail(command.ErrNotInteger)
 		return 0, false
 	}
-	at, ok = deadline(c, n, unit)
+	at, ok = deadline(c.Access.Now(), n, unit)
 	if !ok || n <= 0 {
 		failExpireTime(c)
 		return 0, false
@@ -58,7 +58,7 @@ func setDeadline(c *command.Call, arg []byte, unit timeUnit) (at int64, ok bool)
 }
 
 // deadline converts a time to Unix milliseconds. It reports false on overflow.
-func deadline(c *command.Call, n int64, unit timeUnit) (at int64, ok bool) {
+func deadline(now, n int64, unit timeUnit) (at int64, ok bool) {
 	if unit.seconds() {
 		if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
 			return 0, false
@@ -68,10 +68,10 @@ func deadline(c *command.Call, n int64, unit timeUnit) (at int64, ok bool) {
 	if unit.absolute() {
 		return n, true
 	}
-	if n > math.MaxInt64-c.Access.Now() {
+	if n > math.MaxInt64-now {
 		return 0, false
 	}
-	return n + c.Access.Now(), true
+	return n + now, true
 }
 
 func failExpireTime(c *command.Call) {
@@ -137,7 +137,7 @@ func expireIn(unit timeUnit) func(*command.Call) {
 		if !ok {
 			return
 		}
-		at, ok := deadline(c, n, unit)
+		at, ok := deadline(c.Access.Now(), n, unit)
 		if !ok {
 			failExpireTime(c)
 			return

@@ -41,13 +41,13 @@ func StringSpecs() []command.Spec {
 		{
 			Name: "decr", Usage: "<key>",
 			Arity: 2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
-			Mode: changes, Run: decr,
+			Mode: changes, Run: decr, RunSimple: addSimple(-1),
 			Summary: "Decrements the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
 		},
 		{
 			Name: "decrby", Usage: "<key> <decrement>",
 			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
-			Mode: changes, Run: decrBy,
+			Mode: changes, Run: decrBy, RunSimple: addSimple(-1),
 			Summary: "Decrements a number from the integer value of a key. Uses 0 as initial value if the key " +
 				"doesn't exist.",
 		},
@@ -85,13 +85,13 @@ func StringSpecs() []command.Spec {
 		{
 			Name: "incr", Usage: "<key>",
 			Arity: 2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
-			Mode: changes, Run: incr,
+			Mode: changes, Run: incr, RunSimple: addSimple(1),
 			Summary: "Increments the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
 		},
 		{
 			Name: "incrby", Usage: "<key> <increment>",
 			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
-			Mode: changes, Run: incrBy,
+			Mode: changes, Run: incrBy, RunSimple: addSimple(1),
 			Summary: "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't " +
 				"exist.",
 		},
@@ -136,12 +136,12 @@ func StringSpecs() []command.Spec {
 		{
 			Name: "psetex", InPlace: true, Usage: "<key> <milliseconds> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.6.0",
-			Mode: sets, Run: pSetEx,
+			Mode: sets, Run: pSetEx, RunSimple: setWithinSimple(inMilliseconds),
 			Summary: "Sets both string value and expiration time in milliseconds of a key. The key is created if it " +
 				"doesn't exist.",
 		},
 		{
-			Name: "set", InPlace: true,
+			Name: "set", InPlace: true, RunSimple: setSimple,
 			Usage: "<key> <value> [NX|XX|" + comparisonUsage + "] [GET] [" + expiryUsage + "|KEEPTTL] " +
 				"[CONTEXT <token>]",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "1.0.0", ModeOf: setMode, Run: set,
@@ -153,7 +153,7 @@ func StringSpecs() []command.Spec {
 		{
 			Name: "setex", InPlace: true, Usage: "<key> <seconds> <value>",
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.0.0",
-			Mode: sets, Run: setEx,
+			Mode: sets, Run: setEx, RunSimple: setWithinSimple(inSeconds),
 			Summary: "Sets the string value and expiration time of a key. Creates the key if it doesn't exist.",
 		},
 		{

@@ -83,15 +83,16 @@ func BenchmarkInPlace(b *testing.B) {
 	hash, list := "hset k@"+repeat(40, "field-# some-value-#"), "rpush k@"+repeat(60, "item-#")
 	zset, sketch := "zadd k@"+repeat(60, "# member-#"), "pfadd k@"+repeat(200, "visitor-#")
 	for _, c := range []struct{ setup, line string }{
-		{"set k@ 1", "set k@ #"}, {"set k@ 1", "incr k@"}, {sketch, "pfcount k@"},
+		{"set k@ 1", "set k@ #"}, {"set k@ 1", "setex k@ # #"}, {"incr k@", "incr k@"}, {sketch, "pfcount k@"},
 		{hash, "hget k@ field-5"}, {hash, "hset k@ field-5 #"}, {hash, "hgetall k@"},
 		{list, "lrange k@ 0 9"}, {list, "lmove k@ k@ left right"},
 		{zset, "zadd k@ # member-7"}, {zset, "zrange k@ 0 9"},
 	} {
 		b.Run(strings.Fields(c.line)[0], func(b *testing.B) {
 			o := engine.DefaultOptions()
-			o.Dir = b.TempDir()
+			o.Dir, o.Shards = b.TempDir(), 1
 			n := newKeyspaceOver(b, o)
+			n.settings.Meters.RequestLargerThan = 1 << 20
 			n.cluster.store.SetStandalone(true)
 			n.cluster.store.SetCacheBytes(1 << 30)
 			s := n.session()
