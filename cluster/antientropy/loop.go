@@ -25,6 +25,7 @@ type job struct {
 	failure    error           // the first of repairs, after which only deletes are repaired
 	skipped    *engine.SlotSet // slots with skipped buckets
 	refused    uint64          // keys that either node has refused for clock drift
+	rejected   bool            // the peer has refused some of those
 	noSpace    error           // set if a large key was left out for lack of space
 }
 

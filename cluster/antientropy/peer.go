@@ -15,7 +15,10 @@ type peer struct {
 
 	// missedAt is when it may last have missed a write, or zero once all touched slots have been exchanged.
 	missedAt time.Time
-	// ahead means that it may have writes that this node has missed. It ends like missedAt.
+	// rejects means that it has refused keys for clock drift. missedAt then stays, until an exchange of all slots
+	// finds none.
+	rejects bool
+	// ahead means that it may have writes that this node has missed, until all touched slots have been exchanged.
 	ahead bool
 
 	// waiting is when an exchange that may wait for hints became pending, or zero.
@@ -90,8 +93,12 @@ func (p *peer) succeed(j *job) {
 		}
 		p.retryAt = time.Now().Add(skipPause)
 	}
+	p.rejects = j.rejected || (p.rejects && !j.whole)
 	if isEmpty(&p.touched) {
-		p.missedAt, p.ahead = time.Time{}, false
+		p.ahead = false
+		if !p.rejects {
+			p.missedAt = time.Time{}
+		}
 	}
 	if rest := time.Now().Add(unproductiveDutyCycle.RestAfter(j.busy)); !j.productive && rest.After(p.retryAt) {
 		p.retryAt = rest

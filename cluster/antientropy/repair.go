@@ -188,6 +188,7 @@ func (r *Repairer) syncKeys(ctx context.Context, j *job, keys []Difference) (don
 	}
 	refused, err := r.sendMissing(ctx, j.peer, keys[:len(theirs)], theirs)
 	j.refused += countRefused(items) + refused
+	j.rejected = j.rejected || refused > 0
 	return len(theirs), err
 }
 

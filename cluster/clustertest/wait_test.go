@@ -107,3 +107,36 @@ func TestWaitDoesNotCountAReplicaThatMissedTheWrite(t *testing.T) {
 		}
 	})
 }
+
+// Two nodes write while their clocks are ahead. The third refuses that key until its time has come.
+func TestWaitDoesNotCountAReplicaThatRefusesAKeyFromTheFuture(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ahead = 3 * time.Minute
+		config := DefaultConfig()
+		config.Nodes, config.RepairRate = 3, 1<<20
+		c := trio{newClients(t, config), t, []int{0, 1, 2}}
+		defer c.Close()
+		c.Stop(2)
+		for node := range 2 {
+			c.Stop(node)
+			c.SetClock(node, ahead)
+		}
+		c.Start(0)
+		c.Start(1)
+		c.awaitReply(0, "set k 1", "OK")
+		c.SetClock(0, 0)
+		c.SetClock(1, 0)
+		c.Start(2)
+		c.AwaitConnected()
+		for place := range c.nodes {
+			c.wantEnd(place, "wait 2 40000", "1")
+		}
+		if c.copies(2) > 0 {
+			t.Error("the key was not refused")
+		}
+		c.wantEnd(0, "wait 2 300000", "2")
+		if c.copies(2) == 0 {
+			t.Error("the replica was counted before its repair")
+		}
+	})
+}
