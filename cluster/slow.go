@@ -81,7 +81,7 @@ func (n *Node) setSlow(id ring.NodeID, slow bool) {
 	switch {
 	case id == n.peers.Self && n.stopping.Load():
 	case slow && id == n.peers.Self && n.store.DiskNearlyFull():
-		n.logger.Info("this node's disk is nearly full, so others coordinate its slots")
+		n.logger.Info("this node cannot add data, so others coordinate its slots", "cause", n.store.DiskFullCause())
 	case slow && id == n.peers.Self && n.store.ClockAhead():
 		n.logger.Warn("this node's clock has been far ahead, so others coordinate its slots until that time")
 	case slow && id == n.peers.Self && n.coordinator.Lagging():

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -68,6 +69,10 @@ func (s *Store) Failed() bool { return s.db.Failed() }
 
 // DiskNearlyFull reports whether writes that add data must be refused with ErrDiskFull.
 func (s *Store) DiskNearlyFull() bool { return s.db.NearlyFull() }
+
+// DiskFullCause returns the true cause while DiskNearlyFull holds: a missing directory and a lack of file descriptors
+// count as a full disk too.
+func (s *Store) DiskFullCause() error { return cmp.Or(s.db.Obstacle(), ErrDiskFull) }
 
 // DirectoryMissing reports whether the store's directory was deleted, moved or replaced. DiskNearlyFull is then true.
 func (s *Store) DirectoryMissing() bool { return !s.db.InMemory() && s.db.Disk().DirectoryMissing() }

@@ -28,6 +28,8 @@ var (
 	ErrNoSpace = errors.New("not enough disk space")
 	// ErrDirectoryMissing means that the store's path does not lead to its files.
 	ErrDirectoryMissing = errors.New("the data directory was deleted, moved or replaced")
+	// ErrNoDescriptor means that the store cannot open the files of a checkpoint.
+	ErrNoDescriptor = errors.New("no file descriptor is free")
 )
 
 // errNoDirectory is for a change that is refused while the directory is missing. Callers treat it like a full disk.

@@ -140,8 +140,21 @@ func (db *DB) Fail(err error) {
 	}
 }
 
-// NearlyFull reports whether the disk is so full that writes which add data must be refused.
-func (db *DB) NearlyFull() bool { return db.disk != nil && db.disk.NearlyFull() }
+// NearlyFull reports whether writes that add data must be refused, because checkpoints could not save it.
+func (db *DB) NearlyFull() bool {
+	return db.disk != nil && (db.disk.NearlyFull() || db.checkpoints.stuck.Load())
+}
+
+// Obstacle returns why NearlyFull holds, or nil if that is for lack of space or it does not hold.
+func (db *DB) Obstacle() error {
+	switch {
+	case db.checkpoints.stuck.Load():
+		return disk.ErrNoDescriptor
+	case db.disk != nil && db.disk.DirectoryMissing():
+		return disk.ErrDirectoryMissing
+	}
+	return nil
+}
 
 // Spare returns how many bytes may be written before the disk is nearly full.
 func (db *DB) Spare() int64 {

@@ -17,6 +17,7 @@ type checkpointer struct {
 	lagging    chan struct{} // one is wanted if the lag is still high
 	background atomic.Bool   // checkpointLoop runs
 	starved    atomic.Bool   // the last checkpoint found no disk space
+	stuck      atomic.Bool   // writers have reached stopLag without a free file descriptor; ends with the checkpoint
 	garbage    atomic.Bool   // the last checkpoint left rows that readers still needed
 
 	// The log's position and btree.Pool.Dirtied at the start of the last complete checkpoint.
@@ -47,6 +48,7 @@ func (c *checkpointer) nextEnd() <-chan struct{} {
 func (c *checkpointer) announceEnd() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.stuck.Store(false)
 	close(c.ended)
 	c.ended = make(chan struct{})
 }
@@ -141,7 +143,7 @@ func (db *DB) Throttle() {
 	signal(db.written)
 	db.admit()
 	db.paceWriter()
-	if db.lag() < 1 || c.starved.Load() {
+	if db.lag() < 1 || c.starved.Load() || c.stuck.Load() {
 		return
 	}
 	if !c.background.Load() { // the store is being opened
@@ -156,11 +158,28 @@ func (db *DB) Throttle() {
 	signal(c.lagging)
 	switch {
 	case lag >= stopLag && !db.Failed():
-		await(db, ended)
+		db.awaitCheckpoint(ended)
 	case lag >= slowLag:
 		select {
 		case <-ended:
 		case <-time.After(time.Duration(float64(maxPause) * (lag - slowLag) / (stopLag - slowLag))):
+		}
+	}
+}
+
+// awaitCheckpoint waits for the end of a checkpoint, unless the store lacks a file descriptor. The caller may be an
+// event loop, which frees descriptors by closing connections. Writes are then refused instead, as on a full disk.
+func (db *DB) awaitCheckpoint(ended <-chan struct{}) {
+	select {
+	case <-ended:
+	case <-db.stop.Done():
+	case <-db.disk.DescriptorWaits():
+		c := &db.checkpoints
+		c.mu.Lock()
+		began := c.ended == ended && c.stuck.CompareAndSwap(false, true)
+		c.mu.Unlock()
+		if began {
+			db.options.Logger.Error("writes that add data are refused until a checkpoint has a file descriptor")
 		}
 	}
 }

@@ -189,7 +189,7 @@ func (w saveWriter) Write(b []byte) (int, error) {
 	case w.h.Saves.Cancelled.Load():
 		return 0, errCancelled
 	case w.h.DiskFull():
-		return 0, errors.New("the disk is nearly full")
+		return 0, w.h.DiskFullCause()
 	}
 	return w.to.Write(b)
 }

@@ -22,8 +22,6 @@ const (
 	ErrOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 	ErrDiskFull    = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove " +
 		"keys are taken."
-	errDirectoryMissing = "MISCONF the data directory was deleted, moved or replaced: commands that may add data " +
-		"are refused."
 	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
 	// ErrWrongType is the reply to a command on a key of another type.
@@ -61,12 +59,14 @@ func ErrorText(err error) string {
 	}
 }
 
-// ErrorTextFor is ErrorText for a client of this node. The store and the cluster treat a missing data directory as a
-// nearly full disk, and nodes that forward requests recognize that text, so only clients are told the difference.
+// ErrorTextFor is ErrorText for a client of this node. The store and the cluster treat other causes as a nearly
+// full disk, and nodes that forward requests recognize that text, so only clients are told the difference.
 func (h *Handler) ErrorTextFor(s *frontend.Session, err error) string {
 	text := ErrorText(err)
-	if text == ErrDiskFull && !s.Forwarded && h.DirectoryMissing != nil && h.DirectoryMissing() {
-		return errDirectoryMissing
+	if text == ErrDiskFull && !s.Forwarded {
+		if cause := h.DiskFullCause(); !errors.Is(cause, engine.ErrDiskFull) {
+			return "MISCONF " + cause.Error() + ": commands that may add data are refused."
+		}
 	}
 	return text
 }

@@ -64,6 +64,9 @@ func New(o Options) *Handler {
 	if h.DiskFull == nil {
 		h.DiskFull = func() bool { return false }
 	}
+	if h.DiskFullCause == nil {
+		h.DiskFullCause = func() error { return engine.ErrDiskFull }
+	}
 	if h.Evicting == nil {
 		h.Evicting = func() bool { return false }
 	}

@@ -280,8 +280,8 @@ type Options struct {
 	// DiskFull, if set, reports whether the disk is nearly full, so that this node rejects DenyOOM commands. It must be
 	// cheap.
 	DiskFull func() bool
-	// DirectoryMissing, if set, reports whether DiskFull holds because the data directory is missing.
-	DirectoryMissing func() bool
+	// DiskFullCause, if set, is engine.Store.DiskFullCause.
+	DiskFullCause func() error
 	// Certificate, if set, returns the validity of the node's TLS certificate in Unix seconds, or zeros if it has none.
 	Certificate func() (from, until int64)
 	// HiddenKeys, if set, returns the number of the node's keys beyond Settings.Databases, and the number of databases

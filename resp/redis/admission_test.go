@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -101,7 +102,7 @@ func TestNoPartialEffectsWhenFull(t *testing.T) {
 
 func TestAMissingDirectoryIsNamedToClients(t *testing.T) {
 	n := newKeyspace(t, func(o *command.Options) {
-		o.DiskFull, o.DirectoryMissing = func() bool { return true }, func() bool { return true }
+		o.DiskFull, o.DiskFullCause = func() bool { return true }, func() error { return disk.ErrDirectoryMissing }
 	})
 	n.cluster.forwarded = func(_, _, _ string) (string, error) { return "-" + command.ErrDiskFull + "\r\n", nil }
 	for _, lines := range [][]string{

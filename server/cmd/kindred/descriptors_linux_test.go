@@ -100,3 +100,28 @@ func TestDescriptorsReturn(t *testing.T) {
 	n.stop()
 	wantText(t, n.log.String(), "stopped cleanly")
 }
+
+// Writers do not wait for a checkpoint that has no file descriptor, because they would hold up all other clients.
+func TestWritesAreRefusedWithoutDescriptors(t *testing.T) {
+	t.Parallel()
+	n := serve(t, t.TempDir(), "--maxmemory", "128mb")
+	c := n.client()
+	c.want("OK", "SET", "small", "v")
+	giveBack := n.takeDescriptors()
+	keys, reply := -1, "OK"
+	for reply == "OK" && keys < 200 {
+		keys++
+		reply = c.do("SET", strconv.Itoa(keys), largeValue)
+	}
+	wantText(t, reply, "MISCONF no file descriptor is free")
+	c.want("PONG", "PING")
+	wantText(t, c.do("INFO"), "disk_nearly_full:0")
+	c.want("v", "GET", "small")
+	c.want("1", "DEL", "small")
+
+	giveBack()
+	await(t, "writes are accepted", func() bool { return c.do("SET", "small", "w") == "OK" })
+	wantLargeValues(c, keys)
+	n.stop()
+	wantText(t, n.log.String(), "refused until a checkpoint has a file descriptor", "stopped cleanly")
+}
