@@ -72,3 +72,23 @@ func TestVotesSurviveAPowerFailureAndALostDisk(t *testing.T) {
 		})
 	}
 }
+
+// A round with changes takes two syncs in sequence, the leader's and then an acceptor's. One without takes one. A
+// transaction on several slots has three rounds: it prepares, commits, and applies its intents.
+func TestSequentialSyncsOfOrderedWrites(t *testing.T) {
+	const sync = 20 * time.Millisecond
+	withSlowSyncsAt(t, [][]int{{0, 1, 2}}, syncsAlways, func(c trio, delaySyncs func(time.Duration)) {
+		other := c.keyWhere(func(list []int) bool { return list[0] != c.nodes[0] })
+		c.repeat(0, 0, "incr k;incr "+other) // the takeovers
+		delaySyncs(sync)
+		for line, want := range map[string]int{"incr k": 2, "multi;incr k;incr " + other + ";exec": 5} {
+			for _, node := range c.nodes {
+				time.Sleep(time.Second) // fake time, until the groups are idle
+				got, rounds := c.repeat(node, 0, line)
+				if syncs := rounds / int(sync/roundTrip); syncs != want || strings.Contains(got, "error") {
+					c.t.Errorf("%s at node %d: %q after %d syncs, want %d", line, node, got, syncs, want)
+				}
+			}
+		}
+	})
+}

@@ -99,7 +99,7 @@ func (t *term) propose(b *batch) {
 	case s.clock.jumped(offset) && len(t.Replicas) > 1 && !mutant.Breaks("votes-first-after-jump"):
 		r.order = votesLast
 		s.start(func() { _ = s.Store.Sync() }) // the own vote would have, and it notices a failure
-	case s.ordinary && b.needsEntry && t.anyPairIsQuorum():
+	case s.ordinary && len(b.changes) > 0 && t.anyPairIsQuorum():
 		r.order = votesFirst
 	}
 	if mutant.Breaks("applies-before-majority") {
