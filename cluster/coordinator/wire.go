@@ -276,7 +276,7 @@ func readOutcome(r *wire.Reader, c *Command, remote func(uint64) Remainder) {
 	switch code := r.Byte(); code {
 	case outcomeReply:
 		reply := r.Bytes()
-		c.Reply = append(mem.GrowShared(c.Reply, len(reply)), reply...)
+		c.Reply = mem.Append(mem.GrowShared(c.Reply, len(reply)), reply)
 	case outcomeBegun:
 		c.Reply = append(c.Reply, r.Bytes()...)
 		if id := r.Uint64(); !r.Failed() {

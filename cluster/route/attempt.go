@@ -97,7 +97,7 @@ func (a *attempt) settle(results []*coordinator.Command, err error) {
 		switch {
 		case result == nil:
 			if results[i] != e.command {
-				e.command.Reply = append(mem.GrowShared(e.command.Reply, len(results[i].Reply)), results[i].Reply...)
+				e.command.Reply = mem.Append(mem.GrowShared(e.command.Reply, len(results[i].Reply)), results[i].Reply)
 				e.command.Remainder = results[i].Remainder
 				e.command.Err = nil // this node may have refused it
 			}

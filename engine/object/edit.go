@@ -366,8 +366,13 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 }
 
 // sorted returns a copy of the touched cells in name order, which shares no memory with the edit.
-func (e *Edit) sorted() []Cell {
-	return e.arranged(append(e.arena.Cells(len(e.changed)), e.changed...))
+func (e *Edit) sorted() []Cell { return e.arranged(e.copied()) }
+
+// copied returns a shallow copy of the touched cells, which may be too many for append: see mem.Copy.
+func (e *Edit) copied() []Cell {
+	out := e.arena.Cells(len(e.changed))[:len(e.changed)]
+	mem.CopyValues(out, e.changed)
+	return out
 }
 
 // arranged sorts copies of touched cells, and detaches them from the edit's memory.
@@ -386,7 +391,7 @@ func (e *Edit) arranged(out []Cell) []Cell {
 // cells returns the cells after the edit.
 func (e *Edit) cells() ([]Cell, *Outline) {
 	if e.cleared || (len(e.base.Cells) == 0 && e.base.Outline == nil) {
-		return e.arranged(live(append(e.arena.Cells(len(e.changed)), e.changed...))), nil
+		return e.arranged(live(e.copied())), nil
 	}
 	return e.arena.cellsWith(e.base, e.sorted())
 }

@@ -190,6 +190,8 @@ func listInPlace(c *command.Call, expected int, header func(n int), body func(ad
 		if n == 1 && expected > 1 {
 			// Assume that the other elements are about as long as the first.
 			c.Reply.Buf = mem.Grow(c.Reply.Buf, min(expected*(len(c.Reply.Buf)-at), maxExpected))
+		} else if len(c.Reply.Buf) > maxExpected { // append would grow it by a copy that cannot be preempted
+			c.Reply.Buf = mem.GrowShared(c.Reply.Buf, maxExpected)
 		}
 	})
 	c.Gathering--
