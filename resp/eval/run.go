@@ -162,7 +162,7 @@ func (s *runningScripts) watch() {
 				r.halted = true
 				r.run.Stop(cluster.ErrClosed.Error())
 			case r.holdsLocks && lockLimit > 0 && s.now().Sub(r.began) > lockLimit:
-				r.run.Stop(ErrKeptWaiting) // on every tick until it ends, so that it never counts as slow and runs again
+				r.run.Stop(ErrKeptWaiting) // on every tick, so that it never counts as slow and runs again
 			case r.interruptible && r.ticks*int(tickInterval) >= int(transaction.MaxLockTime):
 				r.slow = true
 				r.run.Stop(transaction.ErrSlowScript.Error())
