@@ -81,7 +81,7 @@ func TestSimpleWritesAreLikeTasks(t *testing.T) {
 			var results [2]string
 			for i, n := range nodes {
 				s, store := n.session(), n.cluster.store
-				for part := range slices.Chunk(lines, [...]int{len(lines), 1}[i]) { // tasks must not share a transaction
+				for part := range slices.Chunk(lines, [...]int{len(lines), 1}[i]) { // a task shares no transaction
 					results[i] += n.run(s, part...)
 				}
 				results[i] += fmt.Sprint(bookkeeping(t, store, now.Load()), ", changes ", store.Stats().Changes)
