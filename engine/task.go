@@ -30,9 +30,7 @@ type (
 	View = apply.View
 	// InPlace runs small commands of a standalone store without tasks, and Flush makes their results durable.
 	InPlace = apply.InPlace
-	// SimpleFunc is a Func that has a shortcut for strings and counters in place.
-	SimpleFunc = txn.SimpleFunc
-	Flush      = apply.Flush
+	Flush   = apply.Flush
 )
 
 // Errors of tasks.

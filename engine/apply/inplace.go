@@ -28,8 +28,8 @@ func (all *Shards) InPlace() *InPlace {
 
 // Run is txn.InPlace.Run, with the shards that it needs. No result may leave the node before Shards.Flush of f.
 func (p *InPlace) Run(n int, fn txn.Func, writes bool, f *Flush) bool {
-	if keys := p.Next(n); writes && !p.owns(keys) {
-		if owned := p.own(keys); !owned {
+	if writes {
+		if owned := p.own(p.Next(n)); !owned {
 			return false
 		}
 	}
@@ -38,10 +38,8 @@ func (p *InPlace) Run(n int, fn txn.Func, writes bool, f *Flush) bool {
 
 // RunSimple is txn.InPlace.RunSimple, likewise.
 func (p *InPlace) RunSimple(fn txn.SimpleFunc, f *Flush) (wasAbsent, done bool) {
-	if keys := p.Next(1); !p.owns(keys) {
-		if owned := p.own(keys); !owned {
-			return false, false
-		}
+	if owned := p.own(p.Next(1)); !owned {
+		return false, false
 	}
 	return p.InPlace.RunSimple(fn, &f.commit)
 }
@@ -55,8 +53,12 @@ func (p *InPlace) owns(keys []storage.Key) bool {
 	return true
 }
 
-// own locks the shards of some keys instead of the present ones. If one is busy, it keeps none and reports false.
+// own locks the shards of some keys instead of the present ones, unless it has them. If one is busy, it keeps none and
+// reports false.
 func (p *InPlace) own(keys []storage.Key) (idle bool) {
+	if p.owns(keys) {
+		return true
+	}
 	p.Unlatch()
 	p.disown()
 	for i := range keys {

@@ -39,7 +39,7 @@ func retryOpen[T any](d descriptorFS, name string, open func() (T, error)) (T, e
 		opened, err := open()
 		if !lacksDescriptor(err) {
 			if !warned.IsZero() {
-				log.Info("the store no longer waits for a file descriptor", "file", name, "waited", time.Since(begun))
+				log.Info("the store has a file descriptor again", "file", name, "waited", time.Since(begun))
 			}
 			return opened, err
 		}

@@ -37,7 +37,7 @@ func (o *Simple) Deadline() int64 {
 }
 
 // Clear removes all cells.
-func (o *Simple) Clear() { o.Expiry.Time, o.Value.Time, o.Increment.Time = 0, 0, 0 }
+func (o *Simple) Clear() { o.Expiry, o.Value, o.Increment = SimpleCell{}, SimpleCell{}, SimpleCell{} }
 
 // SetValue replaces all cells with a value, which is not copied.
 func (o *Simple) SetValue(value []byte) {

@@ -2,20 +2,23 @@ package txn
 
 import "github.com/kindredkv/kindred/engine/object"
 
-// SimpleFunc is a txn function that can also change an object.Simple. That commits the same bytes in half the time.
+// SimpleFunc is a txn function that can also change an object.Simple, which commits the same bytes with less work.
 type SimpleFunc interface {
 	// RunSimple gets the object with the dot of its write, and without cells if the key is absent or has expired. now
 	// is in Unix milliseconds. It must leave a key that exists, or report false.
 	RunSimple(o *object.Simple, now int64) bool
 }
 
+// Now returns the time of the run, in Unix milliseconds.
+func (p *InPlace) Now() int64 { return p.access.opts.Now }
+
 // RunSimple is Run for a write of one key. It does nothing and reports false unless the key has no record, or is simple
 // and of the current actor epoch; Run may then follow. wasAbsent is as in Access.WasAbsent.
 func (p *InPlace) RunSimple(fn SimpleFunc, g *GroupCommit) (wasAbsent, done bool) {
 	access, base, keys := &p.access, p.access.base, p.Next(1)
-	key, s, now := &keys[0], &p.simple, access.opts.Now
+	key, s, now := &keys[0], &p.simple, p.Now()
 	if p.open && p.entries[0].Key == *key {
-		return false, false
+		return false, false // a collection, which stays decoded for Run
 	}
 	p.store.Save()
 	p.store.Cover(keys)

@@ -170,20 +170,19 @@ func (h *Handler) RunAdmitted(
 
 // noteUse records a command's use of a key for HOTKEYS and, with touch, for eviction.
 func (h *Handler) noteUse(access *engine.Access, key object.Key, spec *Spec, touch bool) {
-	if h.Hot.Sampled() {
-		h.Hot.Note(key, spec.Flags&WriteFlag != 0, access.Now())
-	}
-	if table := h.Usage.Table(); table != nil && touch && table.Counts(access.WasAbsent(key)) {
-		table.Touch(key, access.Now())
-	}
+	touch = touch && h.Usage.Table() != nil
+	use := keyUse{write: spec.Flags&WriteFlag != 0, touch: touch, absent: touch && access.WasAbsent(key)}
+	h.countUse(key, use, access.Now())
 }
 
-// noteSimpleWrite is noteUse for Spec.RunSimple.
-func (h *Handler) noteSimpleWrite(key object.Key, absent bool, now int64) {
+// keyUse is how a command has used a key. Eviction counts it only with touch, and may ignore a key that had no record.
+type keyUse struct{ write, touch, absent bool }
+
+func (h *Handler) countUse(key object.Key, use keyUse, now int64) {
 	if h.Hot.Sampled() {
-		h.Hot.Note(key, true, now)
+		h.Hot.Note(key, use.write, now)
 	}
-	if table := h.Usage.Table(); table != nil && table.Counts(absent) {
+	if table := h.Usage.Table(); table != nil && use.touch && table.Counts(use.absent) {
 		table.Touch(key, now)
 	}
 }

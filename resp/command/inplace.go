@@ -169,7 +169,7 @@ func (r *Run) run(in *engine.InPlace, p *Pending) bool {
 	return true
 }
 
-// SimpleRun is Spec.Run for the usual arguments, if the command's only key is simple: see engine.SimpleFunc. The Call
+// SimpleRun is Spec.Run for the usual arguments, if the command's only key is simple: see txn.SimpleFunc. The Call
 // has no Access. If it reports false, its changes and its reply are discarded.
 type SimpleRun func(c *Call, o *object.Simple, now int64) bool
 
@@ -186,7 +186,7 @@ func (r *Run) runSimple(in *engine.InPlace, p *Pending) bool {
 		c.Reply.Buf = c.Reply.Buf[:start]
 		return false
 	}
-	c.Handler.noteSimpleWrite(c.Key(1), wasAbsent, c.now)
+	c.Handler.countUse(c.Key(1), keyUse{write: true, touch: true, absent: wasAbsent}, in.Now())
 	return true
 }
 
@@ -209,12 +209,10 @@ func (r *Run) declare(in *engine.InPlace, db uint8) {
 type inPlaceCall struct {
 	Call
 	command cluster.Command
-	now     int64 // of the latest RunSimple
 }
 
-// RunSimple implements engine.SimpleFunc.
+// RunSimple implements txn.SimpleFunc.
 func (c *inPlaceCall) RunSimple(o *object.Simple, now int64) bool {
-	c.now = now
 	return c.spec.RunSimple(&c.Call, o, now)
 }
 

@@ -198,7 +198,7 @@ func TestServersReadElementsAtTheBounds(t *testing.T) {
 			}
 			own := p.do("DUMP s").([]byte)
 			if bytes.Contains(own, []byte("x\x7f\xff")) {
-				t.Skip("this release reads only its own form")
+				t.Skip("this release writes and reads only the length without a leading zero, as Redis 8.8.0 does")
 			}
 			v, err := Decode(own, 1<<30)
 			if err != nil {

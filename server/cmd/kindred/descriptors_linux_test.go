@@ -96,7 +96,7 @@ func TestDescriptorsReturn(t *testing.T) {
 	await(t, "the store waits", func() bool { return n.logged(waitsForDescriptor) })
 	giveBack()
 	wantLargeValues(late, keys)
-	await(t, "the store continues", func() bool { return n.logged("no longer waits for a file descriptor") })
+	await(t, "the store continues", func() bool { return n.logged("the store has a file descriptor again") })
 	n.stop()
 	wantText(t, n.log.String(), "stopped cleanly")
 }
