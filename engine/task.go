@@ -16,6 +16,8 @@ type (
 	Access = txn.Access
 	Func   = txn.Func
 	Keyed  = txn.Keyed
+	// SimpleAccess is the interface of a Func to a simple key: see txn.SimpleFunc.
+	SimpleAccess = txn.SimpleAccess
 	// DryRunner is a Func that adds to the DryRuns of its batch, which read its pages from disk concurrently.
 	DryRunner = txn.DryRunner
 	DryRuns   = txn.DryRuns

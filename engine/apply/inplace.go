@@ -37,11 +37,9 @@ func (p *InPlace) Run(n int, fn txn.Func, writes bool, f *Flush) bool {
 }
 
 // RunSimple is txn.InPlace.RunSimple, likewise.
-func (p *InPlace) RunSimple(fn txn.SimpleFunc, f *Flush) (wasAbsent, done bool) {
-	if owned := p.own(p.Next(1)); !owned {
-		return false, false
-	}
-	return p.InPlace.RunSimple(fn, &f.commit)
+func (p *InPlace) RunSimple(fn txn.SimpleFunc, f *Flush) bool {
+	owned := p.own(p.Next(1))
+	return owned && p.InPlace.RunSimple(fn, &f.commit)
 }
 
 func (p *InPlace) owns(keys []storage.Key) bool {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
@@ -29,6 +30,7 @@ type shard struct {
 
 	// The remaining fields belong to the drainer.
 	runner   *txn.Runner
+	inPlace  *txn.InPlace
 	marks    []txn.Mark // see listKeys
 	commit   txn.GroupCommit
 	slowRuns []*slowRun // in progress, with the tasks that wait for them
@@ -46,7 +48,7 @@ const (
 )
 
 func newShard(all *Shards, index int) *shard {
-	return &shard{all: all, index: index, runner: txn.NewRunner(all.base)}
+	return &shard{all: all, index: index, runner: txn.NewRunner(all.base), inPlace: txn.NewInPlace(all.base)}
 }
 
 // submit queues tasks, and drains the queue unless the shard is busy or held.
@@ -159,11 +161,7 @@ func (sh *shard) runBatch(tasks []*Task) {
 		}
 		sh.runner.Prefetch().Warm(sh.all.base.DB, marks[0], marks[1])
 		marks = marks[1:]
-		for _, t := range part {
-			if queued := sh.waitForSlowRun(t); !queued {
-				sh.runTask(t, now)
-			}
-		}
+		sh.runTasks(part, now)
 	}
 	sh.runner.Prefetch().Clear()
 	if err := sh.commit.Flush(sh.all.base); err == nil {
@@ -200,6 +198,29 @@ func (sh *shard) die() {
 	}
 }
 
+// runTasks runs tasks whose keys were prefetched together. Consecutive ones on simple keys share a latch.
+func (sh *shard) runTasks(tasks []*Task, now int64) {
+	allowed, latched := sh.inPlace.BeginTasks(now), false
+	for _, t := range tasks {
+		if queued := sh.waitForSlowRun(t); queued {
+			continue
+		}
+		if fn := t.simpleFunc(); allowed && fn != nil {
+			t.resetChanges()
+			part, key := (*taskScope)(t).PartOf(object.Key{}), sh.runner.Prefetch().Seek(t.firstKey)
+			if latched, t.Err = true, nil; sh.inPlace.RunSimpleTask(key, fn, &part, &sh.commit) {
+				continue
+			}
+		}
+		if latched {
+			sh.inPlace.Unlatch()
+			latched = false
+		}
+		sh.runTask(t, now)
+	}
+	sh.inPlace.End()
+}
+
 // runTask runs and commits a task, or moves it to the slow path.
 func (sh *shard) runTask(t *Task, now int64) {
 	if t.slow != nil {
@@ -234,7 +255,9 @@ func (sh *shard) listKeys(tasks []*Task) []txn.Mark {
 	sh.marks = append(sh.marks[:0], p.End())
 	for part := range slices.Chunk(tasks, prefetchTasks) {
 		for _, t := range part {
+			t.firstKey = p.Len()
 			p.AddFunc(t.Func)
+			t.oneKey = p.Len() == t.firstKey+1
 		}
 		sh.marks = append(sh.marks, p.End())
 	}

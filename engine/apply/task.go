@@ -37,6 +37,8 @@ type Task struct {
 	submission *submission
 	oneChange  [1]txn.Change // backs Changes in the common case
 	slow       *slowRun      // set from the task's move to the slow path until it ends
+	firstKey   int           // in the shard's txn.Prefetch
+	oneKey     bool          // it has declared no other
 	deferred   bool          // the task does not finish in this batch
 }
 
@@ -59,6 +61,15 @@ func refuse(tasks []*Task, why error) {
 		t.Err, t.Changes = why, nil
 		t.finish()
 	}
+}
+
+// simpleFunc returns the task's function if it may be tried on a simple key, and otherwise nil.
+func (t *Task) simpleFunc() txn.SimpleFunc {
+	if !t.oneKey || t.Large || t.slow != nil || t.FallbackFor != nil {
+		return nil
+	}
+	fn, _ := t.Func.(txn.SimpleFunc)
+	return fn
 }
 
 func (t *Task) options(now int64, mayRestart bool) txn.Options {

@@ -131,5 +131,8 @@ func (c *Clock) Observe(t Time, drift time.Duration) error {
 	}
 }
 
+// Reserved reports whether a time is below the ceiling, so that Observe need not wait for the disk.
+func (c *Clock) Reserved(t Time) bool { return uint64(t) < c.ceiling.Load() }
+
 // Last returns the latest time that was issued or observed.
 func (c *Clock) Last() Time { return Time(c.last.Load()) }

@@ -42,15 +42,7 @@ func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
 		} else if short {
 			tags = tagShort
 		}
-		switch {
-		case e.Node != self:
-			b = binary.LittleEndian.AppendUint64(append(b, tags), uint64(e.Node))
-		case e.Birth == o.Birth:
-			b = append(b, tags|tagSelf|tagBirth)
-		default:
-			b = append(b, tags|tagSelf)
-		}
-		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(e.Birth)), uint64(e.Time))
+		b = appendPackedEntry(b, e, tags, self, o.Birth)
 	}
 	if plain {
 		return mem.Append(b, value.Payload)
@@ -60,6 +52,18 @@ func AppendPacked(b []byte, o *Object, self causal.Node) []byte {
 		b = appendPackedCell(b, &o.Cells[i], o.Context, short)
 	}
 	return b
+}
+
+func appendPackedEntry(b []byte, e causal.Entry, tags byte, self causal.Node, birth causal.Time) []byte {
+	switch {
+	case e.Node != self:
+		b = binary.LittleEndian.AppendUint64(append(b, tags), uint64(e.Node))
+	case e.Birth == birth:
+		b = append(b, tags|tagSelf|tagBirth)
+	default:
+		b = append(b, tags|tagSelf)
+	}
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(e.Birth)), uint64(e.Time))
 }
 
 func appendPackedCell(b []byte, c *Cell, context causal.Context, short bool) []byte {

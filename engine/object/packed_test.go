@@ -103,10 +103,12 @@ func FuzzDecodePacked(f *testing.F) {
 }
 
 func FuzzDecodeSimple(f *testing.F) {
-	e := NewEdit(nil, dot(7, 100, 100))
-	for _, name := range []CellName{ValueCell, ExpiryCell, ValueCell + "+", ValueCell + "."} {
+	var o *Object
+	for i, name := range []CellName{ValueCell, ValueCell, ExpiryCell, ValueCell + "+", ValueCell + "."} {
+		e := NewEdit(o, dot(causal.Node(7+i%3), 100, causal.Time(100+i)))
 		e.Put(name, []byte("12345678"))
-		whole := AppendPacked(nil, e.Result(), 7)
+		o = e.Result()
+		whole := AppendPacked(nil, o, 7)
 		for i := range whole {
 			damaged := bytes.Clone(whole)
 			damaged[i] ^= 0x0f
@@ -116,14 +118,25 @@ func FuzzDecodeSimple(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var simple, again Simple
-		if !simple.Decode(b, 7) || !simple.Exists() {
+		if !simple.Decode(b, 7) {
 			return
 		}
 		if _, err := DecodePacked(nil, b, 7); err != nil {
 			t.Fatalf("%x is simple, but no object: %v", b, err)
 		}
-		if encoded := simple.Append(nil); !again.Decode(encoded, 7) || !bytes.Equal(again.Append(nil), encoded) {
+		if simple.Context = simple.Base; !simple.Fits() || !isCanonical(simple.Base) {
+			return
+		}
+		encoded := simple.Append(nil, 7)
+		decoded := again.Decode(encoded, 7)
+		if again.Context = again.Base; !decoded || !bytes.Equal(again.Append(nil, 7), encoded) {
 			t.Fatalf("%x is %+v, and then %+v", b, simple, again)
 		}
 	})
+}
+
+// isCanonical reports whether a context has each actor once, in order. Stores do not check that in their own records.
+func isCanonical(c causal.Context) bool {
+	_, _, err := causal.DecodeContext(nil, causal.AppendContext(nil, c))
+	return err == nil
 }

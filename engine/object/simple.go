@@ -2,145 +2,157 @@ package object
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// Simple is a string or counter that a single actor of the store has written, as most keys of a cache are. It has no
-// siblings and nothing to settle, so a write can change it without an Edit. Its encoding is that of AppendPacked.
+// Simple is a string or counter without siblings and settled totals, or the tombstone of one, as most keys of a cache
+// are. A write can change it without an Edit, and a merge without a Join. Its encoding is that of AppendPacked.
+//
+// It is reused: Decode or Reset, then Begin and the methods that write, or else Merge.
 type Simple struct {
-	// Dot is the only entry of the context. The methods that write give it to their cells.
+	// Base is the context that was decoded, and Context the one after Begin or Merge.
+	Base, Context causal.Context
+	// Birth is Object.Birth.
+	Birth causal.Time
+	// Dot is that of Begin. The methods that write give it to their cells.
 	Dot causal.Dot
 	// These are all its cells, in name order.
-	Expiry, Value, Increment SimpleCell
+	Expiry, Value SimpleCell
+	Increments    []SimpleCell
 
-	deadline [8]byte // the payload of a new Expiry
+	written  causal.Context // backs Context after Begin
+	deadline [8]byte        // the payload of a new Expiry
 	room     [48]byte
 }
 
 // SimpleCell is a cell with one version. Its Time is 0 if it is absent.
 type SimpleCell struct {
+	causal.Dot
 	Name    CellName
-	Time    causal.Time
 	Payload []byte
 }
 
+// Reset makes o the object of a key without a record.
+func (o *Simple) Reset() {
+	o.Base, o.Context, o.Birth = o.Base[:0], nil, 0
+	o.Clear()
+}
+
+// Clear removes all cells.
+func (o *Simple) Clear() {
+	if o.Expiry, o.Value = (SimpleCell{}), (SimpleCell{}); len(o.Increments) > 0 {
+		clear(o.Increments)
+		o.Increments = o.Increments[:0]
+	}
+}
+
+// NumCells returns the number of cells.
+func (o *Simple) NumCells() int {
+	return int(min(o.Expiry.Time, 1)+min(o.Value.Time, 1)) + len(o.Increments)
+}
+
 // Exists reports whether the key has a value or an increment.
-func (o *Simple) Exists() bool { return o.Value.Time|o.Increment.Time != 0 }
+func (o *Simple) Exists() bool { return o.Value.Time != 0 || len(o.Increments) > 0 }
 
 // Deadline is Object.Deadline.
 func (o *Simple) Deadline() int64 {
-	if o.Expiry.Time == 0 || o.Expiry.Time < o.Value.Time {
+	if o.Expiry.Time == 0 || o.Expiry.Compare(o.Value.Dot) < 0 {
 		return NoDeadline
 	}
 	return DecodeDeadline(o.Expiry.Payload)
 }
 
-// Clear removes all cells.
-func (o *Simple) Clear() { o.Expiry, o.Value, o.Increment = SimpleCell{}, SimpleCell{}, SimpleCell{} }
-
-// SetValue replaces all cells with a value, which is not copied.
-func (o *Simple) SetValue(value []byte) {
-	o.Clear()
-	o.Value = SimpleCell{ValueCell, o.Dot.Time, value}
+// Begin starts a write.
+func (o *Simple) Begin(dot causal.Dot) {
+	if len(o.Base) == 0 || (len(o.Base) == 1 && o.Base[0].Actor == dot.Actor) {
+		o.written = append(o.written[:0], causal.Entry(dot))
+	} else {
+		o.written = o.Base.AppendWith(o.written[:0], dot)
+	}
+	o.Context, o.Birth, o.Dot = o.written, dot.Birth, dot
 }
+
+// SetValue writes the value, which is not copied.
+func (o *Simple) SetValue(value []byte) { o.Value = SimpleCell{o.Dot, ValueCell, value} }
 
 // SetDeadline is Edit.SetDeadline.
 func (o *Simple) SetDeadline(at int64) {
-	o.Expiry = SimpleCell{ExpiryCell, o.Dot.Time, binary.BigEndian.AppendUint64(o.deadline[:0], uint64(at))}
+	o.Expiry = SimpleCell{o.Dot, ExpiryCell, binary.BigEndian.AppendUint64(o.deadline[:0], uint64(at))}
 }
 
-// Buffer returns an empty slice for the name and payload of Increment.
+// SetIncrement writes an increment cell.
+func (o *Simple) SetIncrement(name CellName, payload []byte) {
+	i := 0
+	for i < len(o.Increments) && o.Increments[i].Name < name {
+		i++
+	}
+	if i == len(o.Increments) || o.Increments[i].Name != name {
+		o.Increments = slices.Insert(o.Increments, i, SimpleCell{})
+	}
+	o.Increments[i] = SimpleCell{o.Dot, name, payload}
+}
+
+// Buffer returns an empty slice for the name and payload of SetIncrement.
 func (o *Simple) Buffer() []byte { return o.room[:0] }
 
-// Digest returns the digest of the context.
-func (o *Simple) Digest() causal.Digest { return causal.Context{causal.Entry(o.Dot)}.Digest() }
-
-const (
-	simpleTags        = tagSelf | tagBirth
-	simpleContextSize = 2 + 2*8
-	maxSimpleName     = 31 // the head of its cell is one byte in both forms
-)
-
-// headShift returns how far the length of a name is shifted in the head of a cell.
-func headShift(tags byte) uint8 {
-	if tags&tagShort != 0 {
-		return 2
-	}
-	return 1
-}
-
-// Decode is DecodePacked, and reports false unless the object is simple. It shares memory with b.
-func (o *Simple) Decode(b []byte, self causal.Node) bool {
-	if len(b) < simpleContextSize || b[0] != 1 || b[1]&simpleTags != simpleTags {
+// Merge is Join with another store's object, whose memory it then shares. It reports false, and leaves o undefined,
+// unless that object is simple, is newer, and is itself the result.
+func (o *Simple) Merge(theirs *Object) bool {
+	if theirs.Outline != nil || !theirs.Context.CoversAll(o.Base) || theirs.Context.Equal(o.Base) {
 		return false
+	}
+	for i := range theirs.Cells {
+		c := &theirs.Cells[i]
+		if v := &c.Versions[0]; len(c.Versions) > 1 || v.Text != nil || (o.Base.Covers(v.Dot) && !o.has(c.Name, v.Dot)) {
+			return false
+		}
 	}
 	o.Clear()
-	o.Dot.Node, o.Dot.Birth = self, causal.Time(binary.LittleEndian.Uint64(b[2:]))
-	o.Dot.Time = causal.Time(binary.LittleEndian.Uint64(b[10:]))
-	tags, b := b[1], b[simpleContextSize:]
-	if tags&tagValue != 0 {
-		o.SetValue(b)
-		return true
+	for i := range theirs.Cells {
+		c, into := &theirs.Cells[i], o.addCell(theirs.Cells[i].Name)
+		if into == nil {
+			return false
+		}
+		into.Dot, into.Payload = c.Versions[0].Dot, c.Versions[0].Payload
 	}
-	if len(b) == 0 {
-		return false
-	}
-	cells, b := b[0], b[1:]
-	for ; cells > 0 && b != nil; cells-- {
-		b = o.decodeCell(b, headShift(tags))
-	}
-	return b != nil && len(b) == 0
+	o.Context = theirs.Context
+	return true
 }
 
-// decodeCell returns what follows a cell, or nil if the object is not simple.
-func (o *Simple) decodeCell(b []byte, shift uint8) (rest []byte) {
-	if len(b) == 0 || b[0]&(1<<shift-1) != 0 { // siblings, or a name with a hash
-		return nil
-	}
-	end := 1 + int(b[0]>>shift)
-	if end > min(len(b), 1+maxSimpleName) {
-		return nil
-	}
-	name, b := CellName(view(b[1:end])), b[end:]
-	c := &o.Increment
+// has reports whether a version is alive.
+func (o *Simple) has(name CellName, dot causal.Dot) bool {
+	is := func(c SimpleCell) bool { return c.Dot == dot && c.Name == name }
+	return is(o.Expiry) || is(o.Value) || slices.ContainsFunc(o.Increments, is)
+}
+
+// addCell returns the place of the next cell, or nil if a simple object has no such cell there.
+func (o *Simple) addCell(name CellName) (c *SimpleCell) {
 	switch {
 	case name == ExpiryCell:
 		c = &o.Expiry
 	case name == ValueCell:
 		c = &o.Value
-	case name.Kind() != String:
+	case name.Kind() == String && len(name) <= maxSimpleName:
+		o.Increments = append(o.Increments, SimpleCell{})
+		c = &o.Increments[len(o.Increments)-1]
+	}
+	if c == nil || c.Time != 0 {
 		return nil
 	}
-	age, n := binary.Uvarint(b)
-	size, m := binary.Uvarint(b[max(n, 0):])
-	if c.Time != 0 || n <= 0 || m <= 0 || age >= uint64(o.Dot.Time) || size > uint64(len(b)-n-m) {
-		return nil
-	}
-	*c = SimpleCell{name, o.Dot.Time - causal.Time(age), b[n+m:][:size]}
-	return b[n+m:][size:]
+	c.Name = name
+	return c
 }
 
-// Append is AppendPacked, for an object that Exists.
-func (o *Simple) Append(b []byte) []byte {
-	tags, cells := byte(simpleTags), byte(min(o.Expiry.Time, 1)+min(o.Value.Time, 1)+min(o.Increment.Time, 1))
-	if cells == 1 && o.Value.Time == o.Dot.Time {
-		tags |= tagValue
-	} else if cells > 2 {
-		tags |= tagShort
+// cells yields the cells in name order.
+func (o *Simple) cells(yield func(*SimpleCell) bool) {
+	if (o.Expiry.Time != 0 && !yield(&o.Expiry)) || (o.Value.Time != 0 && !yield(&o.Value)) {
+		return
 	}
-	b = binary.LittleEndian.AppendUint64(append(b, 1, tags), uint64(o.Dot.Birth))
-	b = binary.LittleEndian.AppendUint64(b, uint64(o.Dot.Time))
-	if tags&tagValue != 0 {
-		return append(b, o.Value.Payload...)
-	}
-	b = append(b, cells)
-	for _, c := range [...]*SimpleCell{&o.Expiry, &o.Value, &o.Increment} {
-		if c.Time != 0 {
-			b = append(append(b, byte(len(c.Name))<<headShift(tags)), c.Name...)
-			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(o.Dot.Time-c.Time)), uint64(len(c.Payload)))
-			b = append(b, c.Payload...)
+	for i := range o.Increments {
+		if !yield(&o.Increments[i]) {
+			return
 		}
 	}
-	return b
 }

@@ -14,26 +14,33 @@ type Simple struct {
 
 	// Of the record that was loaded.
 	flags  storage.Flags
-	digest causal.Digest
 	listed int64 // Header.Due
 
 	// Of the new one.
-	encoded []byte
-	due     int64
+	encoded    []byte
+	due        int64
+	digest     causal.Digest
+	keepsValue bool
 }
 
 // Absent reports whether the key had no record.
 func (s *Simple) Absent() bool { return s.flags == 0 }
 
-// LoadSimple reads a key that is covered. It reports false unless that is in memory and simple, or has no record.
+// Size returns the bytes of the new record, and Digest the digest of its context.
+func (s *Simple) Size() int             { return len(s.encoded) }
+func (s *Simple) Digest() causal.Digest { return s.digest }
+
+// LoadSimple takes the latch of a key and reads it. It reports false unless that is in memory and simple, or has no
+// record.
 func (p *InPlace) LoadSimple(key *storage.Key, s *Simple) bool {
 	var r storage.Record
+	p.CoverKey(key)
 	if found := p.Get(key, &r); !found || len(r.Value) > storage.MaxPacked {
 		return false
 	}
 	if s.flags = storage.FlagsOf(r.Value); len(r.Value) == 0 {
-		s.Clear()
-		s.digest, s.listed = 0, object.NoDeadline
+		s.Reset()
+		s.listed = object.NoDeadline
 		return true
 	}
 	packed := r.Value[1:]
@@ -41,18 +48,21 @@ func (p *InPlace) LoadSimple(key *storage.Key, s *Simple) bool {
 	if s.flags&hasDue != 0 {
 		due, size = binary.Uvarint(packed)
 	}
-	if s.flags&^(storage.Expiring|hasDue) != storage.Live || size < 0 || !s.Decode(packed[size:], p.w.db.Node()) {
+	const allowed = storage.Live | storage.Tombstone | storage.Expiring | hasDue
+	if s.flags&^allowed != 0 || size < 0 || !s.Decode(packed[size:], p.w.db.Node()) {
 		return false
 	}
-	if s.digest, s.listed = s.Digest(), int64(due); s.flags&hasDue == 0 {
+	if s.listed = int64(due); s.flags&hasDue == 0 {
 		s.listed = s.Deadline()
 	}
 	return true
 }
 
-// PrepareSimple encodes the changed object as Writer.Put would, and takes the latches for CommitSimple. It may have to
-// release that of the key, and so invalidates the object's cells.
-func (p *InPlace) PrepareSimple(key *storage.Key, s *Simple, keepAfter int64) {
+// EncodeSimple encodes the changed object as Writer.Put would. It reports false if that is too large.
+func (p *InPlace) EncodeSimple(s *Simple, keepAfter int64) bool {
+	if !s.Fits() || len(s.Value.Payload) > min(storage.MaxPacked, p.w.layout.LongBytes) {
+		return false
+	}
 	deadline, b := s.Deadline(), append(s.encoded[:0], byte(storage.Live))
 	if deadline != object.NoDeadline {
 		b[0] |= byte(storage.Expiring)
@@ -61,23 +71,31 @@ func (p *InPlace) PrepareSimple(key *storage.Key, s *Simple, keepAfter int64) {
 		b[0] |= byte(hasDue)
 		b = binary.AppendUvarint(b, uint64(s.due))
 	}
-	s.encoded = s.Append(b)
+	s.encoded, s.digest = s.Append(b, p.w.db.Node()), s.Context.Digest()
+	s.keepsValue = s.Value.Time != 0 && s.NumCells() > 1 && s.Base.Covers(s.Value.Dot)
+	return true
+}
+
+// CoverSimple takes the latches for CommitSimple. It may have to release that of the key, and so invalidates the
+// object's cells.
+func (p *InPlace) CoverSimple(key *storage.Key, s *Simple) {
 	if s.due != s.listed {
 		p.Cover([]storage.Key{*key, {}}) // the changes of the expiry index belong to slot 0
 	}
 }
 
-// CommitSimple writes what PrepareSimple has encoded.
+// CommitSimple writes what EncodeSimple has encoded.
 func (p *InPlace) CommitSimple(key *storage.Key, s *Simple) {
 	w := p.w
 	if s.due != s.listed {
 		w.relist(key.Key, s.listed, s.due)
+		p.Commit()
 	}
-	leaf := object.MerkleLeaf(key.Key, s.digest) ^ object.MerkleLeaf(key.Key, s.Digest())
-	if keepsValue := s.Value.Time != 0 && s.Value.Time != s.Dot.Time; keepsValue {
+	leaf := leafChange(key.Key, s.Base.Digest(), s.digest, s.Birth)
+	if s.keepsValue {
 		w.batch.Update(key, s.encoded, s.flags, leaf)
+		p.Commit()
 	} else {
-		w.batch.Put(key, s.encoded, s.flags, leaf)
+		p.Put(key, s.encoded, s.flags, leaf)
 	}
-	p.Commit()
 }

@@ -123,16 +123,21 @@ func (w *Writer) putOver(old *Stored, before causal.Digest, o *object.Object, h 
 	if o.OrNone() != nil || (h != nil && len(h.Debts) > 0) {
 		w.buf = CodecOf(w.db).Append(w.buf, o, h)
 	}
-	leaf := object.MerkleLeaf(old.Key.Key, before) ^ object.MerkleLeaf(old.Key.Key, Digest(o))
-	if mutant.TreesMissMerges && o.Birth == 0 {
-		leaf = 0
-	}
+	leaf := leafChange(old.Key.Key, before, Digest(o), o.Birth)
 	if keepsCells(old.Object, o) {
 		w.batch.Update(&old.Key, w.buf, storage.FlagsOf(old.Value), leaf)
 	} else {
 		w.batch.Put(&old.Key, w.buf, storage.FlagsOf(old.Value), leaf)
 	}
 	return w.buf
+}
+
+// leafChange returns the XOR of a key's old and new Merkle leaf. birth is that of the new object.
+func leafChange(key object.Key, before, after causal.Digest, birth causal.Time) uint64 {
+	if mutant.TreesMissMerges && birth == 0 {
+		return 0
+	}
+	return object.MerkleLeaf(key, before) ^ object.MerkleLeaf(key, after)
 }
 
 // keepsCells guesses whether the record of an object has cells of the one before, which may be nil.

@@ -111,12 +111,16 @@ func (b *Batch) Put(key *Key, value []byte, before Flags, leaf uint64) {
 func (b *Batch) put(key *Key, value []byte, before Flags, leaf uint64) (nameEnd int) {
 	b.latches |= b.db.latchOf(SlotOf(key.Group))
 	b.hashes = append(b.hashes, key.Hash)
-	ops := append(b.ops, opPut, byte(key.Group>>8), byte(key.Group), byte(before))
+	b.ops, nameEnd = appendPut(b.ops, key, value, before, leaf)
+	b.endChunkIfFull()
+	return nameEnd
+}
+
+func appendPut(ops []byte, key *Key, value []byte, before Flags, leaf uint64) (_ []byte, nameEnd int) {
+	ops = append(ops, opPut, byte(key.Group>>8), byte(key.Group), byte(before))
 	ops = append(binary.BigEndian.AppendUint64(ops, leaf), key.DB)
 	ops = mem.AppendString(binary.AppendUvarint(ops, uint64(len(key.Name))), key.Name)
-	b.ops = mem.Append(binary.AppendUvarint(ops, uint64(len(value))), value)
-	b.endChunkIfFull()
-	return len(ops)
+	return mem.Append(binary.AppendUvarint(ops, uint64(len(value))), value), len(ops)
 }
 
 func (b *Batch) treeOp(op byte, slot object.Slot, id TreeID) {

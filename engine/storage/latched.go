@@ -36,6 +36,9 @@ func (l *Latched) Cover(keys []Key) {
 	l.acquire(needed)
 }
 
+// CoverKey is Cover for one key.
+func (l *Latched) CoverKey(key *Key) { l.acquire(l.batch.db.latchOf(SlotOf(key.Group))) }
+
 // Get returns the record of a key that is covered, or false if that would mean waiting or reading the disk. The value
 // is valid until the next change. The tree is not pinned, and is valid while the latch is kept.
 func (l *Latched) Get(key *Key, r *Record) (ok bool) {
@@ -72,14 +75,11 @@ func (l *Latched) Acquire() { l.acquire(l.batch.latches) }
 // Commit applies what was added to the batch since the last call.
 func (l *Latched) Commit() {
 	b := l.batch
-	if l.sequence == 0 {
-		l.sequence = b.db.sequence.Add(1)
-	}
 	if len(b.hashes) > 1 {
 		b.db.multiKey.Add(1)
 	}
 	b.makePatches(l.d)
-	err := b.db.apply(b.ops[l.applied:], b.spans, l.sequence)
+	err := b.db.apply(b.ops[l.applied:], b.spans, l.nextSequence())
 	if len(b.patches) > 0 {
 		b.ops = append(b.ops[:l.applied], b.patched(l.applied)...)
 	}
@@ -87,6 +87,22 @@ func (l *Latched) Commit() {
 	if err != nil {
 		b.db.Fail(err)
 	}
+}
+
+// Put is Batch.Put and Commit, for a key that is covered. The batch must have no other changes to apply.
+func (l *Latched) Put(key *Key, value []byte, before Flags, leaf uint64) {
+	b := l.batch
+	b.ops, _ = appendPut(b.ops, key, value, before, leaf)
+	l.d.put(key, value, before, leaf, l.nextSequence())
+	l.applied = len(b.ops)
+}
+
+// nextSequence returns the sequence number that all changes up to Release share.
+func (l *Latched) nextSequence() uint64 {
+	if l.sequence == 0 {
+		l.sequence = l.batch.db.sequence.Add(1)
+	}
+	return l.sequence
 }
 
 func (l *Latched) markApplied() {

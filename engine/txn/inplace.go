@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/storage"
@@ -20,7 +21,7 @@ import (
 type InPlace struct {
 	access   Access
 	store    record.InPlace
-	simple   record.Simple
+	simple   SimpleAccess
 	entries  []entry  // of the current function's keys, and beyond them of earlier ones
 	stale    []*entry // those that put reports to client-side caches
 	open     bool     // the only entry is a collection in a tree, and is valid for the next function
@@ -43,11 +44,15 @@ func NewInPlace(base *Base) *InPlace {
 	return p
 }
 
-// AllowsInPlace reports whether nobody needs more of a write than its key. A store that syncs each commit
-// prefers tasks: they stay invisible until their group commits, so no reader has to sync for them.
+// AllowsInPlace reports whether nobody needs more of a write than its key.
 func (b *Base) AllowsInPlace() bool {
-	return b.Standalone() && !b.KeepsBacklog.Load() && !b.ChangeLog.On() && !b.Committing.Held() &&
-		!b.DB.SyncsEach() && !b.DB.NearlyFull() && !b.DB.Failed()
+	return b.Standalone() && !b.KeepsBacklog.Load() && b.allowsLatched()
+}
+
+// allowsLatched reports whether writes may commit under a latch that is kept. A store that syncs each commit prefers a
+// Runner: its writes stay invisible until their group commits, so no reader has to sync for them.
+func (b *Base) allowsLatched() bool {
+	return !b.ChangeLog.On() && !b.Committing.Held() && !b.DB.SyncsEach() && !b.DB.NearlyFull() && !b.DB.Failed()
 }
 
 // Prefetch returns the list of the functions' keys, which must be complete at Begin.
@@ -181,7 +186,7 @@ func (p *InPlace) commit(g *GroupCommit) bool {
 			continue
 		case p.open && !p.observed(e.Key.Key) && p.store.Fold(&e.Stored, e.edit):
 			g.wrote, g.changes = true, g.changes+e.edit.Changes()
-			p.invalidate(e.Key.Key, g)
+			p.invalidate(e.Key.Key, 0, g)
 			return true
 		default:
 			e.result = access.prunedResultOf(e.Key.Key, e.edit)
@@ -221,7 +226,7 @@ func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
 	p.store.Commit()
 	g.wrote, g.changes = true, g.changes+changes
 	for _, e := range p.stale {
-		p.invalidate(e.Key.Key, g)
+		p.invalidate(e.Key.Key, 0, g)
 	}
 	return true
 }
@@ -239,11 +244,11 @@ func (p *InPlace) observed(key object.Key) bool {
 	return base.Watched.Has(key) || base.ChangeLog.On()
 }
 
-// invalidate has the group's flush report a key to client-side caches. No other store does, so it needs no digest.
-func (p *InPlace) invalidate(key object.Key, g *GroupCommit) {
+// invalidate has the group's flush report a key to client-side caches. That needs a digest if other stores do so too.
+func (p *InPlace) invalidate(key object.Key, digest causal.Digest, g *GroupCommit) {
 	if p.access.base.Observer.On() {
 		key.Name = strings.Clone(key.Name) // it is part of the client's input
-		g.observed = append(g.observed, Observed{Key: key, By: p.origin})
+		g.observed = append(g.observed, Observed{Key: key, Digest: digest, By: p.origin})
 	}
 }
 
@@ -262,7 +267,8 @@ func (p *InPlace) End() {
 	p.Unlatch()
 	access := &p.access
 	p.entries, access.writes = reuse(p.entries), access.writes[:0]
-	p.simple.Simple = object.Simple{}
+	p.simple.object.Reset()
+	p.simple.key = nil
 	access.writer.Reset()
 	access.objects.Clear()
 	access.edits.Clear()

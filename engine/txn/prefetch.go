@@ -65,6 +65,12 @@ func (p *Prefetch) AddElement(name, score []byte) {
 // Len returns the number of keys.
 func (p *Prefetch) Len() int { return len(p.keys) }
 
+// Seek returns the i-th key, and declares that the next function reads it.
+func (p *Prefetch) Seek(i int) *storage.Key {
+	p.next = i
+	return &p.keys[i]
+}
+
 // EachKey visits the keys.
 func (p *Prefetch) EachKey(visit func(object.Key)) {
 	for i := range p.keys {

@@ -169,25 +169,19 @@ func (r *Run) run(in *engine.InPlace, p *Pending) bool {
 	return true
 }
 
-// SimpleRun is Spec.Run for the usual arguments, if the command's only key is simple: see txn.SimpleFunc. The Call
-// has no Access. If it reports false, its changes and its reply are discarded.
-type SimpleRun func(c *Call, o *object.Simple, now int64) bool
-
-// runSimple is run with Spec.RunSimple. It leaves keyspace events to run.
+// runSimple is run with Spec.RunSimple.
 func (r *Run) runSimple(in *engine.InPlace, p *Pending) bool {
 	c := &r.call
-	if p.Spec.RunSimple == nil || c.Settings.Events != 0 {
+	if !p.Spec.runsSimple(c.Settings) {
 		return false
 	}
 	start := len(c.Reply.Buf)
 	c.spec, c.Args = p.Spec, p.Args
-	wasAbsent, done := in.RunSimple(c, &r.flush)
+	done := in.RunSimple(c, &r.flush)
 	if !done {
 		c.Reply.Buf = c.Reply.Buf[:start]
-		return false
 	}
-	c.Handler.countUse(c.Key(1), keyUse{write: true, touch: true, absent: wasAbsent}, in.Now())
-	return true
+	return done
 }
 
 // declare lists the keys and elements of the commands.
@@ -212,9 +206,7 @@ type inPlaceCall struct {
 }
 
 // RunSimple implements txn.SimpleFunc.
-func (c *inPlaceCall) RunSimple(o *object.Simple, now int64) bool {
-	return c.spec.RunSimple(&c.Call, o, now)
-}
+func (c *inPlaceCall) RunSimple(access *engine.SimpleAccess) bool { return c.runSimple(access) }
 
 // Run implements engine.Func.
 func (c *inPlaceCall) Run(access *engine.Access) {

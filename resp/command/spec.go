@@ -95,7 +95,7 @@ type Spec struct {
 	ModeOf func(args [][]byte) cluster.Mode
 	// Run executes a keyed command at the coordinator of its slot, or within a transaction. It must not block.
 	Run func(*Call)
-	// RunSimple, if set on a write that may run in place, is tried before Run there.
+	// RunSimple, if set on a write of one key, is tried before Run, except in transactions.
 	RunSimple SimpleRun
 	// Merge, if set, allows the command to be split by slot, and combines the replies of the parts.
 	Merge Merge

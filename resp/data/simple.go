@@ -13,25 +13,23 @@ import (
 
 func setSimple(c *command.Call, o *object.Simple, now int64) bool {
 	if len(c.Args) == 3 {
-		o.SetValue(c.Args[2])
 		c.Reply.OK()
-		return true
+		return kind.SetSimple(o, c.Args[2])
 	}
 	options, ok := parseSet(c.Args, 3, forSet)
 	if !ok || options.get || options.keepTTL || options.token != nil || options.compare != noComparison ||
 		(options.nx && o.Exists()) || (options.xx && !o.Exists()) {
 		return false
 	}
-	o.SetValue(c.Args[2])
 	c.Reply.OK()
-	return options.unit == noUnit || setFutureDeadline(o, now, options.expire, options.unit)
+	return kind.SetSimple(o, c.Args[2]) &&
+		(options.unit == noUnit || setFutureDeadline(o, now, options.expire, options.unit))
 }
 
 func setWithinSimple(unit timeUnit) command.SimpleRun {
 	return func(c *command.Call, o *object.Simple, now int64) bool {
-		o.SetValue(c.Args[3])
 		c.Reply.OK()
-		return setFutureDeadline(o, now, c.Args[2], unit)
+		return kind.SetSimple(o, c.Args[3]) && setFutureDeadline(o, now, c.Args[2], unit)
 	}
 }
 
