@@ -59,6 +59,13 @@ func (s *stall) pass(m StallPoint) {
 	}
 }
 
+// mayBlock reports whether the process is paused, or will pause at a point.
+func (s *stall) mayBlock(m StallPoint) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.resume != nil || (s.armed && m == s.at)
+}
+
 // stop pauses the process. The caller holds mu.
 func (s *stall) stop(lasts time.Duration) {
 	s.armed = false
@@ -125,6 +132,12 @@ func (s StallingRunner) Run(access *engine.Access, c *cluster.Command) {
 	s.Node.Pass(Running)
 	s.Runner.Run(access, c)
 	s.Node.Pass(Running)
+}
+
+// RunSimple implements coordinator.SimpleRunner. It must not block, so it leaves the pauses to Run.
+func (s StallingRunner) RunSimple(access *engine.SimpleAccess, c *cluster.Command) bool {
+	runner, ok := s.Runner.(coordinator.SimpleRunner)
+	return ok && !s.Node.stall.mayBlock(Running) && runner.RunSimple(access, c)
 }
 
 // DryRun implements coordinator.DryRunner.

@@ -196,5 +196,11 @@ type Runner interface {
 	Run(access *engine.Access, c *Command)
 }
 
+// SimpleRunner is a Runner that can run some writes on a simple key: see txn.SimpleFunc.
+type SimpleRunner interface {
+	// RunSimple reports false if the command needs Run. What it has appended to the reply is then removed.
+	RunSimple(access *engine.SimpleAccess, c *Command) bool
+}
+
 // isRetry reports whether the command was sent to another coordinator before.
 func (c *Command) isRetry() bool { return c.RequestID.IsSet() && c.RequestID.Attempt > 0 }

@@ -139,7 +139,8 @@ type Coordinator struct {
 	// InFlight counts the writes that this node runs, and the commands that it routes.
 	InFlight InFlight
 
-	replica     replica // the local store as other coordinators see it
+	simple      SimpleRunner // Runner, or nil if it is none
+	replica     replica      // the local store as other coordinators see it
 	outbox      outbox
 	hedger      hedger
 	lost        sync.Map                  // peer id → when it was last lost; the zero time if it has reconnected
@@ -187,6 +188,7 @@ type Stats struct {
 // New returns a Coordinator.
 func New(o Options) *Coordinator {
 	c := &Coordinator{Options: o}
+	c.simple, _ = o.Runner.(SimpleRunner)
 	c.replica.init(&c.Options, &c.Stats, &c.running, c.isSettled)
 	c.replica.copyFrom = c.copyFrom
 	if c.Votes == nil {

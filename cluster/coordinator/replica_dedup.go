@@ -164,7 +164,7 @@ func beginVotes(table *dedup.Table, n int, at func(int) *vote) {
 }
 
 // admits reports whether the store may accept the change.
-func (v *vote) admits(access *engine.Access) bool {
+func (v *vote) admits(now int64) bool {
 	if v.noted { // by a run that the store has stopped
 		v.forget()
 	}
@@ -180,7 +180,7 @@ func (v *vote) admits(access *engine.Access) bool {
 		v.verdict = replicaHas
 	}
 	if v.verdict == replicaRefuse && reqID.IsSet() {
-		if response, _ := v.table.Prepare(reqID.Next(), access.Now()); response == dedup.Free {
+		if response, _ := v.table.Prepare(reqID.Next(), now); response == dedup.Free {
 			v.verdict = replicaAborted
 		}
 	}
@@ -204,21 +204,21 @@ func (v *vote) check(bases ...*dedup.Piggyback) byte {
 }
 
 // note records that the store has accepted the change.
-func (v *vote) note(access *engine.Access) {
+func (v *vote) note(now int64) {
 	v.verdict = replicaHas
-	if v.table == nil || access.Refused() != nil {
+	if v.table == nil {
 		return
 	}
 	v.noted = true
 	if v.by.reqID.IsSet() {
-		v.table.Record(v.by.reqID, known(v.by.reply), access.Now())
+		v.table.Record(v.by.reqID, known(v.by.reply), now)
 	}
 	if v.by.piggyback == nil {
 		return
 	}
 	for _, e := range v.by.piggyback.Effects {
 		if !v.table.Holds(e.ID) {
-			v.table.Record(e.ID, known(e.Reply), access.Now())
+			v.table.Record(e.ID, known(e.Reply), now)
 			v.added = append(v.added, e.ID)
 		}
 	}

@@ -26,7 +26,7 @@ type incomingHint struct {
 
 // Run stores the change.
 func (k *incomingHint) Run(access *engine.Access) {
-	admitted := k.admits(access)
+	admitted := k.admits(access.Now())
 	if !admitted && !mutant.KeepsFencedHints {
 		return
 	}
@@ -35,8 +35,8 @@ func (k *incomingHint) Run(access *engine.Access) {
 	} else {
 		k.full = !access.KeepHint(k.key, k.owners, k.object)
 	}
-	if !k.full {
-		k.note(access)
+	if !k.full && access.Refused() == nil {
+		k.note(access.Now())
 	}
 }
 

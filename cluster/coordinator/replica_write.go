@@ -153,7 +153,7 @@ type incoming struct {
 
 // Run merges the change.
 func (i *incoming) Run(access *engine.Access) {
-	admitted := i.admits(access)
+	admitted := i.admits(access.Now())
 	if !admitted && !mutant.AcceptsFenced {
 		return
 	}
@@ -163,9 +163,22 @@ func (i *incoming) Run(access *engine.Access) {
 		access.Merge(i.key, i.object)
 		i.journal.AddObject(i.key, i.object)
 	}
-	if !i.gap {
-		i.note(access)
+	if !i.gap && access.Refused() == nil {
+		i.note(access.Now())
 	}
+}
+
+// RunSimple implements txn.SimpleFunc. Run may follow, so this leaves out what it could not undo: the promise of a
+// cascading abort, and an entry in the journal.
+func (i *incoming) RunSimple(access *engine.SimpleAccess) bool {
+	if i.delta != nil || i.by.piggyback != nil || i.bases != nil || i.journal.On() {
+		return false
+	}
+	accepted := i.admits(access.Now()) && access.Merge(i.object, false)
+	if accepted {
+		i.note(access.Now())
+	}
+	return accepted
 }
 
 func (i *incoming) applyDelta(access *engine.Access) {

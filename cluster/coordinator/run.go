@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -163,6 +164,25 @@ func (o *op) Run(access *engine.Access) {
 	o.recordEffect(access)
 }
 
+// RunSimple implements txn.SimpleFunc for the usual write. Whatever Run treats specially is left to that.
+func (o *op) RunSimple(access *engine.SimpleAccess) bool {
+	runner, b, replied := o.b.c.simple, o.b, len(o.command.Reply)
+	if runner == nil || o.state != opPlanned || !o.writes || o.choice.W == 1 || b.anyLate.Load() || b.diskFull.Load() {
+		return false
+	}
+	if !runner.RunSimple(access, o.command) || !o.mayBegin() {
+		o.command.Reply = o.command.Reply[:replied]
+		return false
+	}
+	o.state, o.replied = opRan, replied
+	if o.assignID(); o.reqID.IsSet() {
+		edited := access.Edited()
+		o.recordReply(access.Now())
+		o.addUnshared(o.command.Key(o.command.FirstKey), edited.Base, edited.Dot)
+	}
+	return true
+}
+
 // assignID gives a request id to a blind write of this node's clients if it builds on an unshared change. It is aborted
 // if that change is rolled back, and only a command with an id can be retried then. Other local writes need none.
 func (o *op) assignID() {
@@ -274,10 +294,20 @@ func (o *op) recordEffect(access *engine.Access) {
 	if !o.reqID.IsSet() || access.Refused() != nil {
 		return
 	}
-	o.dedup.reply, o.dedup.ranAt = o.shortReply(), access.Now()
-	if o.command.Mode&Write != 0 {
-		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, o.dedup.ranAt)
-		o.recordUnshared(access)
+	if o.recordReply(access.Now()); o.command.Mode&Write == 0 {
+		return
+	}
+	for key := range o.Keys {
+		if edit := access.Edited(key); edit != nil {
+			o.addUnshared(key, contextOf(edit.Base()), edit.Dot())
+		}
+	}
+}
+
+// recordReply keeps the reply of a command with a request id. That of a write goes into the dedup table too.
+func (o *op) recordReply(now int64) {
+	if o.dedup.reply, o.dedup.ranAt = o.shortReply(), now; o.command.Mode&Write != 0 {
+		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, now)
 	}
 }
 
@@ -300,8 +330,8 @@ func (o *op) shortReply() []byte {
 	return reply
 }
 
-// recordUnshared records that only this store holds the command's changes.
-func (o *op) recordUnshared(access *engine.Access) {
+// addUnshared records that only this store holds the command's change of a key, which it has made on top of base.
+func (o *op) addUnshared(key object.Key, base causal.Context, dot causal.Dot) {
 	if o.dedup.unreplicated || (len(o.primaries) < 2 && o.future == nil) {
 		return // such changes are never rolled back
 	}
@@ -309,19 +339,15 @@ func (o *op) recordUnshared(access *engine.Access) {
 	if o.command.FirstKey == o.command.LastKey {
 		effect.Reply = o.dedup.reply // one key of several is not the whole effect, and must not be mistaken for it
 	}
-	o.dedup.unshared = o.dedup.oneKey[:0]
-	for key := range o.Keys {
-		edit := access.Edited(key)
-		if edit == nil {
-			continue
-		}
-		if added := o.b.c.replica.unshared.Add(key, contextOf(edit.Base()), edit.Dot(), effect); added {
-			o.dedup.unshared = append(o.dedup.unshared, key)
-		}
+	if o.dedup.unshared == nil {
+		o.dedup.unshared = o.dedup.oneKey[:0]
+	}
+	if added := o.b.c.replica.unshared.Add(key, base, dot, effect); added {
+		o.dedup.unshared = append(o.dedup.unshared, key)
 	}
 }
 
-// dropUnshared undoes recordUnshared.
+// dropUnshared undoes addUnshared.
 func (o *op) dropUnshared() {
 	for _, key := range o.dedup.unshared {
 		o.b.c.replica.unshared.Drop(key, o.reqID)

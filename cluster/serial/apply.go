@@ -140,6 +140,15 @@ func (c *slotChanges) Run(access *engine.Access) {
 	}
 }
 
+// RunSimple implements txn.SimpleFunc, for a single change.
+func (c *slotChanges) RunSimple(access *engine.SimpleAccess) bool {
+	if c.changes[0].IsDelta {
+		return false
+	}
+	o, err := object.DecodeIn(c.room(0), c.changes[0].Encoding)
+	return err == nil && access.Merge(o, c.a.first)
+}
+
 func (c *slotChanges) room(i int) *object.Room {
 	if i < len(c.rooms) {
 		return &c.rooms[i]
