@@ -99,8 +99,21 @@ func parseEntry(b []byte) (key string, value []byte, size int) {
 }
 
 func (p *page) key(i int) string {
-	key, _, _ := p.entry(i)
+	at := int(p.offset(i))
+	if keyLen := int(p.data[at]); keyLen|int(p.data[at+1]) < 0x80 {
+		return mem.AsString(p.data[at+2 : at+2+keyLen])
+	}
+	key, _, _ := parseEntry(p.data[at:])
 	return key
+}
+
+// sizeAt returns the size of the entry at an offset.
+func (p *page) sizeAt(at int) int {
+	if keyLen, valueLen := int(p.data[at]), int(p.data[at+1]); keyLen|valueLen < 0x80 {
+		return 2 + keyLen + valueLen
+	}
+	_, _, size := parseEntry(p.data[at:])
+	return size
 }
 
 func entrySize(key string, value []byte) int {
@@ -252,8 +265,7 @@ const minTrimmed = 512
 
 // remove deletes entry i, but keeps its bytes.
 func (p *page) remove(i int) {
-	_, _, size := p.entry(i)
-	p.live -= size
+	p.live -= p.sizeAt(int(p.offset(i)))
 	p.slots = append(p.slots[:i], p.slots[i+1:]...)
 }
 
@@ -283,8 +295,8 @@ func (p *page) compact(spare int) {
 
 // encoded returns the encoding of entry i.
 func (p *page) encoded(i int) []byte {
-	_, _, size := p.entry(i)
-	return p.data[p.offset(i):][:size]
+	at := int(p.offset(i))
+	return p.data[at : at+p.sizeAt(at)]
 }
 
 // index computes the prefix and the heads.
@@ -312,7 +324,7 @@ func commonPrefix(a, b string) (n int) {
 func (p *page) part(from, to int) *page {
 	out := &page{slots: slices.Clone(p.slots[from:to]), data: p.data, wide: p.wide}
 	for i := range out.slots {
-		out.live += len(out.encoded(i))
+		out.live += out.sizeAt(int(out.offset(i)))
 	}
 	out.compact(min(out.live, maxBytes) / 8)
 	out.index()

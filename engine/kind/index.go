@@ -35,6 +35,11 @@ func AppendIndexName(b []byte, c *object.Cell, i int) []byte {
 	return appendPendingIndex(b, ownerIndex+byte(i), c)
 }
 
+// AppendScoreIndexName is AppendIndexName for a member of a sorted set that has one version, with that payload.
+func AppendScoreIndexName(b []byte, name object.CellName, payload []byte) []byte {
+	return appendScoreSortKey(append(b, scoreIndex...), scoreIn(payload), string(name[elementAt:]))
+}
+
 // IndexNameIn builds the name of the local cell for a member with a score, in the empty buffer room.
 func IndexNameIn(room []byte, score float64, member []byte) object.CellName {
 	return object.CellName(text(appendScoreSortKey(append(room, scoreIndex...), score, text(member))))

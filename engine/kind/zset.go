@@ -36,13 +36,18 @@ func (el *Element) Score() float64 { return scoreOf(el.cell.Versions) }
 // scoreOf returns the score that the versions of a member show.
 func scoreOf(versions []causal.Version) float64 {
 	if len(versions) == 1 {
-		if b := versions[0].Payload; len(b) >= scoreEnd {
-			return scoreAt(b[1:])
-		}
-		return 0
+		return scoreIn(versions[0].Payload)
 	}
 	s := scoreStateOf(versions)
 	return s.score()
+}
+
+// scoreIn returns the score that a single version shows.
+func scoreIn(payload []byte) float64 {
+	if len(payload) < scoreEnd {
+		return 0
+	}
+	return scoreAt(payload[1:])
 }
 
 func isScoreSet(v *causal.Version) bool { return len(v.Payload) > 0 && v.Payload[0] == scoreSet }

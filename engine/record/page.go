@@ -2,7 +2,9 @@ package record
 
 import (
 	"encoding/binary"
+	"math"
 	"sort"
+	"strings"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -47,7 +49,7 @@ func (p *page) start(i int) int {
 	if i == 0 {
 		return 0
 	}
-	return int(le.Uint16(p.ends[2*i-2:]))
+	return int(p.ends[2*i-1])<<8 | int(p.ends[2*i-2])
 }
 
 // entry returns the name and the encoded versions of cell i.
@@ -62,12 +64,18 @@ func (p *page) entry(i int) (name object.CellName, value []byte) {
 
 // search returns the position of the first cell that is not below a name, and whether it has that name.
 func (p *page) search(name object.CellName) (i int, found bool) {
+	head := mem.PrefixOf(string(name))
 	for end := p.len(); i < end; {
-		middle := (i + end) / 2
-		switch at, _ := p.entry(middle); {
-		case at < name:
+		middle := int(uint(i+end) / 2)
+		order := p.compareHead(middle, head)
+		if order == 0 {
+			at, _ := p.entry(middle)
+			order = strings.Compare(string(at), string(name))
+		}
+		switch {
+		case order < 0:
 			i = middle + 1
-		case at == name:
+		case order == 0:
 			return middle, true
 		default:
 			end = middle
@@ -76,19 +84,42 @@ func (p *page) search(name object.CellName) (i int, found bool) {
 	return i, false
 }
 
-// searchIndex returns the number of local cells below a name.
-func (p *page) searchIndex(name object.CellName) int {
-	var buf [64]byte
-	return sort.Search(len(p.index), func(i int) bool {
-		return mem.AsString(p.appendLocalName(buf[:0], p.index[i])) >= string(name)
-	})
+// compareHead compares the mem.PrefixOf the name of cell i with another. 0 also means that it cannot tell.
+func (p *page) compareHead(i int, head uint64) int {
+	at := p.start(i)
+	if at+1+8 > len(p.data) {
+		return 0
+	}
+	b := (*[1 + 8]byte)(p.data[at:])
+	own := binary.BigEndian.Uint64(b[1:]) &^ (math.MaxUint64 >> (8 * uint(b[0])))
+	if b[0] >= 0x80 || own == head {
+		return 0
+	}
+	if own < head {
+		return -1
+	}
+	return 1
 }
 
-// appendLocalName appends the name of the local cell that a byte of the index stands for.
-func (p *page) appendLocalName(b []byte, ref byte) []byte {
+// searchIndex returns the number of local cells below a name.
+func (p *page) searchIndex(name object.CellName) int {
+	return sort.Search(len(p.index), func(i int) bool { return !p.indexBelow(i, name) })
+}
+
+// indexBelow reports whether the i-th local cell is below a name.
+func (p *page) indexBelow(i int, name object.CellName) bool {
+	var buf [64]byte
+	of, value := p.entry(int(p.index[i] / 2))
+	return mem.AsString(p.appendLocalName(buf[:0], of, value, int(p.index[i]%2))) < string(name)
+}
+
+// appendLocalName appends the name of a local cell of an entry.
+func (p *page) appendLocalName(b []byte, name object.CellName, value []byte, which int) []byte {
+	if name.Kind() == object.ZSet && versionsIn(value) == 1 {
+		return kind.AppendScoreIndexName(b, name, p.actors.newestPayload(value))
+	}
 	var versions [1]causal.Version
-	name, value := p.entry(int(ref / 2))
-	return kind.AppendIndexName(b, &object.Cell{Name: name, Versions: p.actors.decode(versions[:0], value)}, int(ref%2))
+	return kind.AppendIndexName(b, &object.Cell{Name: name, Versions: p.actors.decode(versions[:0], value)}, which)
 }
 
 // read overwrites a cell with the one that has a rank, and returns it.
@@ -98,9 +129,10 @@ func (p *page) read(c *object.Cell, rank int) *object.Cell {
 		c.Name, c.Versions = name, p.actors.decode(c.Versions[:0], value)
 		return c
 	}
-	var buf [64]byte
-	name := p.appendLocalName(buf[:0], p.index[rank-p.len()])
-	c.Name, c.Versions = object.CellName(mem.AsString(append(p.outline.Arena.Bytes(len(name)), name...))), nil
+	ref := p.index[rank-p.len()]
+	name, value := p.entry(int(ref / 2))
+	room := p.outline.Arena.Bytes(len(name) + 8) // enough for a sorted set
+	c.Name, c.Versions = object.CellName(mem.AsString(p.appendLocalName(room, name, value, int(ref%2)))), nil
 	return c
 }
 
@@ -150,11 +182,16 @@ func (p *page) Back(before object.CellName, visit func(*object.Cell) bool) {
 
 // Rank implements object.Tree.
 func (p *page) Rank(name object.CellName) int64 {
-	if name.Local() {
-		return int64(p.len() + p.searchIndex(name))
+	switch n := len(p.index); {
+	case !name.Local():
+		i, _ := p.search(name)
+		return int64(i)
+	case n == 0 || !p.indexBelow(0, name): // most scans start at an end
+		return int64(p.len())
+	case p.indexBelow(n-1, name):
+		return int64(p.len() + n)
 	}
-	i, _ := p.search(name)
-	return int64(i)
+	return int64(p.len() + p.searchIndex(name))
 }
 
 // At implements object.Tree.

@@ -83,25 +83,40 @@ type pageMoves [maxPageCells]uint8
 
 // copyCells appends the cells of another page in [first, end).
 func (p *page) copyCells(from *page, first, end int, moves *pageMoves) {
-	shift, n := uint16(len(p.data)-from.start(first)), p.len()
+	shift, n := len(p.data)-from.start(first), p.len()
 	p.data = append(p.data, from.data[from.start(first):from.start(end)]...)
 	p.ends = append(p.ends, from.ends[2*first:2*end]...)
-	for ends := p.ends[2*n:]; shift != 0 && len(ends) >= 2; ends = ends[2:] {
-		le.PutUint16(ends, le.Uint16(ends)+shift)
+	if shift != 0 {
+		addToEach(p.ends[2*n:], shift)
 	}
-	for i := first; i < end && len(from.index) > 0; i++ {
-		moves[i] = uint8(1 + n + i - first)
+	if len(from.index) > 0 {
+		moved := moves[first:end]
+		for i := range moved {
+			moved[i] = uint8(1 + n + i)
+		}
+	}
+}
+
+// addToEach adds to numbers of 2 bytes, four at a time. No result may overflow or be negative.
+func addToEach(numbers []byte, delta int) {
+	for ; len(numbers) >= 8; numbers = numbers[8:] {
+		le.PutUint64(numbers, le.Uint64(numbers)+uint64(delta)*0x0001_0001_0001_0001)
+	}
+	for ; len(numbers) >= 2; numbers = numbers[2:] {
+		le.PutUint16(numbers, le.Uint16(numbers)+uint16(delta))
 	}
 }
 
 // updateIndex fills the index of a new page from that of the old one and the changes.
 func (p *page) updateIndex(old *page, changed []object.Cell, moves *pageMoves) {
-	p.index = p.outline.Arena.Bytes(len(old.index) + 2*len(changed))
+	index, kept := p.outline.Arena.Bytes(len(old.index) + 2*len(changed))[:len(old.index)], 0
 	for _, ref := range old.index {
 		if to := moves[ref/2]; to > 0 {
-			p.index = append(p.index, 2*(to-1)+ref%2)
+			index[kept] = 2*(to-1) + ref%2
+			kept++
 		}
 	}
+	p.index = index[:kept]
 	var buf [64]byte
 	for i := range changed {
 		c := &changed[i]

@@ -330,7 +330,12 @@ func (t *hashTable) Prefetch(keys []Key, writes bool) {
 	}
 }
 
+// prefetchCell loads the start of a record, and the end of a packed one: a small collection has its context there.
 func (t *hashTable) prefetchCell(e indexEntry) {
+	const head, tail = 256, 192
 	cell := t.cell(e)
-	mem.PrefetchSlice(cell[:min(len(cell), 256)])
+	mem.PrefetchSlice(cell[:min(len(cell), head)])
+	if len(cell) > head && len(cell) <= MaxPacked {
+		mem.PrefetchSlice(cell[max(head, len(cell)-tail):])
+	}
 }

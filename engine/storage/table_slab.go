@@ -141,7 +141,11 @@ func groupIn(cell []byte) Group { return Group(binary.LittleEndian.Uint16(cell))
 
 func parseCell(cell []byte) (key object.Key, value []byte) {
 	nameLen, valueLen, at := uint64(cell[3]), uint64(cell[4]), 5
-	if nameLen|valueLen >= 0x80 {
+	switch {
+	case nameLen|valueLen < 0x80:
+	case nameLen < 0x80 && cell[5] < 0x80: // most records with a page
+		valueLen, at = valueLen&0x7f|uint64(cell[5])<<7, 6
+	default:
 		var n, m int
 		nameLen, n = binary.Uvarint(cell[3:])
 		valueLen, m = binary.Uvarint(cell[3+n:])

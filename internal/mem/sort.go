@@ -46,6 +46,9 @@ func SortByPrefix[T any](s []T, prefix func(T) uint64, compare func(a, b T) int)
 
 // PrefixOf returns the first eight bytes of a string as a prefix for SortByPrefix.
 func PrefixOf(s string) uint64 {
+	if len(s) >= 8 {
+		return binary.BigEndian.Uint64([]byte(s[:8]))
+	}
 	var b [8]byte
 	copy(b[:], s)
 	return binary.BigEndian.Uint64(b[:])

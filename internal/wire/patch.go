@@ -18,14 +18,17 @@ func AppendPatch(b, base, target []byte) (_ []byte, short bool) {
 	start, done := len(b), 0
 	b = binary.AppendUvarint(b, uint64(len(base)))
 	for i, shift := 0, 0; i+minMatch <= len(target) && len(b)-start+i-done < len(target)/2; {
-		at := findMatch(base, target[i:i+minMatch], i+shift, i+len(base)-len(target))
+		part := [minMatch]byte(target[i:])
+		at := guessMatch(base, &part, i+shift, i+len(base)-len(target))
+		if at < 0 && i > done { // where a match has just ended, the part is mostly new
+			at = searchMatch(base, part[:], i+shift)
+		}
 		if at < 0 {
 			i += max(minMatch, (i-done)/2) // a match is extended backwards, so few probes lose little
 			continue
 		}
-		for i > done && at > 0 && base[at-1] == target[i-1] {
-			i, at = i-1, at-1
-		}
+		back := commonSuffix(base[:at], target[done:i])
+		i, at = i-back, at-back
 		n := commonPrefix(base[at:], target[i:])
 		b = appendStep(b, target[done:i], at, n)
 		shift, i, done = at-i, i+n, i+n
@@ -40,25 +43,35 @@ func appendStep(b, fresh []byte, offset, length int) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(AppendBytes(b, fresh), uint64(offset)), uint64(length))
 }
 
-// findMatch returns an offset of part in base: one of two guesses, or near the first. It returns -1 if there is none.
-func findMatch(base, part []byte, guess, other int) int {
+// guessMatch returns one of two offsets if base has part there, and otherwise -1.
+func guessMatch(base []byte, part *[minMatch]byte, guess, other int) int {
 	for _, at := range [...]int{guess, other} {
-		if at >= 0 && at <= len(base) && bytes.HasPrefix(base[at:], part) {
+		if at >= 0 && at <= len(base)-minMatch && [minMatch]byte(base[at:]) == *part {
 			return at
 		}
 	}
-	from := min(max(guess-maxShift, 0), len(base))
+	return -1
+}
+
+// searchMatch returns an offset of part in base that is near another, or -1 if there is none.
+func searchMatch(base, part []byte, near int) int {
+	from := min(max(near-maxShift, 0), len(base))
 	if at := bytes.Index(base[from:min(from+2*maxShift+minMatch, len(base))], part); at >= 0 {
 		return from + at
 	}
 	return -1
 }
 
+const word = 8
+
 func commonPrefix(a, b []byte) (n int) {
-	const block, word = 128, 8
+	const block = 256
 	end := min(len(a), len(b))
 	for n+block <= end && bytes.Equal(a[n:n+block], b[n:n+block]) {
 		n += block
+	}
+	for n+4*word <= end && equalWords((*[4 * word]byte)(a[n:]), (*[4 * word]byte)(b[n:])) {
+		n += 4 * word
 	}
 	for ; n+word <= end; n += word {
 		if x := binary.LittleEndian.Uint64(a[n:]) ^ binary.LittleEndian.Uint64(b[n:]); x != 0 {
@@ -66,6 +79,25 @@ func commonPrefix(a, b []byte) (n int) {
 		}
 	}
 	for n < end && a[n] == b[n] {
+		n++
+	}
+	return n
+}
+
+// equalWords is *a == *b, without the call to the runtime.
+func equalWords(a, b *[4 * word]byte) bool {
+	return [2 * word]byte(a[:]) == [2 * word]byte(b[:]) && [2 * word]byte(a[2*word:]) == [2 * word]byte(b[2*word:])
+}
+
+func commonSuffix(a, b []byte) (n int) {
+	end := min(len(a), len(b))
+	for ; n+word <= end; n += word {
+		x := binary.BigEndian.Uint64(a[len(a)-n-word:]) ^ binary.BigEndian.Uint64(b[len(b)-n-word:])
+		if x != 0 {
+			return n + bits.TrailingZeros64(x)/8
+		}
+	}
+	for n < end && a[len(a)-n-1] == b[len(b)-n-1] {
 		n++
 	}
 	return n

@@ -118,7 +118,7 @@ func (r *Reader) Uvarint() uint64 {
 		r.b = b[1:]
 		return uint64(b[0])
 	}
-	v, n := binary.Uvarint(r.b)
+	v, n := LongUvarint(r.b)
 	if n <= 0 {
 		r.Fail()
 		return 0
