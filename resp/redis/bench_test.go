@@ -42,11 +42,13 @@ func BenchmarkServe(b *testing.B) {
 				for range depth {
 					batch = append(batch, batchOf(c.lines...)...)
 				}
-				done := func() {}
+				finished := make(chan struct{}, 1)
+				done := func() { finished <- struct{}{} }
 				b.ReportAllocs()
 				for b.Loop() {
-					s.Out.Buf = s.Out.Buf[:0]
-					n.Serve(s, batch, done)
+					if s.Out.Buf = s.Out.Buf[:0]; !n.Serve(s, batch, done) {
+						<-finished
+					}
 				}
 				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*depth), "ns/command")
 			})
