@@ -35,6 +35,10 @@ var (
 	ErrFailed = disk.ErrFailed
 	ErrLocked = disk.ErrLocked
 	ErrBroken = disk.ErrBroken
+
+	// These are results of DiskFullCause.
+	ErrDirectoryMissing = disk.ErrDirectoryMissing
+	ErrNoDescriptor     = disk.ErrNoDescriptor
 )
 
 // Node returns the store's id, which its dots carry.
@@ -73,9 +77,6 @@ func (s *Store) DiskNearlyFull() bool { return s.db.NearlyFull() }
 // DiskFullCause returns the true cause while DiskNearlyFull holds: a missing directory and a lack of file descriptors
 // count as a full disk too.
 func (s *Store) DiskFullCause() error { return cmp.Or(s.db.Obstacle(), ErrDiskFull) }
-
-// DirectoryMissing reports whether the store's directory was deleted, moved or replaced. DiskNearlyFull is then true.
-func (s *Store) DirectoryMissing() bool { return !s.db.InMemory() && s.db.Disk().DirectoryMissing() }
 
 // DescriptorWaits is disk.Disk.DescriptorWaits, or nil for a store in memory.
 func (s *Store) DescriptorWaits() <-chan struct{} {

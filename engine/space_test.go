@@ -62,7 +62,7 @@ func testShortOfRoom(t *testing.T, longBytes int) {
 	if o, err := s.Get(key("old")); err != nil || o != nil && !o.Tombstone() {
 		t.Errorf("what was removed is there: %v %v", o, err)
 	}
-	if got := s.Stats(); !got.Disk.Short || got.Disk.Refused != 1 || got.Disk.Free != 100<<20 {
+	if got := s.Stats(); !s.DiskNearlyFull() || got.Disk.Refused != 1 || got.Disk.Free != 100<<20 {
 		t.Errorf("figures %+v", got)
 	}
 

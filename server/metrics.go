@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/region"
-	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -33,11 +33,11 @@ func (n *Node) storeFacts() command.StoreFacts {
 		InMemory: c.Dir == "", DiskBytes: stats.Disk.Bytes, CacheBytes: stats.CacheBytes,
 		HeldBytes: n.store.UsedMemory(),
 		MaxMemory: c.MaxMemory,
-		DiskFree:  stats.Disk.Free, DiskShort: stats.Disk.Short, DiskRefused: stats.Disk.Refused,
+		DiskFree:  stats.Disk.Free, DiskRefused: stats.Disk.Refused,
 		Commits: stats.Batches, Stalls: stats.Disk.Stalls, LongestCommit: stats.Disk.LongestCommit,
 		Policy: c.MaxMemoryPolicy, AppendFsync: string(c.AppendFsync), LastSync: stats.Disk.LastSync,
 		Changes: stats.Changes, Defragmented: stats.Defragmented, Compactions: stats.FullCompactions,
-		DirtyRows: stats.DirtyRows, DirectoryMissing: n.store.DirectoryMissing(),
+		DirtyRows: stats.DirtyRows,
 	}
 }
 
@@ -55,8 +55,8 @@ func (n *Node) ready(strict bool) error {
 	if err := n.cluster.Regions().CheckMember(); err != nil {
 		return err
 	}
-	if strict && n.store.DirectoryMissing() { // a restart could lose the data
-		return disk.ErrDirectoryMissing
+	if strict && n.store.DiskFullCause() == engine.ErrDirectoryMissing { // a restart could lose the data
+		return engine.ErrDirectoryMissing
 	}
 	check := n.cluster.Serving
 	if strict {

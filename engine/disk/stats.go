@@ -14,8 +14,7 @@ type Stats struct {
 	Bytes int64
 	// Free is the free disk space, or 0 if it is unknown.
 	Free int64
-	// Short means that the disk is nearly full. Refused counts the writes refused for that reason.
-	Short   bool
+	// Refused counts the writes that were refused because the disk was nearly full.
 	Refused uint64
 	// Stalls counts the log flushes without a sync that took more than 20 ms. LongestCommit is the longest such flush.
 	Stalls        uint64
@@ -31,7 +30,6 @@ func (d *Disk) Stats() Stats {
 	s := Stats{
 		Bytes:   int64(d.db.Metrics().DiskSpaceUsage()),
 		Free:    d.space.free.Load(),
-		Short:   d.NearlyFull(),
 		Refused: d.space.refused.Load(),
 	}
 	if l := d.log.Load(); l != nil {

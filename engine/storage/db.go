@@ -148,10 +148,10 @@ func (db *DB) NearlyFull() bool {
 // Obstacle returns why NearlyFull holds, or nil if that is for lack of space or it does not hold.
 func (db *DB) Obstacle() error {
 	switch {
-	case db.checkpoints.stuck.Load():
-		return disk.ErrNoDescriptor
 	case db.disk != nil && db.disk.DirectoryMissing():
 		return disk.ErrDirectoryMissing
+	case db.checkpoints.stuck.Load():
+		return disk.ErrNoDescriptor
 	}
 	return nil
 }

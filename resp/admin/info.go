@@ -226,7 +226,7 @@ func infoPersistence(w *infoWriter) {
 	w.zeros("aof_rewrites_consecutive_failures", "aof_last_cow_size", "module_fork_in_progress",
 		"module_fork_last_cow_size")
 	status := "ok"
-	if store.DiskShort {
+	if w.h.DiskFull() {
 		status = "err"
 	}
 	w.field("aof_last_write_status", status)

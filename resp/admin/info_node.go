@@ -1,13 +1,16 @@
 package admin
 
+import "github.com/kindredkv/kindred/engine"
+
 // writeStore writes the fields of INFO kindred about the store and its disk.
 func writeStore(w *infoWriter) {
-	store := w.h.Store()
+	store, cause := w.h.Store(), w.h.DiskFullCause()
 	w.field("disk_bytes", store.DiskBytes)
 	w.field("disk_free_bytes", store.DiskFree)
-	w.field("disk_nearly_full", flag(store.DiskShort))
+	w.field("disk_nearly_full", flag(w.h.DiskFull()))
 	w.field("disk_refused_writes", store.DiskRefused)
-	w.field("disk_directory_missing", flag(store.DirectoryMissing))
+	w.field("disk_directory_missing", flag(cause == engine.ErrDirectoryMissing))
+	w.field("disk_descriptors_missing", flag(cause == engine.ErrNoDescriptor))
 	w.field("store_commits", store.Commits)
 	w.field("store_stalls", store.Stalls)
 	w.field("store_longest_commit_us", store.LongestCommit.Microseconds())

@@ -335,13 +335,9 @@ type StoreFacts struct {
 	DiskBytes, CacheBytes, HeldBytes int64
 	// Defragmented counts the buffers that defragmentation has moved.
 	Defragmented uint64
-	// DiskFree is the free disk space. DiskShort says that it is too low for writes, and DiskRefused counts the writes
-	// rejected for that reason.
+	// DiskFree is the free disk space. DiskRefused counts the writes that were rejected because of Options.DiskFull.
 	DiskFree    int64
-	DiskShort   bool
 	DiskRefused uint64
-	// DirectoryMissing says that the data directory was deleted, moved or replaced.
-	DirectoryMissing bool
 	// Commits counts the store's commits, and Stalls the slow ones. LongestCommit is the slowest without a sync.
 	Commits, Stalls uint64
 	LongestCommit   time.Duration

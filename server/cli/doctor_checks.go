@@ -268,6 +268,9 @@ func checkDisk(c *checkup) []finding {
 		case p.number("disk_directory_missing") == 1:
 			return "its data directory was deleted, moved or replaced, so it rejects writes that add data",
 				"move the directory back; if it is gone, run kindred backup before you stop the node"
+		case p.number("disk_descriptors_missing") == 1:
+			return "it has no free file descriptor for a checkpoint, so it rejects writes that add data",
+				"raise its limit of open files with prlimit, or that of the machine"
 		case p.number("disk_nearly_full") == 1:
 			return "its disk is nearly full, so it rejects writes that add data", "free disk space, or delete keys"
 		case free > 0 && used > 1<<30 && free < used/2:

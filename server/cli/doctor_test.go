@@ -85,6 +85,7 @@ func TestDoctor(t *testing.T) {
 		{"clocks", "1m0s ahead of that of bbbbbbbb", "set-ntp", set("clock_behind_ms", "60000")},
 		{"disk", "rejects writes that add data", "free disk space", set("disk_nearly_full", "1")},
 		{"disk", "deleted, moved", "kindred backup", set("disk_nearly_full", "1", "disk_directory_missing", "1")},
+		{"disk", "file descriptor", "prlimit", set("disk_nearly_full", "1", "disk_descriptors_missing", "1")},
 		{"disk", "compaction", "larger disk", set("disk_free_bytes", "500000000")},
 		{"memory", "swapped out", "more memory", func(c *checkup) { c.nodes[1].swapped = 1 << 30 }},
 		{"memory", "end it first", "CONFIG SET maxmemory 6000000000", set("maxmemory", "7900000000")},

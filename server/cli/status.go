@@ -55,6 +55,19 @@ type statusLoad struct {
 	DiskFreeBytes int64 `json:"disk_free_bytes"`
 	DiskFull      bool  `json:"disk_nearly_full"`
 	UptimeSeconds int64 `json:"uptime_seconds"`
+
+	obstacle string // the cause of DiskFull, unless that is a lack of space
+}
+
+// obstacleIn returns statusLoad.obstacle, given the fields of INFO.
+func obstacleIn(info map[string]string) string {
+	switch {
+	case number(info, "disk_directory_missing") == 1:
+		return "its data directory was deleted, moved or replaced"
+	case number(info, "disk_descriptors_missing") == 1:
+		return "it has no free file descriptor for a checkpoint"
+	}
+	return ""
 }
 
 // hintTotal is the total of a node's hints.
@@ -112,7 +125,7 @@ func (n *statusNode) query(c *client) error {
 		Clients:      int64(number(info, "connected_clients")),
 		MemoryBytes:  int64(number(info, "used_memory")), DiskBytes: int64(number(info, "disk_bytes")),
 		DiskFreeBytes: int64(number(info, "disk_free_bytes")), DiskFull: number(info, "disk_nearly_full") == 1,
-		UptimeSeconds: int64(number(info, "uptime_in_seconds")),
+		UptimeSeconds: int64(number(info, "uptime_in_seconds")), obstacle: obstacleIn(info),
 	}
 	hints, err := c.hints()
 	if unknown(err) {
@@ -172,6 +185,8 @@ func (a *statusResult) write(out io.Writer) error {
 				short(n.ID))
 		} else if n.Error != "" && n.Alive {
 			_, err = fmt.Fprintf(out, "%s could not be queried: %s\n", short(n.ID), plain(n.Error))
+		} else if n.Load != nil && n.Load.obstacle != "" {
+			_, err = fmt.Fprintf(out, "%s rejects writes that add data: %s.\n", short(n.ID), n.Load.obstacle)
 		} else if n.Load != nil && n.Load.DiskFull {
 			_, err = fmt.Fprintf(out,
 				"The disk of %s is nearly full, with %s left: it rejects writes that add data, but accepts deletes.\n",

@@ -115,12 +115,13 @@ func TestWritesAreRefusedWithoutDescriptors(t *testing.T) {
 	}
 	wantText(t, reply, "MISCONF no file descriptor is free")
 	c.want("PONG", "PING")
-	wantText(t, c.do("INFO"), "disk_nearly_full:0")
+	wantText(t, c.do("INFO"), "disk_nearly_full:1", "disk_descriptors_missing:1", "disk_directory_missing:0")
 	c.want("v", "GET", "small")
 	c.want("1", "DEL", "small")
 
 	giveBack()
 	await(t, "writes are accepted", func() bool { return c.do("SET", "small", "w") == "OK" })
+	wantText(t, c.do("INFO"), "disk_nearly_full:0", "disk_descriptors_missing:0")
 	wantLargeValues(c, keys)
 	n.stop()
 	wantText(t, n.log.String(), "refused until a checkpoint has a file descriptor", "stopped cleanly")

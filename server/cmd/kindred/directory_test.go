@@ -32,8 +32,8 @@ func TestDeletedDirectory(t *testing.T) {
 		out, err := exec.Command(binary, append(args, "-p", fmt.Sprint(n.port))...).CombinedOutput()
 		return string(out), err
 	}
-	for _, tool := range []string{"doctor", "health"} {
-		out, _ := run(n, tool) // they fail
+	for _, tool := range []string{"doctor", "health", "status"} {
+		out, _ := run(n, tool) // the first two fail
 		wantText(t, out, "deleted, moved or replaced")
 	}
 	if out, err := run(n, "backup", backups); err != nil {

@@ -135,6 +135,13 @@ export function findings(c) {
         means: "It rejects writes that add data.",
         todo: "Move the directory back. If it is gone, run kindred backup before you stop the node.",
       });
+    } else if (m.info?.disk_descriptors_missing === "1") {
+      out.push({
+        level: "bad",
+        what: `${m.address} has no free file descriptor for a checkpoint`,
+        means: "It rejects writes that add data.",
+        todo: "Raise its limit of open files with prlimit, or that of the machine.",
+      });
     } else if (m.info?.disk_nearly_full === "1") {
       out.push({
         level: "bad",
