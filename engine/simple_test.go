@@ -186,7 +186,8 @@ func TestSimpleTasksAreLikeOthers(t *testing.T) {
 func randomStringChanges(random *rand.Rand, now int64) (changes []stringChange) {
 	values := [][]byte{nil, []byte("7"), []byte("7"), []byte("word"), {}, []byte(strings.Repeat("v", 300))}
 	for range 1 + random.IntN(6) {
-		c := stringChange{key: object.Key{Name: string(rune('a' + random.IntN(4)))}, value: values[random.IntN(len(values))]}
+		key := object.Key{Name: string(rune('a' + random.IntN(4)))}
+		c := stringChange{key: key, value: values[random.IntN(len(values))]}
 		switch random.IntN(16) {
 		case 0:
 			c.deletes = true

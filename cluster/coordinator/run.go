@@ -175,7 +175,8 @@ func (o *op) RunSimple(access *engine.SimpleAccess) bool {
 		return false
 	}
 	o.state, o.replied = opRan, replied
-	if o.assignID(); o.reqID.IsSet() {
+	o.assignID()
+	if o.reqID.IsSet() {
 		edited := access.Edited()
 		o.recordReply(access.Now())
 		o.addUnshared(o.command.Key(o.command.FirstKey), edited.Base, edited.Dot)
@@ -294,7 +295,8 @@ func (o *op) recordEffect(access *engine.Access) {
 	if !o.reqID.IsSet() || access.Refused() != nil {
 		return
 	}
-	if o.recordReply(access.Now()); o.command.Mode&Write == 0 {
+	o.recordReply(access.Now())
+	if o.command.Mode&Write == 0 {
 		return
 	}
 	for key := range o.Keys {
@@ -306,7 +308,8 @@ func (o *op) recordEffect(access *engine.Access) {
 
 // recordReply keeps the reply of a command with a request id. That of a write goes into the dedup table too.
 func (o *op) recordReply(now int64) {
-	if o.dedup.reply, o.dedup.ranAt = o.shortReply(), now; o.command.Mode&Write != 0 {
+	o.dedup.reply, o.dedup.ranAt = o.shortReply(), now
+	if o.command.Mode&Write != 0 {
 		o.b.c.replica.requestIDs.Record(o.reqID, o.dedup.reply, now)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/disk"
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
@@ -206,9 +205,8 @@ func (sh *shard) runTasks(tasks []*Task, now int64) {
 			continue
 		}
 		if fn := t.simpleFunc(); allowed && fn != nil {
-			t.resetChanges()
-			part, key := (*taskScope)(t).PartOf(object.Key{}), sh.runner.Prefetch().Seek(t.firstKey)
-			if latched, t.Err = true, nil; sh.inPlace.RunSimpleTask(key, fn, &part, &sh.commit) {
+			latched = true
+			if done := sh.runSimple(t, fn); done {
 				continue
 			}
 		}
@@ -219,6 +217,15 @@ func (sh *shard) runTasks(tasks []*Task, now int64) {
 		sh.runTask(t, now)
 	}
 	sh.inPlace.End()
+}
+
+// runSimple runs and commits a task if its key is simple. In either case the latch is kept.
+func (sh *shard) runSimple(t *Task, fn txn.SimpleFunc) bool {
+	t.resetChanges()
+	t.Err = nil
+	key := sh.runner.Prefetch().Seek(t.firstKey)
+	part := (*taskScope)(t).PartOf(key.Key)
+	return sh.inPlace.RunSimpleTask(key, fn, &part, &sh.commit)
 }
 
 // runTask runs and commits a task, or moves it to the slow path.

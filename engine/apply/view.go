@@ -110,7 +110,9 @@ func (v *View) LookUp() { v.runner.Prefetch().Read(v.all.base.DB) }
 
 // Digest returns the digest of the i-th key that was looked up, or 0 if it is absent or unreadable.
 func (v *View) Digest(i int) causal.Digest {
-	o, _ := v.peek(i, &v.objects, true)
+	codec := v.codec()
+	codec.ContextOnly = true
+	o, _ := v.peek(i, codec, &v.objects)
 	digest := record.Digest(o)
 	v.objects.Clear()
 	return digest
@@ -119,7 +121,7 @@ func (v *View) Digest(i int) causal.Digest {
 // Each visits the objects that were looked up, without trees, and nil if absent. They are valid during visit.
 func (v *View) Each(visit func(i int, o *object.Object)) error {
 	for i := range v.Prefetched() {
-		o, err := v.peek(i, &v.objects, false)
+		o, err := v.peek(i, v.codec(), &v.objects)
 		if err != nil {
 			return err
 		}
@@ -132,18 +134,17 @@ func (v *View) Each(visit func(i int, o *object.Object)) error {
 // Object returns the object of the i-th key that was looked up, which is empty for an absent key. It is valid until the
 // view is closed, and lacks its tree: see record.Codec.Decode.
 func (v *View) Object(i int) (*object.Object, error) {
-	o, err := v.peek(i, nil, false)
+	o, err := v.peek(i, v.codec(), nil)
 	return cmp.Or(o, &object.Object{}), err
 }
 
-func (v *View) peek(i int, arena *record.Arena, contextOnly bool) (*object.Object, error) {
-	db := v.all.base.DB
-	value, err := v.runner.Prefetch().Value(db, i)
+func (v *View) codec() record.Codec { return record.CodecOf(v.all.base.DB) }
+
+func (v *View) peek(i int, codec record.Codec, arena *record.Arena) (*object.Object, error) {
+	value, err := v.runner.Prefetch().Value(v.all.base.DB, i)
 	if err != nil {
 		return nil, err
 	}
-	codec := record.CodecOf(db)
-	codec.ContextOnly = contextOnly
 	return codec.Decode(storage.Record{Value: value}, &record.Header{}, arena, nil)
 }
 

@@ -131,7 +131,8 @@ func (w *simpleWorld) compare(i, counter int, done bool) {
 	w.done[counter]++
 	o, simple, self := w.objects[i], &w.simple, causal.Node(i+1)
 	got, want := simple.Append(nil, self), object.AppendPacked(nil, o, self)
-	if !simple.Fits() || !bytes.Equal(got, want) || simple.Deadline() != o.Deadline() || !simple.Context.Equal(o.Context) {
+	alike := simple.Deadline() == o.Deadline() && simple.Context.Equal(o.Context)
+	if !simple.Fits() || !bytes.Equal(got, want) || !alike {
 		w.Fatalf("seed %d: %+v is\n%x, want\n%x", testkit.Seed, simple, got, want)
 	}
 	if got, want := simple.AppendWhole(nil), object.Append(nil, o); !bytes.Equal(got, want) {

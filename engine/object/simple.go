@@ -42,7 +42,8 @@ func (o *Simple) Reset() {
 
 // Clear removes all cells.
 func (o *Simple) Clear() {
-	if o.Expiry, o.Value = (SimpleCell{}), (SimpleCell{}); len(o.Increments) > 0 {
+	o.Expiry, o.Value = SimpleCell{}, SimpleCell{}
+	if len(o.Increments) > 0 {
 		clear(o.Increments)
 		o.Increments = o.Increments[:0]
 	}
@@ -105,7 +106,9 @@ func (o *Simple) Merge(theirs *Object) bool {
 	}
 	for i := range theirs.Cells {
 		c := &theirs.Cells[i]
-		if v := &c.Versions[0]; len(c.Versions) > 1 || v.Text != nil || (o.Base.Covers(v.Dot) && !o.has(c.Name, v.Dot)) {
+		v := &c.Versions[0]
+		removedHere := o.Base.Covers(v.Dot) && !o.has(c.Name, v.Dot)
+		if len(c.Versions) > 1 || v.Text != nil || removedHere {
 			return false
 		}
 	}

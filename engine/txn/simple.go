@@ -12,8 +12,8 @@ import (
 // SimpleFunc is a txn function on one key that can also change an object.Simple, which commits the same bytes with less
 // work.
 type SimpleFunc interface {
-	// RunSimple calls Edit or Merge once and leaves a key that exists, or it reports false. It runs under a latch, so it
-	// must not use the store otherwise. The store may still decline the result, and then calls Run as after a restart.
+	// RunSimple calls Edit or Merge once and leaves a key that exists, or it reports false. It runs under a latch, so
+	// it must not use the store otherwise. The store may still decline the result, and then repeats the run with Run.
 	RunSimple(access *SimpleAccess) bool
 }
 
