@@ -35,6 +35,7 @@ func AddSimple(o *object.Simple, delta int64) (sum int64, ok bool) {
 	}
 	room := o.Buffer()
 	own := increment{name: incrementNameIn(room, ones, o.Dot.Actor), epoch: o.Dot.Time}
+	var cell *object.SimpleCell
 	for i := range o.Increments {
 		c := &o.Increments[i]
 		epoch, total, valid := readTotal(c.Name, c.Payload)
@@ -42,13 +43,16 @@ func AddSimple(o *object.Simple, delta int64) (sum int64, ok bool) {
 			return 0, false
 		}
 		if c.Name == own.name {
-			own.epoch, own.total = epoch, total
+			cell, own.epoch, own.total = c, epoch, total
 		}
 	}
 	sum, fits := addInt(sum, delta)
 	if own.total.small, ok = addInt(own.total.small, delta); !ok || !fits {
 		return 0, false
 	}
-	o.SetIncrement(own.name, own.payload(room[nameSize:nameSize]))
+	if cell == nil {
+		cell = o.AddIncrement(own.name)
+	}
+	cell.Dot, cell.Payload = o.Dot, own.payload(room[nameSize:nameSize])
 	return sum, true
 }

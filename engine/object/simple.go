@@ -42,11 +42,13 @@ func (o *Simple) Reset() {
 
 // Clear removes all cells.
 func (o *Simple) Clear() {
-	o.Expiry, o.Value = SimpleCell{}, SimpleCell{}
-	if len(o.Increments) > 0 {
-		clear(o.Increments)
-		o.Increments = o.Increments[:0]
-	}
+	o.Expiry, o.Value, o.Increments = SimpleCell{}, SimpleCell{}, o.Increments[:0]
+}
+
+// Release is Reset, and drops all references to the memory of earlier objects.
+func (o *Simple) Release() {
+	o.Reset()
+	clear(o.Increments[:cap(o.Increments)])
 }
 
 // NumCells returns the number of cells.
@@ -83,19 +85,19 @@ func (o *Simple) SetDeadline(at int64) {
 	o.Expiry = SimpleCell{o.Dot, ExpiryCell, binary.BigEndian.AppendUint64(o.deadline[:0], uint64(at))}
 }
 
-// SetIncrement writes an increment cell.
-func (o *Simple) SetIncrement(name CellName, payload []byte) {
+// AddIncrement inserts an increment cell, which the caller must write.
+func (o *Simple) AddIncrement(name CellName) *SimpleCell {
 	i := 0
 	for i < len(o.Increments) && o.Increments[i].Name < name {
 		i++
 	}
-	if i == len(o.Increments) || o.Increments[i].Name != name {
-		o.Increments = slices.Insert(o.Increments, i, SimpleCell{})
-	}
-	o.Increments[i] = SimpleCell{o.Dot, name, payload}
+	o.Increments = append(o.Increments, SimpleCell{})
+	copy(o.Increments[i+1:], o.Increments[i:])
+	o.Increments[i] = SimpleCell{Name: name}
+	return &o.Increments[i]
 }
 
-// Buffer returns an empty slice for the name and payload of SetIncrement.
+// Buffer returns an empty slice for the name and payload of an increment.
 func (o *Simple) Buffer() []byte { return o.room[:0] }
 
 // Merge is Join with another store's object, whose memory it then shares. It reports false, and leaves o undefined,
@@ -148,14 +150,13 @@ func (o *Simple) addCell(name CellName) (c *SimpleCell) {
 	return c
 }
 
-// cells yields the cells in name order.
-func (o *Simple) cells(yield func(*SimpleCell) bool) {
-	if (o.Expiry.Time != 0 && !yield(&o.Expiry)) || (o.Value.Time != 0 && !yield(&o.Value)) {
-		return
+// cell returns the i-th cell in name order.
+func (o *Simple) cell(i int) *SimpleCell {
+	switch before := o.NumCells() - len(o.Increments); {
+	case i >= before:
+		return &o.Increments[i-before]
+	case i == 0 && o.Expiry.Time != 0:
+		return &o.Expiry
 	}
-	for i := range o.Increments {
-		if !yield(&o.Increments[i]) {
-			return
-		}
-	}
+	return &o.Value
 }

@@ -109,9 +109,11 @@ func (o *Simple) Append(b []byte, self causal.Node) []byte {
 		return append(b, o.Value.Payload...)
 	}
 	b = append(b, byte(cells))
-	for c := range o.cells {
-		actor := actorIndex(o.Context, c.Actor)
-		if b = append(append(b, byte(len(c.Name))<<headShift(common)), c.Name...); len(o.Context) > 1 {
+	for i := range cells {
+		c, actor := o.cell(i), 0
+		b = append(append(b, byte(len(c.Name))<<headShift(common)), c.Name...)
+		if len(o.Context) > 1 {
+			actor = actorIndex(o.Context, c.Actor)
 			b = append(b, byte(actor))
 		}
 		b = wire.AppendBytes(binary.AppendUvarint(b, uint64(o.Context[actor].Time-c.Time)), c.Payload)
@@ -122,7 +124,8 @@ func (o *Simple) Append(b []byte, self causal.Node) []byte {
 // AppendWhole is the function Append, likewise.
 func (o *Simple) AppendWhole(b []byte) []byte {
 	b = append(causal.AppendContext(b, o.Context), byte(o.NumCells()))
-	for c := range o.cells {
+	for i := range o.NumCells() {
+		c := o.cell(i)
 		b = append(wire.AppendBytes(b, c.Name), 1, byte(actorIndex(o.Context, c.Actor)))
 		b = wire.AppendBytes(binary.BigEndian.AppendUint64(b, uint64(c.Time)), c.Payload)
 	}

@@ -267,7 +267,7 @@ func (p *InPlace) End() {
 	p.Unlatch()
 	access := &p.access
 	p.entries, access.writes = reuse(p.entries), access.writes[:0]
-	p.simple.object.Reset()
+	p.simple.object.Release()
 	p.simple.key = nil
 	access.writer.Reset()
 	access.objects.Clear()
