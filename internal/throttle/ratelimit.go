@@ -1,5 +1,5 @@
 // Package throttle limits work: by bytes per second with a RateLimiter, by its share of time with a DutyCycle, or by
-// how much is in flight with a Window or a ConnLimit.
+// how much is in flight with a Window or a ConnLimit. CPUTimes shows how busy the process is.
 package throttle
 
 import (

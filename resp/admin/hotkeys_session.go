@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -41,7 +42,7 @@ func hotkeysStart(r *command.Request) {
 			r.Fail("ERR " + failure)
 		default:
 			next.Active, next.Began = true, r.Handler.Now()
-			next.SystemTime, next.UserTime = command.CPUTimes()
+			next.SystemTime, next.UserTime = throttle.CPUTimes()
 			r.OK()
 			return next
 		}
@@ -162,7 +163,7 @@ func (f *profileFields) metrics(p *keyspace.Profile) {
 		}
 	}
 	if p.CPU {
-		system, user := command.CPUTimes()
+		system, user := throttle.CPUTimes()
 		f.number("total-cpu-time-user-ms", (user - p.UserTime).Milliseconds())
 		f.number("total-cpu-time-sys-ms", (system - p.SystemTime).Milliseconds())
 	}

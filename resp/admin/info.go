@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/internal/throttle"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/connection"
@@ -316,7 +317,7 @@ func infoReplication(w *infoWriter) {
 }
 
 func infoCPU(w *infoWriter) {
-	system, user := command.CPUTimes()
+	system, user := throttle.CPUTimes()
 	w.section("CPU")
 	w.field("used_cpu_sys", fmt.Sprintf("%.6f", system.Seconds()))
 	w.field("used_cpu_user", fmt.Sprintf("%.6f", user.Seconds()))

@@ -6,8 +6,6 @@ import (
 	"runtime/metrics"
 	"strconv"
 	"sync"
-	"syscall"
-	"time"
 )
 
 // memory is the memory usage of the process, in bytes.
@@ -59,12 +57,3 @@ var SystemMemory = sync.OnceValue(func() int64 {
 })
 
 func ProcessID() int { return os.Getpid() }
-
-// CPUTimes returns the system and user CPU time of the process.
-func CPUTimes() (system, user time.Duration) {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		return 0, 0
-	}
-	return time.Duration(usage.Stime.Nano()), time.Duration(usage.Utime.Nano())
-}

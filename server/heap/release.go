@@ -10,8 +10,12 @@ import (
 )
 
 const (
-	// A process is idle if it allocates less than idleBytes in idleTicks. It returns at least minIdleFree at a time.
-	idleBytes, idleTicks, minIdleFree = 1 << 20, 5, 8 << 20
+	// A process is idle if it allocates less than idleBytes in idleTicks, and uses less than a quarter of a processor.
+	// Reads allocate nothing, but a forced collection would delay them.
+	idleBytes, idleTicks = 1 << 20, 5
+	idleCPU              = idleTicks * tick / 4
+	// minIdleFree is the least memory that an idle process returns at a time.
+	minIdleFree = 8 << 20
 	// worthFreeing is the least loss of data after which memory is returned even under load.
 	worthFreeing = 32 << 20
 	// minGaps is the least memory that is worth defragmenting. Short-lived objects leave about busyGaps more.
@@ -23,10 +27,11 @@ const (
 func (m *Manager) releaseLoop() {
 	var c release
 	var s shrinking
-	var allocated [idleTicks]uint64 // at the latest samples
-	for i := 0; throttle.Sleep(m.ctx, tick) == nil; i = (i + 1) % idleTicks {
+	var a activity
+	for throttle.Sleep(m.ctx, tick) == nil {
 		now := readStats()
-		switch idle := now.allocated-allocated[i] < idleBytes; {
+		system, user := throttle.CPUTimes()
+		switch idle := a.observe(now.allocated, system+user); {
 		case s.observe(m.store.DataInMemory()):
 			debug.FreeOSMemory()
 		case c.observe(now, idle, m.limit.Load()):
@@ -39,8 +44,22 @@ func (m *Manager) releaseLoop() {
 			c = release{allocated: now.allocated, residue: min(residue, now.gaps)}
 		}
 		m.wasted.Store(max(0, c.residue-now.usualGaps()-busyGaps))
-		allocated[i] = now.allocated
 	}
+}
+
+// activity has the cumulative allocations and CPU time of the process at the latest samples.
+type activity struct {
+	allocated [idleTicks]uint64
+	cpu       [idleTicks]time.Duration
+	oldest    int
+}
+
+// observe takes a sample and reports whether the process is idle.
+func (a *activity) observe(allocated uint64, cpu time.Duration) bool {
+	i := a.oldest
+	idle := allocated-a.allocated[i] < idleBytes && cpu-a.cpu[i] < idleCPU
+	a.allocated[i], a.cpu[i], a.oldest = allocated, cpu, (i+1)%idleTicks
+	return idle
 }
 
 // defragment runs passes while they close gaps, in half of the time. Each allocates up to the collector's headroom. It

@@ -3,6 +3,7 @@ package heap
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestMemoryIsReturnedWhenDataShrinks(t *testing.T) {
@@ -24,6 +25,29 @@ func TestMemoryIsReturnedWhenDataShrinks(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: returned at samples %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestWhenAProcessIsIdle(t *testing.T) {
+	const loaded = 10 // samples
+	for _, c := range []struct {
+		name      string
+		allocated uint64 // per sample
+		cpu       time.Duration
+		idleFrom  int
+	}{
+		{"writes", 2 << 20, tick / 10, loaded + idleTicks},
+		{"reads", 0, tick / 2, loaded + 3},
+		{"few reads", 0, tick / 10, 1},
+	} {
+		var a activity
+		for i := 1; i < 3*loaded; i++ {
+			n := min(i, loaded)
+			idle := a.observe(uint64(n)*c.allocated, time.Duration(n)*c.cpu)
+			if i >= idleTicks && idle != (i >= c.idleFrom) {
+				t.Errorf("%s: idle is %v at sample %d", c.name, idle, i)
+			}
 		}
 	}
 }
