@@ -16,39 +16,58 @@ const maxReaders = 32
 // Reads from the page cache need only processors. They get up to cachedReaders goroutines, for cachedRows or more each.
 const cachedReaders, cachedRows = 8, 8
 
-// deviceTime is for how long a miss makes further ones likely.
-const deviceTime = 50 * time.Millisecond
+// The device counts as in use while reads wait for it for one part in deviceShare of the time. The precautions of
+// callers cost more than rarer misses of the page cache do. A miss waits for at least minWait.
+const deviceShare, minWait = 20, 100 * time.Microsecond
 
-// If the file system cannot tell a miss, slowReads reads in a row that take slowRead count as one.
-const slowReads, slowRead = 3, 250 * time.Microsecond
+// The waits are a leaky bucket. The device is in use above deviceLevel, and for at most deviceTime after a miss.
+const deviceLevel, deviceTime = deviceShare * time.Millisecond, 50 * time.Millisecond
+
+// If the file system cannot tell a miss, the reads after slowReads in a row that take slowRead count as misses.
+const slowReads, slowRead = 2, 250 * time.Microsecond
 
 // reads is the state of the random reads from tables.
 type reads struct {
-	lookups  atomic.Int64 // calls of Disk.Get
-	missedAt atomic.Int64 // in Unix nanoseconds; 0 after deviceTime
-	slow     atomic.Int32 // see slowReads
-	readers  atomic.Int32 // goroutines that Overlap has started
-	batches  atomic.Int32 // running calls of Overlap
+	lookups atomic.Int64 // calls of Disk.Get
+	emptyAt atomic.Int64 // when the bucket of waits runs empty, in Unix nanoseconds; 0 after that
+	slow    atomic.Int32 // see slowReads
+	readers atomic.Int32 // goroutines that Overlap has started
+	batches atomic.Int32 // running calls of Overlap
 }
 
-func (r *reads) noteMiss() { r.missedAt.Store(time.Now().UnixNano()) }
+// level returns the content of the bucket. The clock may have been set back.
+func level(emptyAt int64, now time.Time) time.Duration {
+	if left := time.Unix(0, emptyAt).Sub(now); left > 0 && left <= 2*(deviceLevel+deviceTime) {
+		return left
+	}
+	return 0
+}
 
-func (r *reads) noteDuration(began time.Time) {
-	if time.Since(began) < slowRead {
+// noteMiss adds a wait. Concurrent calls may lose one.
+func (r *reads) noteMiss(wait time.Duration) {
+	now := time.Now()
+	filled := level(r.emptyAt.Load(), now) + max(wait, minWait)*deviceShare
+	r.emptyAt.Store(now.Add(min(filled, deviceLevel+deviceTime)).UnixNano())
+}
+
+// noteDuration guesses whether a read was a miss.
+func (r *reads) noteDuration(took time.Duration) {
+	if took < slowRead {
 		r.slow.Store(0)
-	} else if r.slow.Add(1) >= slowReads {
-		r.noteMiss()
+	} else if r.slow.Add(1) > slowReads {
+		r.noteMiss(took)
 	}
 }
 
-// UsesDevice reports whether a read has lately missed the page cache.
+// UsesDevice reports whether reads have lately spent much time on misses of the page cache.
 func (d *Disk) UsesDevice() bool {
-	at := d.reads.missedAt.Load()
-	if at != 0 && time.Since(time.Unix(0, at)).Abs() > deviceTime {
-		d.reads.missedAt.CompareAndSwap(at, 0)
-		at = 0
+	var waits time.Duration
+	if at := d.reads.emptyAt.Load(); at != 0 {
+		if waits = level(at, time.Now()); waits == 0 {
+			d.reads.emptyAt.CompareAndSwap(at, 0)
+		}
 	}
-	return at != 0 || d.options.AssumeDevice
+	return waits > deviceLevel || d.options.AssumeDevice
 }
 
 // Overlap calls read n times, on the caller's goroutine and on as many others as are useful and free, and waits.
@@ -89,17 +108,20 @@ type tableFile struct {
 }
 
 func (f tableFile) ReadAt(p []byte, offset int64) (int, error) {
-	switch done, missed := readCached(f.File, p, offset); {
-	case done:
+	done, missed := readCached(f.File, p, offset)
+	if done {
 		return len(p), nil
-	case missed:
-		f.reads.noteMiss()
-		if f.reads.batches.Load() > 0 {
-			_ = f.Prefetch(offset, int64(len(p))) // only advice
-			runtime.Gosched()
-		}
-	default:
-		defer f.reads.noteDuration(time.Now())
 	}
-	return f.File.ReadAt(p, offset)
+	if missed && f.reads.batches.Load() > 0 {
+		_ = f.Prefetch(offset, int64(len(p))) // only advice
+		runtime.Gosched()
+	}
+	began := time.Now()
+	n, err := f.File.ReadAt(p, offset)
+	if missed {
+		f.reads.noteMiss(time.Since(began))
+	} else {
+		f.reads.noteDuration(time.Since(began))
+	}
+	return n, err
 }

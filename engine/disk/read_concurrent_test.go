@@ -17,7 +17,7 @@ func TestOverlapCoversEachLookupOnce(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var d Disk
 			if c.missed {
-				d.reads.noteMiss()
+				d.reads.noteMiss(time.Second)
 			}
 			var waiting atomic.Int32
 			counts, device := make([]atomic.Int32, c.n), make(chan struct{})
@@ -41,15 +41,41 @@ func TestOverlapCoversEachLookupOnce(t *testing.T) {
 	}
 }
 
-func TestAMissOfThePageCacheIsForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var d Disk
-		d.reads.noteMiss()
-		time.Sleep(2 * deviceTime) // fake time
-		if d.UsesDevice() {
-			t.Error("an idle disk still misses the page cache")
-		}
-	})
+func TestTheDeviceIsInUseWhileReadsWaitMuchForIt(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		wait, interval time.Duration
+		want           bool
+	}{
+		{"stray misses on an SSD", 200 * time.Microsecond, 10 * time.Millisecond, false},
+		{"many on an SSD", 200 * time.Microsecond, time.Millisecond, true},
+		{"many that were started in time", 0, time.Millisecond, true},
+		{"rare ones on a network disk", time.Millisecond, 100 * time.Millisecond, false},
+		{"some on a network disk", time.Millisecond, 10 * time.Millisecond, true},
+		{"rare ones on a hard disk", 10 * time.Millisecond, 40 * time.Millisecond, true},
+		{"a disk that hangs", time.Minute, 40 * time.Millisecond, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var d Disk
+			for i := range 100 {
+				d.reads.noteMiss(c.wait)
+				time.Sleep(c.interval) // fake time
+				if got := d.UsesDevice(); got != c.want && (got || i > 20) {
+					t.Fatalf("%s: %t after %d misses", c.name, got, i+1)
+				}
+			}
+			if time.Sleep(deviceTime); d.UsesDevice() {
+				t.Errorf("%s: an idle device is still in use", c.name)
+			}
+		})
+	}
+}
+
+func TestWaitsEndWhenTheClockIsSetBack(t *testing.T) {
+	now := time.Now()
+	if got := level(now.Add(time.Hour).UnixNano(), now); got != 0 {
+		t.Errorf("the level is %v", got)
+	}
 }
 
 // slowFile is a file without a descriptor.
@@ -68,7 +94,8 @@ func (f slowFile) ReadAt(p []byte, _ int64) (int, error) {
 func TestSlowReadsInARowCountAsAMiss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d Disk
-		latencies := []time.Duration{slowRead, slowRead, 0, slowRead, slowRead, slowRead}
+		const slow = 2 * time.Millisecond
+		latencies := []time.Duration{slow, slow, slowRead - 1, slow, slow, slow}
 		for i, latency := range latencies {
 			_, err := tableFile{slowFile{latency: latency}, &d.reads}.ReadAt(nil, 0)
 			if got := d.UsesDevice(); err != nil || got != (i == len(latencies)-1) {

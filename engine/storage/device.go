@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// UsesDevice reports whether a read has lately missed the page cache, so that it pays to let the next ones overlap.
+// UsesDevice reports whether reads lately miss the page cache so much that it pays to let the next ones overlap.
 func (db *DB) UsesDevice() bool { return db.disk != nil && db.disk.UsesDevice() }
 
 // warmUses is the number of uses without a read from disk after which a tree counts as cached.
