@@ -69,7 +69,7 @@ func openWithPausedDisk(t *testing.T) (s *Store, resume func()) {
 		}
 		return nil
 	}))
-	o.AssumeDevice, o.BlockCacheBytes = true, 1
+	o.AssumeDevice, o.BlockCacheLimit = true, 1
 	s = open(t, o)
 	for i := range 100 {
 		put(t, s, fmt.Sprint(i), strings.Repeat("v", 1000))

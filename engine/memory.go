@@ -11,6 +11,21 @@ import (
 // SetCacheBytes sets how many bytes of data a store on disk keeps in memory.
 func (s *Store) SetCacheBytes(n int64) { s.db.SetCacheBytes(n) }
 
+// BlockCacheBytes returns the memory that a store on disk sets aside for the indexes and filters of its files.
+func (s *Store) BlockCacheBytes() int64 {
+	if s.db.InMemory() {
+		return 0
+	}
+	return s.db.Disk().BlockCacheBytes()
+}
+
+// SetBlockCacheLimit limits BlockCacheBytes: see disk.Disk.SetBlockCacheLimit.
+func (s *Store) SetBlockCacheLimit(n int64) {
+	if !s.db.InMemory() {
+		s.db.Disk().SetBlockCacheLimit(n)
+	}
+}
+
 // InMemory reports whether the store has no disk.
 func (s *Store) InMemory() bool { return s.db.InMemory() }
 

@@ -108,9 +108,10 @@ func (n *Node) memoryOverLimit() int64 { return max(n.store.ExcessMemory(), -n.s
 // sizing is what the store's memory limits derive from. CONFIG SET and the heap's manager both change them.
 type sizing struct {
 	sync.Mutex
-	config  *config.Config
-	total   int64 // see totalMemory
-	yielded int64
+	config   *config.Config
+	total    int64 // see totalMemory
+	yielded  int64
+	followed bool // fitBeside is being called, so data can have the memory that the block cache may need later
 	// yielding lasts from a step until writers may proceed. Further steps meanwhile could keep them waiting for good.
 	yielding atomic.Bool
 }
@@ -120,8 +121,9 @@ func (n *Node) fitBeside(other int64) {
 	s := &n.sizing
 	s.Lock()
 	defer s.Unlock()
+	s.followed = true
 	if s.config.MaxMemory > 0 {
-		n.store.SetCacheBytes(cacheBeside(s.config, other))
+		n.store.SetCacheBytes(cacheBeside(s.config, n.store.BlockCacheBytes(), other))
 	} else if s.total > 0 {
 		n.store.SetCacheBytes(defaultCacheBeside(s.total, other))
 	}
@@ -154,10 +156,16 @@ func (n *Node) applyBound(c *config.Config) {
 	if before == nil || before.bytes != b.bytes || before.eviction != b.eviction {
 		n.usage.Use(usageTable(b, n.seams.Now().UnixMilli()))
 	}
-	if n.store != nil {
-		n.store.SetMemoryBound(b.bytes)
-		n.store.SetCacheBytes(cacheBytes(c))
+	if n.store == nil {
+		return
 	}
+	blocks := blockCacheLimit(c)
+	n.store.SetBlockCacheLimit(blocks)
+	if n.sizing.followed {
+		blocks = n.store.BlockCacheBytes()
+	}
+	n.store.SetMemoryBound(b.bytes)
+	n.store.SetCacheBytes(cacheBytes(c, blocks))
 }
 
 // typicalKey is the assumed size of a key in bytes, used to size the usage table.

@@ -333,7 +333,7 @@ func (n *Node) storeOptions(c *config.Config) engine.Options {
 	o.Dir, o.FS, o.Now, o.Random, o.Fatal, o.Logger = c.Dir, n.seams.FS, n.seams.Now,
 		n.seams.Random, n.seams.Fatal, n.log
 	o.Shards, o.OpenFiles = shards(c), divide(openFiles()).store
-	o.CacheBytes, o.BlockCacheBytes = cacheBytes(c), blockCacheBytes(c)
+	o.CacheBytes, o.BlockCacheLimit = cacheBytes(c, blockCacheLimit(c)), blockCacheLimit(c)
 	o.Sync = syncPolicies[c.AppendFsync]
 	o.MaxSiblings, o.HintBytes = c.MaxSiblings, c.HintMaxBytes
 	o.MaxDrift = c.MaxClockDrift

@@ -68,16 +68,21 @@ func dataBytes(c *config.Config) int64 {
 	return c.MaxMemory - c.MaxMemory/16 - min(c.MaxMemory/16, slotBytes)
 }
 
-// blockCacheBytes returns the size of Pebble's block cache, or 0 for the default.
-func blockCacheBytes(c *config.Config) int64 { return c.MaxMemory / 4 }
+// blockCacheLimit returns the size up to which Pebble's block cache may grow, or 0 for the default.
+func blockCacheLimit(c *config.Config) int64 {
+	if c.MaxMemory > 0 {
+		return max(1, c.MaxMemory/4)
+	}
+	return totalMemory() / cacheShare / 4
+}
 
 // readHeadroom returns the collector's additional headroom on disk, where each read leaves a block as garbage.
 func readHeadroom(c *config.Config) int64 { return min(c.MaxMemory/4, heap.MinHeadroom) }
 
-// cacheBytes returns how much data a store on disk keeps in memory.
-func cacheBytes(c *config.Config) int64 {
+// cacheBytes returns how much data a store on disk keeps in memory, beside a block cache of some size.
+func cacheBytes(c *config.Config, blocks int64) int64 {
 	if c.MaxMemory > 0 {
-		return dataBytes(c) - blockCacheBytes(c) - readHeadroom(c)
+		return max(1, dataBytes(c)-blocks-readHeadroom(c))
 	}
 	if total := totalMemory(); total > 0 {
 		return total / cacheShare
@@ -87,12 +92,12 @@ func cacheBytes(c *config.Config) int64 {
 
 // cacheBeside is cacheBytes while the heap holds so many other bytes. The cache yields up to half of its size to
 // whatever grows with the load: request ids, backlogs, votes and the buffers of clients.
-func cacheBeside(c *config.Config, other int64) int64 {
-	excess := other - heapOverhead
+func cacheBeside(c *config.Config, blocks, other int64) int64 {
+	full, excess := cacheBytes(c, blocks), other-heapOverhead(c)
 	if blocksOnHeap {
-		excess -= blockCacheBytes(c) / 8 * 9 // the allocator rounds blocks up
+		excess -= blocks
 	}
-	return cacheBytes(c) - min(max(excess, 0), cacheBytes(c)/2)
+	return full - min(max(excess, 0), full/2)
 }
 
 // defaultCacheBeside is cacheBeside without maxmemory. The live heap is kept to three quarters of its limit.
@@ -101,28 +106,32 @@ func defaultCacheBeside(total, other int64) int64 {
 	return max(full/2, min(full, total/100*heapShare/4*3-other))
 }
 
-const (
-	// heapOverhead is what the heap may take on top of maxmemory and a sixteenth of it.
-	heapOverhead = 12 << 20
-	// heapShare is the percentage of the machine's memory that the heap may use when maxmemory is not set.
-	heapShare = 70
-)
+// heapShare is the percentage of the machine's memory that the heap may use when maxmemory is not set.
+const heapShare = 70
 
-// heapLimit returns the soft memory limit for the Go runtime, or 0 if unknown.
-func heapLimit(c *config.Config) int64 {
+// The process may exceed maxmemory by a tenth and allowance. Its executable's pages take up to executableBytes of that.
+const allowance, executableBytes = 40 << 20, 38 << 20
+
+// heapOverhead returns what the heap may take on top of maxmemory and a sixteenth of it.
+func heapOverhead(c *config.Config) int64 {
+	return min(12<<20, c.MaxMemory/10-c.MaxMemory/16+allowance-executableBytes)
+}
+
+// heapLimit returns the soft memory limit for the Go runtime beside a block cache of some size, or 0 if unknown.
+func heapLimit(c *config.Config, blocks int64) int64 {
 	if c.MaxMemory > 0 {
-		return c.MaxMemory + c.MaxMemory/16 + heapOverhead - outsideHeap(c)
+		return c.MaxMemory + c.MaxMemory/16 + heapOverhead(c) - outsideHeap(c, blocks)
 	}
 	return totalMemory() / 100 * heapShare
 }
 
 // outsideHeap returns the part of maxmemory that Go's runtime cannot count: blocks from malloc, its fragmentation and
 // the larger program.
-func outsideHeap(c *config.Config) int64 {
+func outsideHeap(c *config.Config, blocks int64) int64 {
 	if blocksOnHeap || c.Dir == "" {
 		return 0
 	}
-	return blockCacheBytes(c) + readHeadroom(c)
+	return blocks + readHeadroom(c)
 }
 
 // backlogBytes returns repl-backlog-size. Its default is lowered to fit a small maxmemory.

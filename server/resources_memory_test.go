@@ -9,13 +9,16 @@ import (
 
 func TestTheCacheYieldsToOtherMemory(t *testing.T) {
 	c := &config.Config{MaxMemory: 256 << 20}
-	usual := int64(heapOverhead)
-	if blocksOnHeap {
-		usual += 72 << 20
-	}
-	for other, want := range map[int64]int64{-39: 138, 0: 138, 29: 109, 30: 108, 791: 69} {
-		if got := cacheBeside(c, usual+other<<20) >> 20; got != want {
-			t.Errorf("beside %d MiB more than usual: %d MiB, want %d", other, got, want)
+	for _, step := range []struct{ blocks, other, want int64 }{
+		{64, -39, 138}, {64, 0, 138}, {64, 29, 109}, {64, 30, 108}, {64, 791, 69},
+		{8, 0, 194}, {8, 30, 164}, {8, 791, 97},
+	} {
+		usual := heapOverhead(c)
+		if blocksOnHeap {
+			usual += step.blocks << 20
+		}
+		if got := cacheBeside(c, step.blocks<<20, usual+step.other<<20) >> 20; got != step.want {
+			t.Errorf("%+v MiB: got %d", step, got)
 		}
 	}
 }
@@ -66,12 +69,28 @@ func TestAnEvictingStoreYieldsToOtherMemory(t *testing.T) {
 }
 
 func TestTheHeapOfAFullCacheFitsMaxmemory(t *testing.T) {
-	const executable = 30 << 20
 	for _, megabytes := range []int64{200, 256, 512, 1024, 4096, 65536} {
 		c := &config.Config{MaxMemory: megabytes << 20}
 		live := dataBytes(c) + idleOther + dataBytes(c)/usageShare
-		if got := heap.LimitFor(heapLimit(c), live) + executable; got > c.MaxMemory*11/10+40<<20 {
+		if got := heap.LimitFor(heapLimit(c, 0), live) + executableBytes; got > c.MaxMemory*11/10+40<<20 {
 			t.Errorf("%d MiB for maxmemory %d", got>>20, megabytes)
+		}
+	}
+}
+
+func TestTheHeapOfAStoreOnDiskFitsMaxmemory(t *testing.T) {
+	for _, megabytes := range []int64{32, 64, 128, 256, 1024, 65536} {
+		c := &config.Config{MaxMemory: megabytes << 20, Dir: "data"}
+		for _, blocks := range []int64{blockCacheLimit(c) / 8, blockCacheLimit(c)} {
+			other, outside := idleOther+blocks, int64(0)
+			if !blocksOnHeap {
+				other, outside = idleOther, blocks
+			}
+			live := cacheBeside(c, blocks, other) + other
+			got := heap.LimitFor(heapLimit(c, blocks), live) + outside + executableBytes
+			if got > c.MaxMemory*11/10+40<<20 {
+				t.Errorf("%d MiB for maxmemory %d, with %d MiB of blocks", got>>20, megabytes, blocks>>20)
+			}
 		}
 	}
 }

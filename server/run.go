@@ -80,7 +80,7 @@ func (p *process) run() (again bool, err error) {
 		p.logQueue.flush()
 		fatal(err)
 	}
-	memory := heap.Manage(heapLimit(&p.loaded.Config))
+	memory := heap.Manage(heapLimit(&p.loaded.Config, 0))
 	defer memory.Close()
 	n, err := start(p.signals.stop, p.loaded, seams, p.log, p.version)
 	if errors.Is(err, errStopped) {
@@ -97,7 +97,7 @@ func (p *process) run() (again bool, err error) {
 	spare.set(syncsVotes(c))
 	n.live.Subscribe(func(change config.Change) {
 		p.level.Set(change.Config.LogLevel.Level())
-		memory.SetLimit(heapLimit(change.Config))
+		memory.SetLimit(heapLimit(change.Config, n.store.BlockCacheBytes()))
 		spare.set(syncsVotes(change.Config))
 	})
 	if c.Console && c.HTTPPort() != 0 {
@@ -114,7 +114,7 @@ func (p *process) run() (again bool, err error) {
 		case <-ticker.C:
 			p.supervisor.update(n.status())
 			n.followMemory(totalMemory())
-			memory.SetLimit(heapLimit(n.live.Config()))
+			memory.SetLimit(heapLimit(n.live.Config(), n.store.BlockCacheBytes()))
 		case <-p.signals.hangups:
 			p.log.Info("SIGHUP was received and ignored: use CONFIG SET to change directives")
 			p.supervisor.reloading("Nothing to reload")

@@ -34,8 +34,8 @@ type Options struct {
 	OpenFiles int
 	// Sync is the initial sync policy of the log.
 	Sync SyncPolicy
-	// BlockCacheBytes is the size of Pebble's block cache. 0 means 32 MiB.
-	BlockCacheBytes int64
+	// BlockCacheLimit is the size up to which Pebble's block cache grows with the tables. 0 means 32 MiB.
+	BlockCacheLimit int64
 	// AssumeDevice makes UsesDevice always true, for tests.
 	AssumeDevice bool
 	// RecoverLegacy, if set, is called for a store of format 1 to 5 before Pebble opens it. It must move all rows into
@@ -54,6 +54,7 @@ type Disk struct {
 	log          atomic.Pointer[Log] // nil before OpenLog
 	space        space
 	reads        reads
+	blocks       blockCache
 	tempFiles    atomic.Uint64 // the number of the last temporary file
 	ingestions   atomic.Int64
 	turn         chan struct{} // see compactPart

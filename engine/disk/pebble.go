@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,12 +26,18 @@ const (
 	// replays it, in about six times its size of memory. The default is 128 MiB.
 	manifestBytes = 256 << 10
 
-	baseLevelBytes         = 256 << 20
-	defaultBlockCacheBytes = 32 << 20
-	bloomBitsPerKey        = 10
+	baseLevelBytes  = 256 << 20
+	bloomBitsPerKey = 10
+	// Pebble allocates each block that it reads together with its metadata. Both should fit a size class of the
+	// allocator: Go's next one after 4 KiB is a fifth larger.
+	blockOverhead = 384
+	blockBytes    = 4<<10 - blockOverhead
+	// minBlockPercent is how full a block must be to end before a row that does not fit. Two pages of a tree thus
+	// rarely share one.
+	minBlockPercent = 50
 	// indexBlockBytes is what a lookup reads once the indexes have outgrown the block cache. Smaller index blocks are
 	// used so rarely that blocks of data displace them.
-	indexBlockBytes = 16 << 10
+	indexBlockBytes = 16<<10 - blockOverhead
 	// uncompressedLevels is the number of levels whose tables are too short-lived to be worth compressing.
 	uncompressedLevels = 5
 	// minReductionPercent is what compressing a block must save, since it doubles the garbage of every read.
@@ -40,13 +45,22 @@ const (
 )
 
 func (d *Disk) openPebble() (err error) {
+	d.blocks.init(d.options.BlockCacheLimit)
+	defer d.blocks.cache.Unref()
 	o := d.pebbleOptions()
+	o.Cache = d.blocks.cache
+	changed := func() { notify(d.blocks.outdated) }
+	o.EventListener.TableIngested = func(pebble.TableIngestInfo) { changed() }
+	o.EventListener.CompactionEnd = func(pebble.CompactionInfo) { changed() }
+	o.EventListener.TableStatsLoaded = func(pebble.TableStatsInfo) { changed() }
 	if d.db, err = pebble.Open(d.options.Dir, o); err != nil {
 		return err
 	}
 	d.pebbleOpen.Store(true)
 	o.EnsureDefaults()
 	d.tableOptions = o.MakeWriterOptions(0, d.db.TableFormat())
+	d.fitBlockCache()
+	d.running.Go(d.blockCacheLoop)
 	return nil
 }
 
@@ -56,7 +70,6 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 		Lock:                  d.lock,
 		Merger:                concatenate,
 		DisableWAL:            true,
-		CacheSize:             cmp.Or(d.options.BlockCacheBytes, defaultBlockCacheBytes),
 		MemTableSize:          memTableBytes,
 		L0CompactionThreshold: level0Threshold,
 		L0StopWritesThreshold: math.MaxInt32, // see maxSublevels
@@ -85,6 +98,7 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 			profile = sstable.NoCompression
 		}
 		o.Levels[i].Compression = func() *sstable.CompressionProfile { return profile }
+		o.Levels[i].BlockSize, o.Levels[i].BlockSizeThreshold = blockBytes, minBlockPercent
 		o.Levels[i].IndexBlockSize = indexBlockBytes
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)
 	}

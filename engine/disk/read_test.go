@@ -37,7 +37,7 @@ func TestALookupReadsLittleWithoutACache(t *testing.T) {
 	const rows, lookups, valueBytes, limit = 100_000, 1000, 100, 24 << 10
 	fs := &meteredFS{FS: vfs.NewMem()}
 	o := testOptions(t, fs)
-	o.BlockCacheBytes = 1
+	o.BlockCacheLimit = 1
 	d := open(t, o)
 	defer closeDisk(t, d)
 	check(t, ingestOf(d, rows, valueBytes).Commit())
