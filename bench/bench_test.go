@@ -142,6 +142,20 @@ func TestExchange(t *testing.T) {
 	}
 }
 
+func TestIsSettled(t *testing.T) {
+	for _, c := range []struct {
+		quiet, wanted int
+		dirty, want   bool
+	}{
+		{0, 1, false, false}, {1, 1, false, true}, {9, 10, false, false},
+		{10, 1, true, false}, {checkpointFifths, 1, true, true}, {checkpointFifths, 50, true, false},
+	} {
+		if got := isSettled(c.quiet, c.wanted, c.dirty); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
 func TestHasDirtyKeys(t *testing.T) {
 	for info, want := range map[string]bool{
 		"": false,

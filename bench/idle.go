@@ -26,12 +26,10 @@ func awaitIdle(systems []*system) error {
 	return errors.Join(failed...)
 }
 
-// settle waits until the system's background work is done: for fifths consecutive intervals of 200 ms, it uses at most
-// 5% of a CPU and has no dirty keys. CPU alone is not enough, because a node idles for a second or two before it
-// flushes dirty keys.
+// settle waits until the system's background work is done: see isSettled.
 func (s *system) settle(fifths int) error {
 	began := time.Now()
-	for quiet := 0; quiet < fifths && time.Since(began) < maxIdleWait; {
+	for quiet := 0; time.Since(began) < maxIdleWait; {
 		dirty, failed := s.dirty()
 		before, err := s.cpu()
 		err = errors.Join(failed, err)
@@ -43,12 +41,23 @@ func (s *system) settle(fifths int) error {
 		if err != nil {
 			return err
 		}
-		quiet++
-		if dirty || after-before > 10*time.Millisecond {
+		if quiet++; after-before > 10*time.Millisecond {
 			quiet = 0
+		}
+		if isSettled(quiet, fifths, dirty) {
+			break
 		}
 	}
 	return nil
+}
+
+// checkpointFifths is more than a node idles before it saves its dirty keys. If it has not begun by then, it has too
+// few, and may keep them for half an hour.
+const checkpointFifths = 15
+
+// isSettled reports whether enough consecutive intervals of 200 ms have been quiet, at up to 5 % of a CPU.
+func isSettled(quiet, wanted int, dirty bool) bool {
+	return quiet >= wanted && (!dirty || quiet >= checkpointFifths)
 }
 
 // dirty reports whether any node of the system has unflushed keys.
