@@ -13,7 +13,7 @@ import (
 
 const (
 	defaultBlockCacheLimit = 32 << 20
-	// The cache has at least one byte in minCacheShare of its limit, or else the default limit.
+	// However small the tables are, the cache keeps this share of its limit, but no more than the default limit.
 	minCacheShare = 8
 	// indexEntryBytes is about what an index has for each block.
 	indexEntryBytes = 32
@@ -37,7 +37,7 @@ func (c *blockCache) init(limit int64) {
 	c.outdated = make(chan struct{}, 1)
 }
 
-// BlockCacheBytes returns the size of the block cache, which it reaches only by reads.
+// BlockCacheBytes returns the current size of the block cache. Its memory is allocated as blocks are read.
 func (d *Disk) BlockCacheBytes() int64 {
 	d.blocks.mu.Lock()
 	defer d.blocks.mu.Unlock()

@@ -35,7 +35,7 @@ type reads struct {
 	batches atomic.Int32 // running calls of Overlap
 }
 
-// level returns the content of the bucket. The clock may have been set back.
+// level returns the content of the bucket. One that is impossibly full means that the clock was set back.
 func level(emptyAt int64, now time.Time) time.Duration {
 	if left := time.Unix(0, emptyAt).Sub(now); left > 0 && left <= 2*(deviceLevel+deviceTime) {
 		return left

@@ -64,7 +64,8 @@ func TestTheDeviceIsInUseWhileReadsWaitMuchForIt(t *testing.T) {
 					t.Fatalf("%s: %t after %d misses", c.name, got, i+1)
 				}
 			}
-			if time.Sleep(deviceTime); d.UsesDevice() {
+			time.Sleep(deviceTime) // fake time
+			if d.UsesDevice() {
 				t.Errorf("%s: an idle device is still in use", c.name)
 			}
 		})
