@@ -35,7 +35,7 @@ type harness struct {
 	bulky        atomic.Bool  // clients write large values
 	paused       atomic.Int64 // 1 + the index of the briefly paused node, or 0
 	steps        atomic.Int64 // rounds and waits begun, for the watchdog
-	once         bool         // check that each command takes effect exactly once
+	faults       int          // how many have begun
 
 	mu         sync.Mutex // guards the fields below
 	nodes      []*node    // nil for nodes that are not in the cluster

@@ -12,7 +12,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -132,13 +131,13 @@ func inside(o options, folder string) (int, error) {
 	if err != nil {
 		return exitUnable, err
 	}
-	w.once = o.once
+	load := &commands{w: w, once: o.once}
 	go func() {
 		if w.watchdog(os.Stderr) {
 			os.Exit(exitError)
 		}
 	}()
-	err = w.play()
+	err = w.play(load)
 	if ctx.Err() != nil {
 		return exitError, errors.New("interrupted")
 	}
@@ -152,9 +151,7 @@ func inside(o options, folder string) (int, error) {
 	if err != nil {
 		return exitError, err
 	}
-	t := w.history.tally()
-	fmt.Printf("all guarantees held: %d writes acknowledged, %d indeterminate, %d refused; seed %d\n",
-		t[acknowledged], t[indeterminate], t[refused], p.seed)
+	fmt.Printf("all guarantees held through %d faults: %s; seed %d\n", w.faults, load.summary(), p.seed)
 	return exitOK, nil
 }
 
@@ -168,131 +165,4 @@ func (o *options) measure(ctx context.Context, binary, folder string) error {
 		return measureCuts(binary, folder)
 	}
 	return measureRegions(binary, folder, o.regions, o.duration)
-}
-
-// play starts the cluster, runs the workloads and faults, and verifies the final state.
-func (w *harness) play() error {
-	all := &fault{kind: "start", nodes: []int{0, 1, 2, 3, 4}}
-	if err := w.startNodes(all); err != nil {
-		return err
-	}
-	if err := w.settle(); err != nil {
-		return err
-	}
-	ctx, stop := context.WithCancel(w.ctx)
-	defer stop()
-	var load sync.WaitGroup
-	for i := range clients {
-		load.Go(func() { newClient(w, i).run(ctx) })
-	}
-	for i := range publishers {
-		load.Go(func() { w.publish(ctx, i) })
-	}
-	for i := range listeners {
-		load.Go(func() { w.listen(ctx, i) })
-	}
-	over := make(chan struct{})
-	defer close(over)
-	var kept []*cachingClient
-	for i := range cachingClients {
-		kept = append(kept, &cachingClient{w: w})
-		load.Go(func() { kept[i].run(ctx, over, i) })
-	}
-	for i := range transferClients {
-		load.Go(func() { w.runTransfers(ctx, i) })
-	}
-	var own []*modelClient
-	for i := range modelClients {
-		if w.once {
-			own = append(own, newModelClient(w, i))
-			load.Go(func() { own[i].run(ctx, i) })
-		}
-	}
-	err := w.playRounds()
-	stop()
-	load.Wait()
-	if err != nil {
-		return err
-	}
-	if err := w.settle(); err != nil {
-		return err
-	}
-	for _, c := range own {
-		c.verify()
-	}
-	if err := w.verifyCaches(kept); err != nil {
-		return err
-	}
-	if err := w.verifySum(); err != nil {
-		return err
-	}
-	return w.verify()
-}
-
-func (w *harness) playRounds() error {
-	end := w.elapsed() + w.plan.duration
-	for i, r := range w.plan.rounds {
-		if w.elapsed() >= end {
-			w.logf("out of time: skipping %d rounds", len(w.plan.rounds)-i)
-			return nil
-		}
-		before := w.history.tally()
-		if err := w.playRound(i, &r); err != nil {
-			return err
-		}
-		t := w.history.tally()
-		w.logf("round %d is over: %d writes acknowledged, %d indeterminate, %d refused",
-			i+1, t[0]-before[0], t[1]-before[1], t[2]-before[2])
-	}
-	return nil
-}
-
-func (w *harness) playRound(i int, r *round) error {
-	w.steps.Add(1)
-	w.logf("round %d: %s", i+1, r)
-	for j := range r.faults {
-		if err := actions[r.faults[j].kind].begin(w, &r.faults[j]); err != nil {
-			return err
-		}
-	}
-	if err := w.sleep(r.hold); err != nil {
-		return err
-	}
-	for j := len(r.faults) - 1; j >= 0; j-- {
-		if end := actions[r.faults[j].kind].end; end != nil {
-			if err := end(w, &r.faults[j]); err != nil {
-				return err
-			}
-		}
-	}
-	if err := w.sleep(r.rest); err != nil {
-		return err
-	}
-	if r.destroys() {
-		return w.settle()
-	}
-	return nil
-}
-
-// verify waits for the last short-lived keys to expire, then checks the history against the final state.
-func (w *harness) verify() error {
-	if err := w.sleep(briefLife); err != nil {
-		return err
-	}
-	keys := w.history.byKey()
-	var left map[string]final
-	err := w.await("every key can be read", func() (err error) {
-		left, err = w.finals(keys)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	for key, ops := range keys {
-		for _, v := range verify(ops, left[key]) {
-			w.violate(v)
-		}
-	}
-	w.logf("verified: %d keys", len(keys))
-	return nil
 }
