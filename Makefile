@@ -8,8 +8,8 @@ export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS) -trimpath)
 # Less garbage collection speeds up the compiler and the tests. Nodes that tests start do not inherit it.
 TEST := GOGC=400 $(GO) test
 
-.PHONY: help demo run build test race soak pages mutants sim pauses chaos cuts degraded regions lint bench clients
-.PHONY: releases dist distcheck manifest image
+.PHONY: help demo run build test race soak pages mutants sim pauses chaos jobs cuts degraded regions lint bench
+.PHONY: clients releases dist distcheck manifest image
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z]+:.*## / {printf "  %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -68,6 +68,11 @@ DURATION ?= 5m
 chaos: build ## as root: five nodes in namespaces under kills, cuts, full disks, lost power; DURATION=5m SEED=n
 	$(GO) build -o bin/chaos ./bench/chaos
 	bin/chaos -binary bin/kindred -duration $(DURATION) $(if $(SEED),-seed $(SEED)) $(if $(SKIP),-skip)
+
+jobs: build ## as root: Redlock, BullMQ and Sidekiq on serial keys under those faults; DURATION=5m SEED=n
+	clients/install node
+	$(GO) build -o bin/chaos ./bench/chaos
+	bin/chaos -binary bin/kindred -clients clients -duration $(DURATION) $(if $(SEED),-seed $(SEED)) $(if $(SKIP),-skip)
 
 cuts: build ## as root: measure the pause of serial keys behind one-way cuts
 	$(GO) build -o bin/chaos ./bench/chaos

@@ -18,9 +18,8 @@ type commands struct {
 	verified chan struct{} // caching clients keep their connections until then
 }
 
-func (c *commands) run(ctx context.Context) {
+func (c *commands) start(ctx context.Context, running *sync.WaitGroup) error {
 	w := c.w
-	var running sync.WaitGroup
 	for i := range clients {
 		running.Go(func() { newClient(w, i).run(ctx) })
 	}
@@ -44,7 +43,7 @@ func (c *commands) run(ctx context.Context) {
 		c.models = append(c.models, client)
 		running.Go(func() { client.run(ctx, i) })
 	}
-	running.Wait()
+	return nil
 }
 
 func (c *commands) summary() string {

@@ -29,7 +29,8 @@ type harness struct {
 	net     *network
 	ctx     context.Context // ends when the run is interrupted or cannot go on
 
-	spare        *node // it joins and leaves; nil before it first does
+	serialKeys   string // the nodes' patterns
+	spare        *node  // it joins and leaves; nil before it first does
 	stopFlapping func()
 	stopPauses   func()
 	bulky        atomic.Bool  // clients write large values

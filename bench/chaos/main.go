@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -30,6 +31,7 @@ var errStuck = errors.New("the cluster did not recover")
 type options struct {
 	binary, dir, mutant string
 	faults, threshold   string
+	clients, serialKeys string
 	duration            time.Duration
 	seed                uint64
 	skip, planOnly      bool
@@ -49,6 +51,8 @@ func main() {
 	flag.BoolVar(&o.skip, "skip", false, "succeed with a notice if this machine cannot run the test")
 	flag.BoolVar(&o.once, "once", runsOnce, "check that each command takes effect exactly once despite faults")
 	flag.BoolVar(&o.planOnly, "plan", false, "print the plan and exit")
+	flag.StringVar(&o.clients, "clients", "", "run Redlock, BullMQ and Sidekiq instead, from this directory")
+	flag.StringVar(&o.serialKeys, "serial-keys", libraryKeys, "the nodes' serial-keys with -clients")
 	flag.IntVar(&o.regions, "regions", 0, "measure three regions at so many writes per second instead")
 	flag.BoolVar(&o.cuts, "cuts", false, "measure the pause of serial keys behind one-way cuts instead")
 	flag.BoolVar(&o.degraded, "degraded", false, "measure latencies beside a slow node instead; -faults selects rows")
@@ -99,6 +103,9 @@ func (o *options) plan() (*plan, error) {
 		}
 		only = append(only, name)
 	}
+	if len(only) == 0 && o.clients != "" { // serial keys promise nothing on an old copy of a disk
+		only = slices.DeleteFunc(slices.Clone(deckKinds), func(name string) bool { return name == "roll back" })
+	}
 	if o.seed == 0 {
 		o.seed = rand.Uint64()
 	}
@@ -131,7 +138,10 @@ func inside(o options, folder string) (int, error) {
 	if err != nil {
 		return exitUnable, err
 	}
-	load := &commands{w: w, once: o.once}
+	load, err := o.workload(w)
+	if err != nil {
+		return exitError, err
+	}
 	go func() {
 		if w.watchdog(os.Stderr) {
 			os.Exit(exitError)
@@ -153,6 +163,15 @@ func inside(o options, folder string) (int, error) {
 	}
 	fmt.Printf("all guarantees held through %d faults: %s; seed %d\n", w.faults, load.summary(), p.seed)
 	return exitOK, nil
+}
+
+func (o *options) workload(w *harness) (workload, error) {
+	if o.clients == "" {
+		return &commands{w: w, once: o.once}, nil
+	}
+	w.serialKeys = o.serialKeys
+	dir, err := filepath.Abs(o.clients)
+	return &libraries{w: w, dir: dir, ledger: newLedger()}, err
 }
 
 // measure takes one of the measurements.

@@ -74,7 +74,7 @@ func (n *node) args() []string {
 		"--net=" + netnsPath(n.index), "--", n.w.binary, "serve", "--bind", n.address, "--port", clientPort,
 		"--dir", n.disk.data(),
 		"--protected-mode", "no", "--secret", "chaos", "--node-id", n.id,
-		"--appendfsync", "always", "--maxmemory", "32mb",
+		"--appendfsync", "always", "--maxmemory", "32mb", "--serial-keys", n.w.serialKeys,
 		"--standby", map[bool]string{true: "yes", false: "no"}[n.standby],
 		"--replicas", fmt.Sprint(replicas), "--read-quorum", fmt.Sprint(quorum),
 		"--write-quorum", fmt.Sprint(quorum), "--join",

@@ -9,8 +9,8 @@ import (
 
 // workload is what the clients of a run do, and how that is checked.
 type workload interface {
-	// run puts load on the cluster until ctx ends.
-	run(ctx context.Context)
+	// start puts load on the cluster until ctx ends. running has the clients that must stop before verify.
+	start(ctx context.Context, running *sync.WaitGroup) error
 	// verify records the violations. The cluster has converged by then.
 	verify() error
 	// summary describes the work so far.
@@ -28,8 +28,10 @@ func (w *harness) play(load workload) error {
 	}
 	ctx, stop := context.WithCancel(w.ctx)
 	var running sync.WaitGroup
-	running.Go(func() { load.run(ctx) })
-	err := w.playRounds(load)
+	err := load.start(ctx, &running)
+	if err == nil {
+		err = w.playRounds(load)
+	}
 	stop()
 	running.Wait()
 	if err != nil {
