@@ -9,7 +9,7 @@ export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS) -trimpath)
 TEST := GOGC=400 $(GO) test
 
 .PHONY: help demo run build test race soak pages mutants sim pauses chaos jobs cuts degraded regions lint bench
-.PHONY: clients releases dist distcheck manifest image
+.PHONY: lint-scripts clients releases dist distcheck manifest image
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z]+:.*## / {printf "  %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -52,8 +52,8 @@ soak: ## the long form of all randomized checks; as root it includes chaos
 	$(MAKE) bench SHORT=1
 
 mutants: ## break each rule of replication in turn, and crash at every crash point: tests must notice
-	$(TEST) -timeout 30m -tags mutants -run 'TestMutants|TestCrashPoints' ./cluster/clustertest/sim ./cluster/clustertest \
-		./cluster/serial ./cluster/peers ./cluster/region
+	$(TEST) -timeout 30m -tags mutants -run 'TestMutants|TestCrashPoints' ./cluster/clustertest/sim \
+		./cluster/clustertest ./cluster/serial ./cluster/peers ./cluster/region
 
 SEEDS ?= 100
 FIRST ?= 1
@@ -61,7 +61,8 @@ sim: ## simulate SEEDS=100 clusters under faults, from seed FIRST=1 on, and list
 	$(GO) test ./cluster/clustertest/sim -run '^TestSeeds$$' -count=1 -timeout 0 -v -seeds=$(SEEDS) -first=$(FIRST)
 
 pauses: ## simulate SEEDS=100 small clusters whose processes stop in the middle of commands, 20 rounds each
-	$(GO) test ./cluster/clustertest/sim -run '^TestPauses$$' -count=1 -timeout 0 -v -once -seeds=$(SEEDS) -first=$(FIRST)
+	$(GO) test ./cluster/clustertest/sim -run '^TestPauses$$' -count=1 -timeout 0 -v -once \
+		-seeds=$(SEEDS) -first=$(FIRST)
 
 # It is built and not `go run`, so that signals and exit codes are its own.
 DURATION ?= 5m
@@ -96,6 +97,10 @@ lint: ## gofmt, go vet, staticcheck
 	GOGC=400 $(GO) tool staticcheck ./...
 	staticcheck=$$($(GO) tool -n staticcheck) && cd bench/lockload && $(GO) vet . && $$staticcheck .
 
+lint-scripts: ## lint, format-check and type-check all that is not Go; it needs Node.js 26, and root to install tools
+	clients/install node lint
+	.ci/lint-scripts
+
 bench: build ## measure against Redis and Valkey; BRIEF=1 takes ten minutes, SHORT=1 is a smoke run; ARGS for flags
 	$(GO) run ./bench $(if $(BRIEF),-brief) $(if $(SHORT),-short) $(ARGS)
 
@@ -120,7 +125,8 @@ manifest: ## check dist/kubernetes.yaml against the types of the Kubernetes API
 	GO=$(GO) dist/manifest/check
 
 # The CA certificates that go into the image: those of this system, unless others are named.
-CA_BUNDLE ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
+CA_BUNDLES := /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem
+CA_BUNDLE ?= $(firstword $(wildcard $(CA_BUNDLES)))
 
 image: build ## build the container image
 	@test -s "$(CA_BUNDLE)" || { echo "no CA certificates were found: set CA_BUNDLE to a PEM file"; exit 1; }

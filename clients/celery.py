@@ -1,4 +1,4 @@
-"""Celery's tasks and events; clients/run tells how this is called. The worker, the sender and the watcher use a node each where there are several."""
+"""Celery's tasks and events; see clients/run. The worker, the sender and the monitor use different nodes."""
 import collections
 import contextlib
 import os
@@ -21,7 +21,8 @@ STEPS = ["task-sent", "task-received", "task-started", "task-succeeded"]
 def application(port):
     url = f"redis://127.0.0.1:{port}/0"
     app = Celery("events", broker=url, backend=url)
-    app.conf.update(task_send_sent_event=True, worker_send_task_events=True, task_default_queue=f"events-{os.environ['RUN']}")
+    app.conf.update(task_send_sent_event=True, worker_send_task_events=True,
+                    task_default_queue=f"events-{os.environ['RUN']}")
     app.task(double, name="double")
     return app
 
@@ -32,7 +33,7 @@ def double(n):
 
 @contextlib.contextmanager
 def watched(ports):
-    """Runs a worker at the first node. Gives the application of a sender, and the steps of each task as the last node hears them."""
+    """Runs a worker at the first node. Yields a sender's application, and each task's events at the last node."""
     seen, begun = collections.defaultdict(list), threading.Event()
 
     def hear(event):
@@ -66,7 +67,8 @@ def finish(results, seen):
             got.append(result.get(timeout=30))
         except TimeoutError:
             kept = result.backend.get(result.backend.get_key_for_task(result.id))
-            sys.exit(f"no result of task {n} of {len(results)} was heard of; the store has {kept}, and its events are {seen[result.id]}")
+            sys.exit(f"no result of task {n} of {len(results)} arrived; the store has {kept}, "
+                     f"and its events are {seen[result.id]}")
     if got != [2 * n for n in range(len(results))]:
         sys.exit(f"the results are {got}")
     limit = time.monotonic() + 20
@@ -95,7 +97,8 @@ def death(ports, state):
 
 os.environ.setdefault("RUN", str(os.getpid()))
 if sys.argv[1] == "worker":
-    application(os.environ["PORT"]).worker_main(["worker", "-c", "2", "-E", "-l", "WARNING", "--without-mingle", "--without-gossip"])
+    options = ["-c", "2", "-E", "-l", "WARNING", "--without-mingle", "--without-gossip"]
+    application(os.environ["PORT"]).worker_main(["worker", *options])
 elif sys.argv[1] == "death":
     death([int(port) for port in sys.argv[3:]], os.environ["STATE"])
 else:

@@ -48,7 +48,8 @@ static redisReply *command(const char *format, ...) {
 /* These check a reply and free it. */
 static void want_bytes(redisReply *r, int type, const char *want, size_t len, const char *what) {
 	if (r->type != type || r->len != len || memcmp(r->str, want, len) != 0)
-		fail("%s: got type %d, %zu bytes, \"%s\"; want type %d, \"%s\"", what, r->type, (size_t)r->len, r->str ? r->str : "", type, want);
+		fail("%s: got type %d, %zu bytes, \"%s\"; want type %d, \"%s\"",
+			what, r->type, (size_t)r->len, r->str ? r->str : "", type, want);
 	freeReplyObject(r);
 }
 
@@ -65,7 +66,8 @@ static void want_nil(redisReply *r, const char *what) {
 
 static void want_integer(redisReply *r, long long low, long long high, const char *what) {
 	if (r->type != REDIS_REPLY_INTEGER || r->integer < low || r->integer > high)
-		fail("%s: got type %d, %lld \"%s\"; want an integer of %lld to %lld", what, r->type, r->integer, r->str ? r->str : "", low, high);
+		fail("%s: got type %d, %lld \"%s\"; want an integer of %lld to %lld",
+			what, r->type, r->integer, r->str ? r->str : "", low, high);
 	freeReplyObject(r);
 }
 
@@ -183,14 +185,15 @@ static void checks(void) {
 	resp3();
 }
 
-/* repeated runs a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may
- * have been done, so only commands that can be repeated come here: GET, and SET of the same value. The connection leads
- * to a node that stays alive, so it must not fail. */
+/* repeated runs a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command
+ * may have been done, so only commands that can be repeated come here: GET, and SET of the same value. The connection
+ * leads to a node that stays alive, so it must not fail. */
 static int again;
 static redisReply *repeated(const char *format, int i) {
 	for (int tries = 0;; tries++) {
 		redisReply *r = reply_of(redisCommand(c, format, i, i), format);
-		int transient = r->type == REDIS_REPLY_ERROR && (strncmp(r->str, "CLUSTERDOWN", 11) == 0 || strncmp(r->str, "NOQUORUM", 8) == 0);
+		int transient = r->type == REDIS_REPLY_ERROR &&
+			(strncmp(r->str, "CLUSTERDOWN", 11) == 0 || strncmp(r->str, "NOQUORUM", 8) == 0);
 		if (!transient || tries == 30) return r;
 		freeReplyObject(r);
 		again++;

@@ -15,10 +15,15 @@ function same($got, $want, string $what): void
         return;
     }
     if (is_array($got) && is_array($want) && count($want) > 10) {
-        $text = fn($list) => array_map(fn($i, $v) => array_is_list($list) && is_string($v) ? $v : "$i: " . json_encode($v), array_keys($list), $list);
+        $text = fn($list) => array_map(
+            fn($i, $v) => array_is_list($list) && is_string($v) ? $v : "$i: " . json_encode($v),
+            array_keys($list),
+            $list
+        );
         $more = array_slice(array_diff($text($got), $text($want)), 0, 10);
         $less = array_slice(array_diff($text($want), $text($got)), 0, 10);
-        fail("$what: " . count($got) . ' instead of ' . count($want) . ' values; unexpected: ' . json_encode($more) . '; missing: ' . json_encode($less));
+        fail("$what: " . count($got) . ' instead of ' . count($want) . ' values; unexpected: ' . json_encode($more)
+            . '; missing: ' . json_encode($less));
     }
     fail("$what: got " . var_export($got, true) . ', want ' . var_export($want, true));
 }
@@ -117,7 +122,8 @@ function checks($r, string $mode): void
     same($nodes ? $got : $p->exec(), $want, 'a pipeline');
 
     if (!$nodes) {
-        same($r->multi()->set('php:q', 1)->incr('php:q')->lPush('php:l', 'e')->del('php:l', 'php:q')->exec(), [true, 2, 1, 2], 'a transaction');
+        $replies = $r->multi()->set('php:q', 1)->incr('php:q')->lPush('php:l', 'e')->del('php:l', 'php:q')->exec();
+        same($replies, [true, 2, 1, 2], 'a transaction');
     }
 
     $names = array_map(fn($i) => "php:pipe:$i", range(0, 399));
@@ -147,9 +153,9 @@ function checks($r, string $mode): void
 }
 
 /**
- * repeated runs a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may
- * have been done, so only commands that can be repeated come here: GET, and SET of the same value. Connections fail to the
- * dead node only, which only the client for clusters has.
+ * repeated runs a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command
+ * may have been done, so only commands that can be repeated come here: GET, and SET of the same value. Connections fail
+ * to the dead node only, which only the client for clusters has.
  */
 function repeated($r, string $mode, callable $call)
 {

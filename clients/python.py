@@ -87,8 +87,10 @@ def checks(r):
         sys.exit(f"a pipeline with an error in it answered {got!r}")
 
     if type(r) is redis.Redis:  # the client for clusters has no transactions
-        same(r.pipeline().set("py:q", 1).incr("py:q").lpush("py:l", "e").delete("py:l").execute(), [True, 2, 1, 1], "a transaction")
-        same(r.transaction(lambda p: (p.get("py:q"), p.multi(), p.set("py:q", "x")), "py:q"), [True], "a transaction with WATCH")
+        same(r.pipeline().set("py:q", 1).incr("py:q").lpush("py:l", "e").delete("py:l").execute(), [True, 2, 1, 1],
+             "a transaction")
+        same(r.transaction(lambda p: (p.get("py:q"), p.multi(), p.set("py:q", "x")), "py:q"), [True],
+             "a transaction with WATCH")
 
         def late(p):
             value = p.get("py:q")
@@ -140,13 +142,14 @@ def death(r, mode, ports, state):
                 if mode == "plain":
                     sys.exit(f"the connection to a node that is alive failed: {e}")
             except redis.exceptions.RedisClusterException as e:
-                # Releases of redis-py before 4.4 cannot ask for the slots again, whatever cluster that is, when the dead
-                # node is the first that they would ask. Their users begin a new client.
+                # Releases of redis-py before 4.4 cannot ask for the slots again, whatever cluster that is, when the
+                # dead node is the first that they would ask. Their users begin a new client.
                 if "cannot pickle" not in str(e):
                     raise
                 r = connect(mode, ports)
             except redis.ResponseError as e:
-                if not isinstance(e, redis.exceptions.ClusterDownError) and not str(e).startswith(("CLUSTERDOWN", "NOQUORUM")):
+                transient = str(e).startswith(("CLUSTERDOWN", "NOQUORUM"))
+                if not transient and not isinstance(e, redis.exceptions.ClusterDownError):
                     raise
             again += 1
             time.sleep(0.1)

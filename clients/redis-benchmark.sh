@@ -14,7 +14,8 @@ for pipeline in 1 16; do
 	lines=$(tr '\r' '\n' <<<"$output")
 	if grep -i -E 'error|fail|could not|warning' <<<"$lines"; then exit 1; fi
 	for test in PING_INLINE PING_MBULK SET GET INCR "MSET \(10 keys\)"; do
-		grep -q -E "^$test: [0-9.]+ requests per second" <<<"$lines" || { echo "no result of $test:"; echo "$lines"; exit 1; }
+		grep -q -E "^$test: [0-9.]+ requests per second" <<<"$lines" ||
+			{ echo "no result of $test:"; echo "$lines"; exit 1; }
 	done
 done
 grep -E '^SET: [0-9.]+ requests' <<<"$lines" | sed 's/^/-P 16, /; s/,* *$//'

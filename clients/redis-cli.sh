@@ -148,8 +148,8 @@ total() {
 	echo "$n"
 }
 
-# A key that has expired counts until it is removed. Redis removes it when it is asked for, or soon after: 5 seconds are more
-# than enough. FLUSHALL leaves nothing.
+# A key that has expired counts until it is removed. Redis removes it when it is asked for, or soon after: 5 seconds are
+# more than enough. FLUSHALL leaves nothing.
 counts() {
 	local want got tries
 	"${cli[@]}" SET cli:gone v PX 1 >/dev/null
@@ -189,8 +189,8 @@ repeated() {
 	local tries
 	for ((tries = 0; ; tries++)); do
 		got=$("${cli[@]}" "$@" 2>&1) || true
-		# CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may have been done, so only commands that
-		# can be repeated come here: GET, and SET of the same value.
+		# CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may have been done, so only commands
+		# that can be repeated come here: GET, and SET of the same value.
 		[[ "$got" =~ ^(CLUSTERDOWN|NOQUORUM) && $tries -lt 30 ]] || return 0
 		again=$((again + 1))
 		sleep 0.1

@@ -1,4 +1,4 @@
-"""Jobs of RQ, with retries, delays and queues in order; clients/run tells how this is called. Workers and sender use other nodes where there are several."""
+"""RQ jobs with retries, delays and ordered queues; see clients/run. Workers and sender use different nodes."""
 import contextlib
 import datetime
 import os
@@ -26,7 +26,8 @@ def note(n, failures=0):
 @contextlib.contextmanager
 def workers(ports):
     """Runs a worker at each port."""
-    started = [subprocess.Popen([sys.executable, __file__, "worker", str(port)], stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) for port in ports]
+    quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+    started = [subprocess.Popen([sys.executable, __file__, "worker", str(port)], **quiet) for port in ports]
     try:
         yield
     finally:

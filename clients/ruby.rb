@@ -92,17 +92,19 @@ def now
   Process.clock_gettime(Process::CLOCK_MONOTONIC)
 end
 
-# Repeats a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may have been
-# done, so only commands that can be repeated come here: GET, and SET of the same value. Connections fail to the dead node
-# only, which only the client for clusters has. When the node dies while redis-rb connects, the system's own error arrives.
+# Repeats a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may have
+# been done, so only commands that can be repeated come here: GET, and SET of the same value. Connections fail to the
+# dead node only, which only the client for clusters has. When the node dies while redis-rb connects, the system's own
+# error arrives.
 def repeated(mode)
   tries = 0
   begin
     yield
   rescue Redis::BaseError, Errno::ECONNRESET => e
     refused = e.message.start_with?("CLUSTERDOWN", "NOQUORUM")
-    broken = [Redis::BaseConnectionError, Redis::Cluster::CommandErrorCollection, Errno::ECONNRESET].any? { |c| e.is_a?(c) }
-    raise if (tries += 1) > 30 || !(refused || broken && mode == "cluster")
+    failures = [Redis::BaseConnectionError, Redis::Cluster::CommandErrorCollection, Errno::ECONNRESET]
+    broken = failures.any? { |c| e.is_a?(c) }
+    raise if (tries += 1) > 30 || !(refused || (broken && mode == "cluster"))
 
     $again += 1
     sleep 0.1
@@ -126,8 +128,8 @@ def death(r, mode, state)
     abort "nobody killed a node" if now > limit
     sleep 0.001
   end
-  acked.each { |key, value| same repeated(mode) { r.get(key) }, value, "GET #{key} at the end" }
-  File.write("#{state}/acked", acked.map { |key, value| "#{key} #{value}\n" }.join)
+  acked.each { |k, v| same repeated(mode) { r.get(k) }, v, "GET #{k} at the end" }
+  File.write("#{state}/acked", acked.map { |k, v| "#{k} #{v}\n" }.join)
   puts "#{acked.size} writes, #{$again} retried"
 end
 

@@ -1,5 +1,6 @@
 # Adds and runs jobs in a Sidekiq process, through the node at REDIS_URL.
 # bench/chaos/libraries.go says how it is run.
+require "io/wait"
 require "logger"
 require "sidekiq"
 require "uri"
@@ -18,7 +19,7 @@ end
 def add_jobs(url)
   client = Sidekiq::Client.new(ConnectionPool.new { Redis.new(url: url, reconnect_attempts: 0) })
   (0..).each do |n|
-    break if IO.select([$stdin], nil, nil, 0.1)
+    break if $stdin.wait_readable(0.1)
 
     id = "#{URI(url).host}-#{n}"
     client.push("class" => Report, "args" => [id], "queue" => %w[high low][n % 2])

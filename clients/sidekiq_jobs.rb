@@ -1,4 +1,4 @@
-# Jobs of Sidekiq, with retries, delays and queues in order; clients/run tells how this is called. Workers and sender use other nodes where there are several.
+# Sidekiq jobs with retries, delays and ordered queues; see clients/run. Workers and sender use different nodes.
 require "logger"
 require "sidekiq"
 require "sidekiq/api"
@@ -26,8 +26,8 @@ Sidekiq.options[:poll_interval_average] = 0.2
 # workers runs a process with some threads at each port.
 def workers(ports, threads)
   pids = ports.map do |port|
-    spawn({ "REDIS_URL" => "redis://127.0.0.1:#{port}/0" }, "sidekiq", "-r", File.expand_path(__FILE__), "-c", threads.to_s, "-t", "2", "-q", HIGH, "-q", LOW,
-          out: File::NULL, err: File::NULL)
+    spawn({ "REDIS_URL" => "redis://127.0.0.1:#{port}/0" }, "sidekiq", "-r", File.expand_path(__FILE__),
+          "-c", threads.to_s, "-t", "2", "-q", HIGH, "-q", LOW, out: File::NULL, err: File::NULL)
   end
   yield
 ensure

@@ -1,4 +1,5 @@
-# Completion of kindred for bash; zsh takes it after `autoload bashcompinit && bashcompinit`. The program itself tells what there is.
+# Completion for bash, and for zsh after `autoload bashcompinit && bashcompinit`. The program lists the candidates.
+# shellcheck shell=bash
 _kindred() {
 	local current=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]} words
 	if [ "$COMP_CWORD" = 1 ]; then

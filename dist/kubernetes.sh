@@ -1,6 +1,7 @@
 #!/bin/sh
-# Brings three nodes to the Kubernetes cluster that kubectl talks to, or upgrades them: dist/kubernetes.sh [OPTIONS OF KUBECTL]
-# The secret is made once, and stays.
+# Installs or upgrades three nodes in the Kubernetes cluster that kubectl talks to. The secret is created only once.
+#
+#   dist/kubernetes.sh [OPTIONS OF KUBECTL]
 set -eu
 here=$(dirname "$0")
 random() { od -An -N"$1" -tx1 /dev/urandom | tr -d ' \n'; }

@@ -1,4 +1,4 @@
-# The static binary and CA certificates. `make image` builds it from a folder with these, kindred.conf and an empty data.
+# The static binary and CA certificates. `make image` builds it from these, kindred.conf and an empty directory.
 FROM scratch
 COPY kindred /kindred
 # For TLS to object stores and to a Redis that is followed.

@@ -1,5 +1,5 @@
-# Three nodes on one machine; docs/deploying.md tells how to start them. The password of clients and the secret of the nodes come
-# from secrets/kindred.conf, so that they are in no command line and in no environment.
+# Three nodes on one machine; docs/deploying.md tells how to start them. The password of clients and the secret of the
+# nodes come from secrets/kindred.conf, so that they are in no command line and in no environment.
 version: "3.7"
 
 x-node: &node

@@ -1,11 +1,11 @@
-// Jobs of BullMQ; clients/run tells how it is called. They are retried, delayed and given priorities, and several workers do them.
+// BullMQ jobs with retries, delays, priorities and several workers; see clients/run.
 import { Queue, QueueEvents, Worker } from "bullmq";
 import { protocol, same, until, repeated, whileKilled, leave, run } from "./common.js";
 
 // Of workers and queues that close while a command is under way nobody needs to hear.
 const quiet = (o) => o.on("error", () => {});
 
-async function connect(mode, ports) {
+async function connect(_mode, ports) {
   return { host: "127.0.0.1", port: ports[0], protocol };
 }
 
@@ -30,10 +30,22 @@ async function checks(connection) {
   const numbers = Array.from({ length: 40 }, (_, n) => n);
   const workers = [work(2), work(2), work(2)];
   const jobs = await queue.addBulk(
-    numbers.map((n) => ({ name: "double", data: { n, failures: n % 3 }, opts: { attempts: 3, backoff: { type: "fixed", delay: 20 } } })),
+    numbers.map((n) => ({
+      name: "double",
+      data: { n, failures: n % 3 },
+      opts: { attempts: 3, backoff: { type: "fixed", delay: 20 } },
+    })),
   );
-  same(await Promise.all(jobs.map((job) => job.waitUntilFinished(events, 20000))), numbers.map((n) => 2 * n), "results");
-  same(done.sort((a, b) => a - b), numbers, "jobs that were done");
+  same(
+    await Promise.all(jobs.map((job) => job.waitUntilFinished(events, 20000))),
+    numbers.map((n) => 2 * n),
+    "results",
+  );
+  same(
+    done.sort((a, b) => a - b),
+    numbers,
+    "jobs that were done",
+  );
   same((await queue.getJob(jobs[2].id)).attemptsMade, 3, "attempts at a job that fails twice");
 
   const began = Date.now();
@@ -46,7 +58,11 @@ async function checks(connection) {
   const last = work(1);
   await Promise.all(ranked.map((job) => job.waitUntilFinished(events, 20000)));
   same(done, [1, 2, 3], "jobs by their priority");
-  same([await queue.getCompletedCount(), await queue.getFailedCount()], [44, 0], "jobs that are completed, and that failed");
+  same(
+    [await queue.getCompletedCount(), await queue.getFailedCount()],
+    [44, 0],
+    "jobs that are completed, and that failed",
+  );
   await Promise.all([last.close(), events.close(), queue.close()]);
 }
 
@@ -55,14 +71,19 @@ async function dies(connection, name, mode) {
   const queue = quiet(new Queue(`${name}-${process.pid}`, { connection }));
   const client = await queue.getBackend().client;
   const done = async (job) => repeated(mode, () => client.set(job.data.key, job.data.value));
-  const workers = [1, 2].map(() => quiet(new Worker(queue.name, done, { connection, concurrency: 4, lockDuration: 4000, stalledInterval: 2000 })));
+  const workers = [1, 2].map(() =>
+    quiet(new Worker(queue.name, done, { connection, concurrency: 4, lockDuration: 4000, stalledInterval: 2000 })),
+  );
   const added = [];
   await whileKilled(async (n) => {
     const job = { key: `${name}:${mode}:${n}`, value: `v${n}` };
     await repeated(mode, () => queue.add("write", job, { jobId: `job-${n}` }));
     added.push([job.key, job.value]);
   });
-  await until("all jobs are done", async () => (await repeated(mode, () => queue.getCompletedCount())) === added.length);
+  await until(
+    "all jobs are done",
+    async () => (await repeated(mode, () => queue.getCompletedCount())) === added.length,
+  );
   leave(added, "jobs");
   await Promise.all(workers.map((worker) => worker.close()));
 }

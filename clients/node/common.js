@@ -1,4 +1,4 @@
-// What the clients for Node.js have in common; clients/run tells how they are called.
+// What the clients for Node.js have in common; see clients/run.
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -9,7 +9,8 @@ const protocol = Number(process.env.RESP ?? 3);
 const binary = Buffer.concat([Buffer.from(Array.from({ length: 256 }, (_, i) => i)), Buffer.from("\r\n$-1\r\n\0")]);
 
 function same(got, want, what) {
-  if (!isDeepStrictEqual(got, want)) throw new Error(`${what}: got ${JSON.stringify(got)}, want ${JSON.stringify(want)}`);
+  if (!isDeepStrictEqual(got, want))
+    throw new Error(`${what}: got ${JSON.stringify(got)}, want ${JSON.stringify(want)}`);
 }
 
 // sameProtocol checks a reply of CLIENT INFO: ioredis goes on with RESP2 in silence when HELLO 3 is refused.
@@ -35,9 +36,9 @@ async function until(what, reached) {
   }
 }
 
-// repeated runs a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command may have
-// been done, so only commands that can be repeated come here: GET, and SET of the same value. Connections fail to the dead
-// node only, which only the client for clusters has.
+// repeated runs a command that may run twice. CLUSTERDOWN says that nothing was done. NOQUORUM says that the command
+// may have been done, so only commands that can be repeated come here: GET, and SET of the same value. Connections fail
+// to the dead node only, which only the client for clusters has.
 let again = 0;
 async function repeated(mode, call) {
   for (let tries = 0; ; tries++) {

@@ -1,26 +1,21 @@
-// The console in Chromium, with keys whose names are markup, quotes and bytes: every page, by keyboard, on a phone, light and dark.
+// Every page of the console in Chromium: with hostile key names, by keyboard, on a phone, light and dark.
 //
 //   console.js checks plain PORT     PORT is the client port; the HTTP port is 4 above it, as clients/run has it
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
-import path from "node:path";
 import puppeteer from "puppeteer-core";
 import { createClient } from "redis";
 import { same, until } from "./common.js";
 
 const [, , , , port] = process.argv;
-const web = path.join(import.meta.dirname, "../../server/console/web");
 const chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(fs.existsSync);
 
-// The modules have types in comments.
-function checkTypes() {
-  const modules = fs.readdirSync(web).filter((f) => f.endsWith(".js")).map((f) => path.join(web, f));
-  const flags = "--noEmit --allowJs --checkJs --strict --noUnusedLocals --noUnusedParameters --ignoreConfig --target ES2024 --module ES2022 --moduleResolution bundler --lib ES2024,DOM,DOM.Iterable --types";
-  const tsc = path.join(import.meta.dirname, "node_modules/.bin/tsc");
-  execFileSync(tsc, [...flags.split(" "), "", ...modules], { stdio: ["ignore", 2, 2] });
-}
-
-const hostile = ["con:<img src=x onerror=alert(1)>", "con:\"quote'\\", "con:line\nbreak", "con:\u202ereversed", "con:日本語"];
+const hostile = [
+  "con:<img src=x onerror=alert(1)>",
+  "con:\"quote'\\",
+  "con:line\nbreak",
+  "con:\u202ereversed",
+  "con:日本語",
+];
 
 async function open(browser, faults) {
   const page = await browser.newPage();
@@ -32,10 +27,13 @@ async function open(browser, faults) {
 }
 
 const text = (page) => page.$eval("main", (m) => m.innerText);
-const shows = (page, what) => until(`the page shows ${what}`, async () => (await text(page).catch(() => "")).includes(what));
+const shows = (page, what) =>
+  until(`the page shows ${what}`, async () => (await text(page).catch(() => "")).includes(what));
 
 async function go(page, hash, what) {
-  await page.evaluate((to) => { location.hash = to; }, hash);
+  await page.evaluate((to) => {
+    location.hash = to;
+  }, hash);
   await shows(page, what);
 }
 
@@ -43,7 +41,8 @@ async function go(page, hash, what) {
 async function press(page, label) {
   for (let i = 0; i < 200; i++) {
     await page.keyboard.press("Tab");
-    if (await page.evaluate((l) => document.activeElement?.textContent === l, label)) return page.keyboard.press("Enter");
+    if (await page.evaluate((l) => document.activeElement?.textContent === l, label))
+      return page.keyboard.press("Enter");
   }
   throw new Error(`no Tab leads to "${label}"`);
 }
@@ -53,7 +52,19 @@ async function checkBytes(page) {
   const wrong = await page.evaluate(async () => {
     const { bytesOf, shown } = await import("/console/bytes.js");
     const all = Array.from({ length: 256 }, (_, i) => String.fromCharCode(i));
-    return ["", "plain", "Z\xc3\xbcrich", "\xff\x00", '"', '"\\x41"', "a\\b", "\xe2\x80\xaeabc", "line\nbreak", all.join(""), ...all]
+    return [
+      "",
+      "plain",
+      "Z\xc3\xbcrich",
+      "\xff\x00",
+      '"',
+      '"\\x41"',
+      "a\\b",
+      "\xe2\x80\xaeabc",
+      "line\nbreak",
+      all.join(""),
+      ...all,
+    ]
       .flatMap((b) => [b, `\xef\xbb\xbf${b}`])
       .filter((b) => bytesOf(shown(b)) !== b || bytesOf(shown(b, true)) !== b);
   });
@@ -61,16 +72,31 @@ async function checkBytes(page) {
 }
 
 async function checkPages(page) {
-  const pages = { "#/": "Nodes", "#/ring": "Data placement", "#/load": "Current commands", "#/keys": "of", "#/siblings": "Keys with siblings", "#/repair": "Keys repaired", "#/regions": "All keys are shared" };
+  const pages = {
+    "#/": "Nodes",
+    "#/ring": "Data placement",
+    "#/load": "Current commands",
+    "#/keys": "of",
+    "#/siblings": "Keys with siblings",
+    "#/repair": "Keys repaired",
+    "#/regions": "All keys are shared",
+  };
   for (const [hash, what] of Object.entries(pages)) {
     for (const width of [1280, 360]) {
       await page.setViewport({ width, height: 740 });
       await page.emulateMediaFeatures([{ name: "prefers-color-scheme", value: width === 360 ? "dark" : "light" }]);
       await go(page, hash, what);
-      same(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), true, `${hash} fits ${width} pixels`);
+      same(
+        await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth),
+        true,
+        `${hash} fits ${width} pixels`,
+      );
       same(await page.$$eval("h1", (all) => all.length), 1, `headings of ${hash}`);
       const nameless = await page.$$eval("button, input, select, textarea, a", (all) =>
-        all.filter((e) => !e.textContent.trim() && !e.labels?.length && !e.getAttribute("aria-label")).map((e) => e.outerHTML));
+        all
+          .filter((e) => !e.textContent.trim() && !e.labels?.length && !e.getAttribute("aria-label"))
+          .map((e) => e.outerHTML),
+      );
       same(nameless, [], `elements without a name in ${hash}`);
     }
   }
@@ -110,7 +136,9 @@ async function checkByteOrderMark(page, client) {
   await go(page, "#/keys?match=bom&key=bom", "marked");
   await shows(page, "its replicas are equal");
   await press(page, "Edit");
-  await page.$eval("[data-key=edit] textarea", (e) => { e.value = e.value.replace("marked", "edited"); });
+  await page.$eval("[data-key=edit] textarea", (e) => {
+    e.value = e.value.replace("marked", "edited");
+  });
   await press(page, "Save");
   await page.waitForSelector("dialog[open]");
   await press(page, "Replace");
@@ -158,7 +186,11 @@ async function checkPlainUser(page, client) {
     await page.evaluate(async () => (await import("/console/api.js")).login("plain", "secret"));
     await page.reload();
     await go(page, "#/", "this user needs permission");
-    same((await page.$eval("body", (b) => b.innerText)).includes("is not responding"), false, `an alarm with ${denied}`);
+    same(
+      (await page.$eval("body", (b) => b.innerText)).includes("is not responding"),
+      false,
+      `an alarm with ${denied}`,
+    );
     await go(page, "#/keys?match=con:&key=con:hash", "<i>value</i>");
   }
   await page.goto("about:blank");
@@ -166,7 +198,6 @@ async function checkPlainUser(page, client) {
 }
 
 async function main() {
-  checkTypes();
   if (!chromium) {
     console.log("types only: there is no Chromium");
     return;
@@ -174,7 +205,11 @@ async function main() {
   const client = await createClient({ url: `redis://127.0.0.1:${port}` }).connect();
   for (const key of hostile) await client.set(key, `value of ${key}`);
   await client.hSet("con:hash", { "<b>field</b>": "<i>value</i>" });
-  const args = ["--no-sandbox", "--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
+  const args = [
+    "--no-sandbox",
+    "--disable-component-update",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+  ];
   const browser = await puppeteer.launch({ executablePath: chromium, args });
   const faults = [];
   try {

@@ -1,4 +1,4 @@
-// GraphQL subscriptions over Redis; clients/run tells how it is called. Messages go from one node to subscribers at others.
+// GraphQL subscriptions over Redis, from one node to subscribers at the others; see clients/run.
 import { buildSchema, parse, subscribe } from "graphql";
 import { RedisPubSub } from "graphql-redis-subscriptions";
 import Redis from "ioredis";
@@ -10,7 +10,7 @@ const schema = buildSchema(`
 `);
 
 // The library makes its own connections with the ioredis 5 that it depends on, which speaks RESP2 only.
-async function connect(mode, ports) {
+async function connect(_mode, ports) {
   return ports.map((port) => {
     const connection = { host: "127.0.0.1", port };
     if (protocol === 2) return new RedisPubSub({ connection });

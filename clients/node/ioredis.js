@@ -1,4 +1,4 @@
-// ioredis against Kindred; clients/run tells how it is called.
+// ioredis against Kindred; see clients/run.
 import Redis from "ioredis";
 import { protocol, binary, sleep, same, sameProtocol, error, run } from "./common.js";
 
@@ -20,7 +20,7 @@ const nodes = (r) => (r instanceof Redis.Cluster ? r.nodes("master") : [r]);
 async function scan(r, options) {
   const found = new Set();
   for (const node of nodes(r)) {
-    for await (const keys of node.scanStream(options)) keys.forEach((key) => found.add(key));
+    for await (const keys of node.scanStream(options)) for (const key of keys) found.add(key);
   }
   return found;
 }
@@ -68,15 +68,40 @@ async function checks(r) {
     want.push([null, "OK"], [null, `v${i}`], [null, null]);
   }
   same(await p.exec(), want, "a pipeline");
-  same(await r.multi().set("{io}q", 1).incr("{io}q").del("{io}q").exec(), [[null, "OK"], [null, 2], [null, 1]], "a transaction");
+  same(
+    await r.multi().set("{io}q", 1).incr("{io}q").del("{io}q").exec(),
+    [
+      [null, "OK"],
+      [null, 2],
+      [null, 1],
+    ],
+    "a transaction",
+  );
   // Commands that nobody waits for between them, to any node.
   const many = Array.from({ length: 400 }, (_, i) => i);
-  same(await Promise.all(many.map((i) => r.set(`io:many:${i}`, `v${i}`))), many.map(() => "OK"), "SET at once");
-  same(await Promise.all(many.map((i) => r.get(`io:many:${i}`))), many.map((i) => `v${i}`), "GET at once");
+  same(
+    await Promise.all(many.map((i) => r.set(`io:many:${i}`, `v${i}`))),
+    many.map(() => "OK"),
+    "SET at once",
+  );
+  same(
+    await Promise.all(many.map((i) => r.get(`io:many:${i}`))),
+    many.map((i) => `v${i}`),
+    "GET at once",
+  );
 
   const names = new Set(many.map((i) => `{io}pipe:${i}`));
   same(await scan(r, { match: "{io}pipe:*", count: 37 }), names, "SCAN MATCH");
-  const everything = new Set([...names, ...many.map((i) => `io:many:${i}`), "{io}1", "{io}2", "io:n", "io:f", "io:b", "io:e"]);
+  const everything = new Set([
+    ...names,
+    ...many.map((i) => `io:many:${i}`),
+    "{io}1",
+    "{io}2",
+    "io:n",
+    "io:f",
+    "io:b",
+    "io:e",
+  ]);
   same(await scan(r, { count: 100 }), everything, "SCAN");
   same((await size(r)) - before, everything.size, "DBSIZE");
 

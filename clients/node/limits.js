@@ -1,22 +1,32 @@
-// Rate limits and locks through several nodes; clients/run tells how it is called.
+// Rate limits and locks through several nodes; see clients/run.
 import Redis from "ioredis";
 import { RateLimiterRedis } from "rate-limiter-flexible";
 import Redlock from "redlock";
 import { sleep, same, whileKilled, leave, run } from "./common.js";
 
-async function connect(mode, ports) {
+async function connect(_mode, ports) {
   return ports.map((port) => new Redis({ host: "127.0.0.1", port }));
 }
 
-const limitersOf = (nodes) => nodes.map((storeClient) => new RateLimiterRedis({ storeClient, keyPrefix: `limit-${process.pid}`, points: 10, duration: 60 }));
+const limitersOf = (nodes) =>
+  nodes.map(
+    (storeClient) => new RateLimiterRedis({ storeClient, keyPrefix: `limit-${process.pid}`, points: 10, duration: 60 }),
+  );
 
 async function limits(nodes) {
   const limiters = limitersOf(nodes);
-  const outcomes = await Promise.allSettled(Array.from({ length: 25 }, (_, i) => limiters[i % limiters.length].consume("user")));
+  const outcomes = await Promise.allSettled(
+    Array.from({ length: 25 }, (_, i) => limiters[i % limiters.length].consume("user")),
+  );
   const passed = outcomes.filter((outcome) => outcome.status === "fulfilled");
   same(passed.length, 10, "requests that a limit of 10 lets pass");
-  same(passed.map(({ value }) => value.remainingPoints).sort((a, b) => a - b), Array.from({ length: 10 }, (_, i) => i), "what is left each time");
-  for (const { reason } of outcomes.filter((outcome) => outcome.status === "rejected")) if (reason instanceof Error) throw reason;
+  same(
+    passed.map(({ value }) => value.remainingPoints).sort((a, b) => a - b),
+    Array.from({ length: 10 }, (_, i) => i),
+    "what is left each time",
+  );
+  for (const { reason } of outcomes.filter((outcome) => outcome.status === "rejected"))
+    if (reason instanceof Error) throw reason;
 }
 
 async function locks(nodes) {
@@ -43,7 +53,7 @@ async function checks(nodes) {
   await locks(nodes);
 }
 
-// dies counts under a lock, and has users come up to their limits, while a node is killed. The clients use the other nodes.
+// dies counts under a lock and exhausts rate limits while a node is killed. The clients use the other nodes.
 async function dies(nodes, name, mode) {
   const alive = nodes.slice(0, 2);
   const limiters = limitersOf(alive);
@@ -52,10 +62,13 @@ async function dies(nodes, name, mode) {
   let inside = 0;
   let count = 0;
   await whileKilled(async (n) => {
-    const outcomes = await Promise.allSettled(Array.from({ length: 15 }, (_, i) => limiters[i % 2].consume(`user-${n}`)));
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: 15 }, (_, i) => limiters[i % 2].consume(`user-${n}`)),
+    );
     const passed = outcomes.filter((outcome) => outcome.status === "fulfilled").length;
     const unknown = outcomes.filter(({ reason }) => reason instanceof Error).length;
-    if (passed > 10 || passed + unknown < 10) throw new Error(`a limit of 10 let ${passed} pass, and ${unknown} failed`);
+    if (passed > 10 || passed + unknown < 10)
+      throw new Error(`a limit of 10 let ${passed} pass, and ${unknown} failed`);
     await Promise.all(
       ways.map(async (way) => {
         const held = await way.lock(`lock-${counter}`, 3000);

@@ -1,4 +1,4 @@
-// node-redis against Kindred; clients/run tells how it is called.
+// node-redis against Kindred; see clients/run.
 import { BasicClientSideCache, createClient, createCluster, RESP_TYPES } from "redis";
 import { protocol, binary, sleep, same, sameProtocol, error, until, run } from "./common.js";
 
@@ -28,7 +28,7 @@ async function nodes(r, mode) {
 async function scan(r, mode, options) {
   const found = new Set();
   for (const node of await nodes(r, mode)) {
-    for await (const keys of node.scanIterator(options)) keys.forEach((key) => found.add(key));
+    for await (const keys of node.scanIterator(options)) for (const key of keys) found.add(key);
   }
   return found;
 }
@@ -92,20 +92,45 @@ async function checks(r, mode, ports) {
   const many = Array.from({ length: 400 }, (_, i) => i);
   const p = r.multi();
   for (const i of many) p.set(`{nr}pipe:${i}`, `v${i}`).get(`{nr}pipe:${i}`).get(`{nr}pipe:none:${i}`);
-  same(await p.execAsPipeline(), many.flatMap((i) => ["OK", `v${i}`, null]), "a pipeline");
+  same(
+    await p.execAsPipeline(),
+    many.flatMap((i) => ["OK", `v${i}`, null]),
+    "a pipeline",
+  );
   same(await r.multi().set("{nr}q", 1).incr("{nr}q").del("{nr}q").exec(), ["OK", 2, 1], "a transaction");
   // Commands that nobody waits for between them, to any node.
-  same(await Promise.all(many.map((i) => r.set(`nr:many:${i}`, `v${i}`))), many.map(() => "OK"), "SET at once");
-  same(await Promise.all(many.map((i) => r.get(`nr:many:${i}`))), many.map((i) => `v${i}`), "GET at once");
+  same(
+    await Promise.all(many.map((i) => r.set(`nr:many:${i}`, `v${i}`))),
+    many.map(() => "OK"),
+    "SET at once",
+  );
+  same(
+    await Promise.all(many.map((i) => r.get(`nr:many:${i}`))),
+    many.map((i) => `v${i}`),
+    "GET at once",
+  );
 
   const names = new Set(many.map((i) => `{nr}pipe:${i}`));
   same(await scan(r, mode, { MATCH: "{nr}pipe:*", COUNT: 37 }), names, "SCAN MATCH");
-  const everything = new Set([...names, ...many.map((i) => `nr:many:${i}`), "{nr}1", "{nr}2", "nr:n", "nr:f", "nr:b", "nr:e"]);
+  const everything = new Set([
+    ...names,
+    ...many.map((i) => `nr:many:${i}`),
+    "{nr}1",
+    "{nr}2",
+    "nr:n",
+    "nr:f",
+    "nr:b",
+    "nr:e",
+  ]);
   same(await scan(r, mode, { COUNT: 100 }), everything, "SCAN");
   same((await size(r, mode)) - before, everything.size, "DBSIZE");
   // The client for clusters sends these to all nodes that they concern, and joins the replies.
   same((await r.dbSize()) - before, everything.size, "DBSIZE of all nodes");
-  same(await r.mGet(many.map((i) => `nr:many:${i}`)), many.map((i) => `v${i}`), "MGET of many slots");
+  same(
+    await r.mGet(many.map((i) => `nr:many:${i}`)),
+    many.map((i) => `v${i}`),
+    "MGET of many slots",
+  );
 
   await r.set("nr:x", "v", { expiration: { type: "EX", value: 100 } });
   const ttl = await r.ttl("nr:x");

@@ -1,8 +1,8 @@
-// ioredis with nodes as its Sentinels; clients/run tells how it is called. It reconnects and resends by itself.
+// ioredis with nodes as its Sentinels; see clients/run. It reconnects and resends by itself.
 import Redis from "ioredis";
 import { protocol, same, sameProtocol, run } from "./common.js";
 
-async function connect(mode, ports) {
+async function connect(_mode, ports) {
   const sentinels = ports.map((port) => ({ host: "127.0.0.1", port }));
   const r = new Redis({ name: "mymaster", sentinels, protocol, failoverDetector: true });
   r.on("error", () => {}); // commands tell of their own failures

@@ -1,4 +1,4 @@
-// Sessions of a web application that several servers serve, each through its own node; clients/run tells how it is called.
+// Sessions of a web application with several servers, each using its own node; see clients/run.
 import http from "node:http";
 import { RedisStore } from "connect-redis";
 import session from "express-session";
@@ -13,12 +13,19 @@ async function serve(port) {
   client.on("error", () => {});
   await client.connect();
   const store = new RedisStore({ client, prefix });
-  const sessions = session({ store, secret: "not a secret", resave: false, saveUninitialized: false, cookie: { maxAge: 60000 } });
+  const sessions = session({
+    store,
+    secret: "not a secret",
+    resave: false,
+    saveUninitialized: false,
+    cookie: { maxAge: 60000 },
+  });
   const server = http.createServer((request, response) => {
     const answer = (status, text) => response.writeHead(status).end(String(text));
     sessions(request, response, (failure) => {
       if (failure) return answer(503, failure.message);
-      if (request.url === "/leave") return request.session.destroy((e) => (e ? answer(503, e.message) : answer(200, "bye")));
+      if (request.url === "/leave")
+        return request.session.destroy((e) => (e ? answer(503, e.message) : answer(200, "bye")));
       const before = request.session.visits ?? 0;
       request.session.visits = Number(request.url.slice(1));
       request.session.save((e) => (e ? answer(503, e.message) : answer(200, before)));
@@ -28,14 +35,16 @@ async function serve(port) {
   return { client, url: `http://127.0.0.1:${server.address().port}` };
 }
 
-const connect = (mode, ports) => Promise.all(ports.map(serve));
+const connect = (_mode, ports) => Promise.all(ports.map(serve));
 
-// browser sends visits to the servers by turns, with the cookie that it got, and again when the store was not to be reached.
+// browser visits the servers in turn with its cookie, and repeats a visit if the store was unavailable.
 function browser(servers) {
   const b = { again: 0, visits: 0 };
   b.get = async (path) => {
     for (let tries = 0; ; tries++) {
-      const response = await fetch(servers[(b.visits + tries) % servers.length].url + path, { headers: b.cookie ? { cookie: b.cookie } : {} });
+      const response = await fetch(servers[(b.visits + tries) % servers.length].url + path, {
+        headers: b.cookie ? { cookie: b.cookie } : {},
+      });
       const text = await response.text();
       b.cookie ??= response.headers.get("set-cookie")?.split(";")[0];
       if (response.status === 200) return text;
@@ -45,7 +54,8 @@ function browser(servers) {
   };
   b.visit = async () => {
     const before = Number(await b.get(`/${b.visits + 1}`));
-    if (before !== b.visits && !(b.again && before === b.visits + 1)) throw new Error(`a session has ${before} visits, want ${b.visits}`);
+    if (before !== b.visits && !(b.again && before === b.visits + 1))
+      throw new Error(`a session has ${before} visits, want ${b.visits}`);
     b.visits++;
   };
   b.key = () => prefix + decodeURIComponent(b.cookie).replace(/^connect.sid=s:|\..*$/g, "");
@@ -63,7 +73,7 @@ async function checks(servers) {
 }
 
 // dies has users go on while a node is killed. The servers use the other nodes.
-async function dies(servers, name, mode) {
+async function dies(servers) {
   const browsers = Array.from({ length: 200 }, () => browser(servers.slice(0, 2)));
   await whileKilled((n) => browsers[n % browsers.length].visit());
   const { client } = servers[0];

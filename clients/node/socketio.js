@@ -1,4 +1,4 @@
-// socket.io with its adapter for Redis; clients/run tells how it is called. Two servers, each at a node of its own where there are several, have one room.
+// socket.io with its Redis adapter: two servers on different nodes share a room; see clients/run.
 import { createServer } from "node:http";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
@@ -17,7 +17,7 @@ async function serve(port) {
   return { server, url: `http://127.0.0.1:${http.address().port}` };
 }
 
-async function connect(mode, ports) {
+async function connect(_mode, ports) {
   return Promise.all([serve(ports[0]), serve(ports[ports.length - 1])]);
 }
 
@@ -35,7 +35,10 @@ async function checks(servers) {
     }),
   );
   const [a, b] = servers.map((s) => s.server);
-  await until("both servers know of each other", async () => (await a.of("/").adapter.serverCount()) === 2 && (await b.of("/").adapter.serverCount()) === 2);
+  await until(
+    "both servers know of each other",
+    async () => (await a.of("/").adapter.serverCount()) === 2 && (await b.of("/").adapter.serverCount()) === 2,
+  );
 
   const numbers = Array.from({ length: 300 }, (_, i) => i);
   for (const n of numbers) a.to("room").emit("news", n);
@@ -49,7 +52,7 @@ async function checks(servers) {
   same((await b.timeout(5000).emitWithAck("question")).sort(), [0, 1, 2, 3], "answers of all clients");
   b.in("room").disconnectSockets();
   await until("the room is empty", async () => (await a.in("room").fetchSockets()).length === 0);
-  sockets.forEach((socket) => socket.close());
+  for (const socket of sockets) socket.close();
 }
 
 run(connect, checks, "socketio");

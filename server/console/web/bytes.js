@@ -53,7 +53,9 @@ const escapes = new Map([
  * @param {string} bytes
  */
 export function quoted(bytes) {
-  return `"${bytes.replace(/[\\"]|[^ -~]/g, (c) => escapes.get(c) ?? `\\x${c.charCodeAt(0).toString(16).padStart(2, "0")}`)}"`;
+  /** @param {string} c */
+  const escaped = (c) => escapes.get(c) ?? `\\x${c.charCodeAt(0).toString(16).padStart(2, "0")}`;
+  return `"${bytes.replace(/[\\"]|[^ -~]/g, escaped)}"`;
 }
 
 /** Matches input that is a quoted byte string. */

@@ -16,7 +16,8 @@ function ceiling(n) {
 }
 
 /**
- * @param {{ title: string, now: string, detail?: string, times: number[], lines: { values: number[], kind: string }[], format: (n: number) => string, least: number }} of
+ * @param {{ title: string, now: string, detail?: string, times: number[], lines: { values: number[], kind: string }[],
+ *   format: (n: number) => string, least: number }} of
  */
 export function chart({ title, now, detail, times, lines, format, least }) {
   const top = ceiling(Math.max(least, ...lines.flatMap((l) => l.values)));

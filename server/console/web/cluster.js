@@ -36,7 +36,10 @@ import { histograms, percentile, since, sum } from "./latency.js";
 export const pause = 2000;
 const maxPoints = 150;
 
-/** @typedef {{ at: number, info: Record<string, string>, histograms: Map<string, Histogram>, hints: Map<string, number> }} Sample */
+/**
+ * @typedef {{ at: number, info: Record<string, string>, histograms: Map<string, Histogram>,
+ *   hints: Map<string, number> }} Sample
+ */
 
 export class Cluster {
   /** @type {Member[]} */
@@ -118,7 +121,7 @@ export class Cluster {
     this.members = nodes
       .map((reply) => memberOf(pairs(reply)))
       .sort((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }));
-    rest.forEach((answer, i) => this.#take(others[i], answer));
+    for (const [i, answer] of rest.entries()) this.#take(others[i], answer);
     for (const sample of this.#samples.values()) {
       for (const [owner, bytes] of sample.hints) {
         const m = this.member(owner);

@@ -9,8 +9,14 @@ import { button, facts, state, table } from "./parts.js";
 import { ring } from "./ring.js";
 import { conflictOf, sideBySide } from "./settle.js";
 
-/** @typedef {{ commands: number, failed: number, stale: number, lost: number, moved: number, longest: number, longer: number }} Counts */
-/** @typedef {{ nodes: import("./demo_regions.js").Node[], all: Counts, since: Counts, events: { at: number, text: string }[], key: string }} Picture */
+/**
+ * @typedef {{ commands: number, failed: number, stale: number, lost: number, moved: number, longest: number,
+ *   longer: number }} Counts
+ */
+/**
+ * @typedef {{ nodes: import("./demo_regions.js").Node[], all: Counts, since: Counts, events: { at: number,
+ *   text: string }[], key: string }} Picture
+ */
 
 /**
  * @param {import("./main.js").App} app

@@ -53,13 +53,13 @@ export function keys(app) {
           ]),
         },
       ]);
-      next.forEach((name, i) =>
+      for (const [i, name] of next.entries()) {
         list.push({
           name,
           type: typeof replies[2 * i] === "string" ? String(replies[2 * i]) : "–",
           ttl: Number(replies[2 * i + 1]),
-        }),
-      );
+        });
+      }
       app.draw();
     }
   }
@@ -131,7 +131,8 @@ export function keys(app) {
               asked = "";
               location.hash = address({});
             });
-      if (key && matchMedia("(max-width: 900px)").matches) scrollTo(0, 0); // on narrow screens the key replaces the list
+      // On narrow screens the key replaces the list.
+      if (key && matchMedia("(max-width: 900px)").matches) scrollTo(0, 0);
       app.act(async () => {
         await Promise.all([key?.read(), asked === address({}) ? null : search()]);
         // Assume that a user who may write one listed key may write similar ones.
@@ -179,7 +180,8 @@ export function keys(app) {
           h(
             "p",
             { class: "lead", role: "status" },
-            `${many(list.length, "key")} shown${match || type ? "" : ` of ${count(total)}`}${app.busy ? "…" : left() ? ", and there are more" : ""}.`,
+            `${many(list.length, "key")} shown${match || type ? "" : ` of ${count(total)}`}` +
+              `${app.busy ? "…" : left() ? ", and there are more" : ""}.`,
           ),
           table(
             "Keys",

@@ -6,8 +6,10 @@ import { pairs } from "./api.js";
 /** @typedef {{ calls: number, bounds: Map<number, number> }} Histogram */
 
 // Administrative commands, such as the console's own, are excluded from client latencies.
-const administrative =
-  /^(acl|auth|client|cluster|command|config|hello|hints|hotkeys|info|latency|memory|monitor|ping|quit|repair|ring|select|slowlog)(\||$)/;
+const administrative = new RegExp(
+  "^(acl|auth|client|cluster|command|config|hello|hints|hotkeys|info|latency|memory|monitor|ping|quit|repair|ring|" +
+    "select|slowlog)(\\||$)",
+);
 
 /**
  * @param {any} reply of LATENCY HISTOGRAM

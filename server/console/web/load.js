@@ -8,7 +8,10 @@ import { percentile, sum } from "./latency.js";
 import { button, confirm, table, user } from "./parts.js";
 
 /** @typedef {{ key: string, db: number, reads: number, writes: number, node: string }} Hot */
-/** @typedef {{ id: string, at: number, micros: number, args: string[], client: string, name: string, node: string }} Slow */
+/**
+ * @typedef {{ id: string, at: number, micros: number, args: string[], client: string, name: string, node: string
+ *   }} Slow
+ */
 
 const number = (/** @type {string} */ name) => ({ name, number: true });
 

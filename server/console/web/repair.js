@@ -12,7 +12,10 @@ const number = (/** @type {string} */ name) => ({ name, number: true });
  * @returns {import("./main.js").Page}
  */
 export function repair(app) {
-  /** @type {{ member: import("./cluster.js").Member, repair: Record<string, any> | null, hints: Record<string, any>[] | null, error: string }[]} */
+  /**
+   * @type {{ member: import("./cluster.js").Member, repair: Record<string, any> | null,
+   *   hints: Record<string, any>[] | null, error: string }[]}
+   */
   let nodes = [];
   let [allowed, maySee] = [false, true];
 
@@ -52,10 +55,8 @@ export function repair(app) {
     const run = r.run && pairs(r.run);
     if (r.state === "paused") return state("warn", "paused");
     if (run?.state === "running") {
-      return state(
-        "note",
-        `${run.mode === "full" ? "full" : "incremental"} repair: ${percent((run["peers-done"] + run["slots-verified"] / Math.max(1, run.slots)) / (run.peers + 1))}`,
-      );
+      const done = (run["peers-done"] + run["slots-verified"] / Math.max(1, run.slots)) / (run.peers + 1);
+      return state("note", `${run.mode === "full" ? "full" : "incremental"} repair: ${percent(done)}`);
     }
     return state("ok", "active");
   }

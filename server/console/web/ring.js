@@ -13,7 +13,7 @@ const middle = size / 2;
  * @param {number} radius
  */
 const at = (turn, radius) =>
-  `${(middle + radius * Math.sin(2 * Math.PI * turn)).toFixed(2)} ${(middle - radius * Math.cos(2 * Math.PI * turn)).toFixed(2)}`;
+  [Math.sin(2 * Math.PI * turn), -Math.cos(2 * Math.PI * turn)].map((x) => (middle + radius * x).toFixed(2)).join(" ");
 
 /**
  * @param {number} from

@@ -112,7 +112,8 @@ export function sideBySide(app, c, allowed, settled) {
             "p",
             { class: "detail" },
             i === 0 ? "Newest, shown to clients" : "Concurrent",
-            ` · ${dateTime(v.at)} · written at ${app.cluster.members.find((m) => m.store === v.store)?.address ?? `store ${v.store.slice(0, 8)}`}`,
+            ` · ${dateTime(v.at)} · written at ` +
+              (app.cluster.members.find((m) => m.store === v.store)?.address ?? `store ${v.store.slice(0, 8)}`),
           ),
           h("pre", null, v.value === null ? `a ${v.type}` : user(v.value, 2000, true)),
           v.value !== null && v.value.length > 2000 && h("p", { class: "detail" }, `${size(v.value.length)} in all`),

@@ -123,7 +123,8 @@ export function siblings(app) {
         h(
           "p",
           { role: "status", class: "lead" },
-          `${many(scanned, "key")} scanned, ${count(found.length)} with siblings${state === "searching" ? "…" : state === "done" ? ". Done." : "."}`,
+          `${many(scanned, "key")} scanned, ${count(found.length)} with siblings` +
+            `${state === "searching" ? "…" : state === "done" ? ". Done." : "."}`,
         ),
       state === "stopped" && button(app, "Continue", search),
       state === "done" &&
