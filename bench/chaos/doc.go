@@ -11,5 +11,6 @@
 // kill or power failure may lose nothing. Stores are wiped or rolled back one at a time (W−1), and the replicas must
 // converge before the next.
 //
-// Start reading at fault.go for the faults, client.go for the workload and check.go for the checker.
+// Start reading at fault.go for the faults, client.go for the workload and check.go for the checker. libraries.go has
+// a second workload, of real lock and job libraries.
 package main
