@@ -189,6 +189,7 @@ func (s *space) release(cause error) {
 			"dir", s.dir, "free", before.AvailBytes)
 	}
 	s.reserved--
+	s.free.Store(int64(before.AvailBytes))
 	s.setNearlyFull(true)
 	s.logger.Error("the disk is full: the store uses its reserve",
 		"dir", s.dir, "left", s.reserved, "of", reserveFiles, "error", cause)

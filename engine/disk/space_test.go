@@ -3,6 +3,8 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -66,6 +68,23 @@ func TestReserve(t *testing.T) {
 	}
 	if err != nil || reserved() != reserveFiles-1 || !s.NearlyFull() {
 		t.Errorf("a log without room: %v, %d files are reserved", err, reserved())
+	}
+}
+
+// Another program may fill the disk between two checks.
+func TestAFailedWriteUpdatesTheFreeSpace(t *testing.T) {
+	disk := vfs.NewCrashableMem()
+	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: 1 << 30})
+	s := open(t, testOptions(t, disk))
+	defer closeDisk(t, s)
+	s.space.mu.Lock() // excludes the periodic check
+	defer s.space.mu.Unlock()
+	var log strings.Builder
+	s.space.logger = slog.New(slog.NewTextHandler(&log, nil))
+	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: 4096})
+	s.space.release(syscall.ENOSPC)
+	if !s.CriticallyFull() || !strings.Contains(log.String(), " free=4096 ") {
+		t.Errorf("critically full: %v; the log has %s", s.CriticallyFull(), &log)
 	}
 }
 
