@@ -90,7 +90,7 @@ func (l *libraries) summary() string {
 }
 
 func (l *libraries) verify() error {
-	err := l.w.await("the queues are drained", l.drained)
+	err := l.drain()
 	for _, v := range l.ledger.violations() {
 		l.w.violate(v)
 	}
@@ -103,14 +103,27 @@ func (l *libraries) verify() error {
 	return err
 }
 
-// drained returns nil once BullMQ has run each of its jobs, and Sidekiq's queues are empty.
-func (l *libraries) drained() error {
-	if ids := l.ledger.unpopped("bullmq"); len(ids) > 0 {
-		return fmt.Errorf("%d BullMQ jobs have not run, such as %s", len(ids), ids[0])
+// drain waits until BullMQ has run each of its jobs, and Sidekiq's queues are empty. Faults leave a backlog that can
+// take minutes, so it fails only without progress.
+func (l *libraries) drain() error {
+	for left := len(l.ledger.unpopped("bullmq")); left > 0; {
+		err := l.w.await("BullMQ runs another job", func() error {
+			ids := l.ledger.unpopped("bullmq")
+			if len(ids) >= left {
+				return fmt.Errorf("%d jobs have not run, such as %s", len(ids), ids[0])
+			}
+			left = len(ids)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
 	}
-	n, err := redis.Int(l.w.nodes[0].call("EXISTS", "queue:high", "queue:low"))
-	if err == nil && n > 0 {
-		return errors.New("the queues of Sidekiq are not empty")
-	}
-	return err
+	return l.w.await("Sidekiq's queues are empty", func() error {
+		n, err := redis.Int(l.w.nodes[0].call("EXISTS", "queue:high", "queue:low"))
+		if err == nil && n > 0 {
+			return fmt.Errorf("%d have jobs", n)
+		}
+		return err
+	})
 }
