@@ -70,10 +70,11 @@ chaos: build ## as root: five nodes in namespaces under kills, cuts, full disks,
 	$(GO) build -o bin/chaos ./bench/chaos
 	bin/chaos -binary bin/kindred -duration $(DURATION) $(if $(SEED),-seed $(SEED)) $(if $(SKIP),-skip)
 
-jobs: build ## as root: Redlock, BullMQ and Sidekiq on serial keys under those faults; DURATION=5m SEED=n
+jobs: build ## as root: Redlock, BullMQ and Sidekiq under those faults, on serial keys or with ORDERED=1
 	clients/install node
 	$(GO) build -o bin/chaos ./bench/chaos
-	bin/chaos -binary bin/kindred -clients clients -duration $(DURATION) $(if $(SEED),-seed $(SEED)) $(if $(SKIP),-skip)
+	bin/chaos -binary bin/kindred -clients clients $(if $(ORDERED),-three -serial-keys '') -duration $(DURATION) \
+		$(if $(SEED),-seed $(SEED)) $(if $(SKIP),-skip)
 
 cuts: build ## as root: measure the pause of serial keys behind one-way cuts
 	$(GO) build -o bin/chaos ./bench/chaos

@@ -59,7 +59,7 @@ func newHarness(ctx context.Context, p *plan, folder, binary, mutant string, out
 	if err != nil {
 		return nil, err
 	}
-	for i := range startNodes {
+	for i := range p.nodes {
 		n, err := newNode(w, i)
 		if err != nil {
 			return nil, err

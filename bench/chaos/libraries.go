@@ -37,7 +37,7 @@ func (l *libraries) programs() map[string]*exec.Cmd {
 }
 
 func (l *libraries) start(ctx context.Context, _ *sync.WaitGroup) error {
-	for node := range startNodes {
+	for node := range l.w.plan.nodes {
 		for name, cmd := range l.programs() {
 			cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+l.w.nodes[node].server())
 			if err := l.startProgram(ctx, cmd, fmt.Sprint(name, node, ".log")); err != nil {

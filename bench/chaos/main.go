@@ -36,7 +36,7 @@ type options struct {
 	seed                uint64
 	skip, planOnly      bool
 	once, cuts          bool
-	degraded            bool
+	degraded, three     bool
 	regions             int
 }
 
@@ -53,6 +53,7 @@ func main() {
 	flag.BoolVar(&o.planOnly, "plan", false, "print the plan and exit")
 	flag.StringVar(&o.clients, "clients", "", "run Redlock, BullMQ and Sidekiq instead, from this directory")
 	flag.StringVar(&o.serialKeys, "serial-keys", libraryKeys, "the nodes' serial-keys with -clients")
+	flag.BoolVar(&o.three, "three", false, "start three nodes instead of five, and never change the ring")
 	flag.IntVar(&o.regions, "regions", 0, "measure three regions at so many writes per second instead")
 	flag.BoolVar(&o.cuts, "cuts", false, "measure the pause of serial keys behind one-way cuts instead")
 	flag.BoolVar(&o.degraded, "degraded", false, "measure latencies beside a slow node instead; -faults selects rows")
@@ -98,18 +99,28 @@ func (o *options) plan() (*plan, error) {
 		if name == "" {
 			continue
 		}
-		if _, ok := kinds[name]; !ok {
-			return nil, fmt.Errorf("unknown kind of fault %q", name)
+		if _, ok := kinds[name]; !ok || o.excludes(name) {
+			return nil, fmt.Errorf("%q is no kind of fault for this run", name)
 		}
 		only = append(only, name)
 	}
-	if len(only) == 0 && o.clients != "" { // serial keys promise nothing on an old copy of a disk
-		only = slices.DeleteFunc(slices.Clone(deckKinds), func(name string) bool { return name == "roll back" })
+	if len(only) == 0 {
+		only = slices.DeleteFunc(slices.Clone(deckKinds), o.excludes)
 	}
 	if o.seed == 0 {
 		o.seed = rand.Uint64()
 	}
-	return newPlan(o.seed, o.duration, only), nil
+	nodes := startNodes
+	if o.three {
+		nodes = replicas
+	}
+	return newPlan(o.seed, nodes, o.duration, only), nil
+}
+
+// excludes reports whether a kind of fault is beyond what the run checks. Locks and queues are not safe on an old copy
+// of a disk, nor on ordinary keys with more nodes than replicas.
+func (o *options) excludes(kind string) bool {
+	return (o.clients != "" && kind == "roll back") || (o.three && kinds[kind].target == members)
 }
 
 // inside performs the run, in the inner process.

@@ -80,7 +80,7 @@ func (n *node) args() []string {
 		"--write-quorum", fmt.Sprint(quorum), "--join",
 	}
 	var seeds []string
-	for i := range startNodes {
+	for i := range n.w.plan.nodes {
 		seeds = append(seeds, address(i)+":"+clientPort)
 	}
 	return append(args, strings.Join(seeds, ","))

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The cluster's initial and maximum size, its N, and its R and W.
+// The cluster's usual and maximum size, its N, and its R and W.
 const (
 	startNodes = 5
 	maxNodes   = startNodes + 1
@@ -20,6 +20,7 @@ const (
 // plan is the schedule of faults, determined entirely by the seed.
 type plan struct {
 	seed     uint64
+	nodes    int // at the start
 	duration time.Duration
 	rounds   []round
 }
@@ -44,11 +45,10 @@ type fault struct {
 // newPlan deals faults from a shuffled deck, so that every kind occurs before the deck repeats, starting with one fault
 // per target. A third of the rounds that destroy no store get an additional network fault. If only is not empty, it
 // restricts the deck to those kinds.
-func newPlan(seed uint64, duration time.Duration, only []string) *plan {
-	p := &plan{seed: seed, duration: duration}
+func newPlan(seed uint64, nodes int, duration time.Duration, only []string) *plan {
+	p := &plan{seed: seed, nodes: nodes, duration: duration}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	var deck []string
-	nodes := startNodes
 	for spent := time.Duration(0); spent < duration; {
 		if len(deck) == 0 {
 			deck = oneOfEach(shuffled(rng, only))

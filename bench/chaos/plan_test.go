@@ -17,9 +17,9 @@ func TestPlan(t *testing.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
 		duration := time.Duration(rapid.IntRange(1, 1200).Draw(t, "seconds")) * time.Second
 		var one, again bytes.Buffer
-		p := newPlan(seed, duration, nil)
+		p := newPlan(seed, startNodes, duration, nil)
 		p.write(&one)
-		newPlan(seed, duration, nil).write(&again)
+		newPlan(seed, startNodes, duration, nil).write(&again)
 		if one.String() != again.String() {
 			t.Fatalf("one seed gives two plans:\n%s\n%s", &one, &again)
 		}
@@ -75,7 +75,7 @@ func checkRound(t *rapid.T, r *round) {
 func TestPlanBeginsWithOneOfEach(t *testing.T) {
 	for seed := range uint64(50) {
 		met := map[target]bool{}
-		for _, r := range newPlan(seed, 10*time.Minute, nil).rounds[:4] {
+		for _, r := range newPlan(seed, startNodes, 10*time.Minute, nil).rounds[:4] {
 			met[kinds[r.faults[0].kind].target] = true
 		}
 		if len(met) != 4 {
@@ -85,7 +85,7 @@ func TestPlanBeginsWithOneOfEach(t *testing.T) {
 }
 
 func TestPlanOfSomeKinds(t *testing.T) {
-	p := newPlan(1, time.Minute, []string{"wipe", "halves"})
+	p := newPlan(1, startNodes, time.Minute, []string{"wipe", "halves"})
 	for _, r := range p.rounds {
 		if kind := r.faults[0].kind; kind != "wipe" && kind != "halves" {
 			t.Errorf("there is a %s", kind)

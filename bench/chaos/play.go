@@ -19,7 +19,7 @@ type workload interface {
 
 // play starts the cluster, runs a workload through the faults, and verifies the final state.
 func (w *harness) play(load workload) error {
-	all := &fault{kind: "start", nodes: []int{0, 1, 2, 3, 4}}
+	all := &fault{kind: "start", nodes: []int{0, 1, 2, 3, 4}[:w.plan.nodes]}
 	if err := w.startNodes(all); err != nil {
 		return err
 	}
