@@ -9,7 +9,7 @@ import time
 
 from killed import while_killed
 
-# Its own folder has this file, which is no package.
+# This file would hide the package of the same name.
 sys.path = [path for path in sys.path if os.path.abspath(path or ".") != os.path.dirname(os.path.abspath(__file__))]
 
 from celery import Celery  # noqa: E402
@@ -75,7 +75,7 @@ def finish(results, seen):
     while any(len(seen[result.id]) < len(STEPS) for result in results) and time.monotonic() < limit:
         time.sleep(0.01)
     for result in results:
-        # What the sender tells and what the worker tells have two publishers, and no order.
+        # The sender and the worker publish their events independently, in no fixed order.
         steps = seen[result.id]
         if sorted(steps) != sorted(STEPS) or [step for step in steps if step != "task-sent"] != STEPS[1:]:
             sys.exit(f"the events of a task are {steps}, want {STEPS}")
@@ -89,7 +89,7 @@ def checks(ports):
 
 
 def death(ports, state):
-    """Has tasks done while the third node is killed. All programs use the others."""
+    """Runs tasks while the third node is killed. All programs use the others."""
     with watched(ports[:2]) as (sender, seen):
         done = finish([sender.tasks["double"].delay(n) for n in while_killed(state, pause=0.005)], seen)
     print(done)

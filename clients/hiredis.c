@@ -1,4 +1,4 @@
-/* hiredis against Kindred; clients/run tells how it is called. It knows no clusters, so the mode is plain. */
+/* hiredis against Kindred; see clients/run. It has no cluster client, so the mode is plain. */
 
 #define _DEFAULT_SOURCE
 #include <hiredis/hiredis.h>
@@ -36,7 +36,7 @@ static redisReply *reply_of(void *reply, const char *what) {
 	return reply;
 }
 
-/* command runs a command and wants an answer; errors of the server are answers. */
+/* command runs a command, which must get a reply; that may be an error. */
 static redisReply *command(const char *format, ...) {
 	va_list args;
 	va_start(args, format);

@@ -1,4 +1,4 @@
-"""What a client in Python does while clients/run kills a node."""
+"""Paces a Python client while clients/run kills a node."""
 import os
 import sys
 import time

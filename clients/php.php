@@ -1,5 +1,5 @@
 <?php
-// phpredis against Kindred; clients/run tells how it is called.
+// phpredis against Kindred; see clients/run.
 
 const MISSING = false; // what phpredis returns for nil
 
@@ -50,7 +50,7 @@ function connect(string $mode, array $ports)
     $r->connect('127.0.0.1', (int)$ports[0], 5);
     $r->setOption(Redis::OPT_READ_TIMEOUT, 5);
     $r->setOption(Redis::OPT_SCAN, Redis::SCAN_RETRY);
-    // A connection to a node that stays alive has no reason to be made twice.
+    // A node that stays up must not need a reconnection.
     $r->setOption(Redis::OPT_MAX_RETRIES, 0);
     return $r;
 }

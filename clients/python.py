@@ -1,4 +1,4 @@
-"""redis-py against Kindred; clients/run tells how it is called."""
+"""redis-py against Kindred; see clients/run."""
 
 import logging
 import os
@@ -9,7 +9,7 @@ import redis
 from killed import while_killed
 from redis.cluster import ClusterNode, RedisCluster
 
-# redis-py logs each error reply of a cluster, also those that are wanted here.
+# redis-py logs every error reply of a cluster, including the expected ones.
 logging.getLogger("redis").setLevel(logging.CRITICAL)
 
 BINARY = bytes(range(256)) + b"\r\n$-1\r\n\0"
@@ -142,8 +142,8 @@ def death(r, mode, ports, state):
                 if mode == "plain":
                     sys.exit(f"the connection to a node that is alive failed: {e}")
             except redis.exceptions.RedisClusterException as e:
-                # Releases of redis-py before 4.4 cannot ask for the slots again, whatever cluster that is, when the
-                # dead node is the first that they would ask. Their users begin a new client.
+                # Before 4.4, redis-py cannot reload the slots of any cluster if the first node that it asks is dead.
+                # Applications then create a new client.
                 if "cannot pickle" not in str(e):
                     raise
                 r = connect(mode, ports)
@@ -162,7 +162,7 @@ def death(r, mode, ports, state):
         same(retried(lambda: r.set(key, value)), True, f"SET {key}")
         acked[key] = value
         same(retried(lambda: r.get(key)), value.encode(), f"GET {key}")
-        # Increments are not repeated, so the counter is as many as were acknowledged, and those that nobody knows of.
+        # Increments are not repeated, so the counter has the acknowledged ones and some with an unknown outcome.
         if i % 10 == 0:
             try:
                 r.incr(f"py:{mode}:counter")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# redis-benchmark against Kindred, for its replies and not for its figures; clients/run tells how it is called.
+# redis-benchmark against Kindred, for its replies and not for its figures; see clients/run.
 set -euo pipefail
 
 what=$1 mode=$2 port=$3

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# redis-cli against Kindred, with the commands that Kindred alone has; clients/run tells how it is called.
+# redis-cli against Kindred, with the commands that Kindred alone has; see clients/run.
 set -euo pipefail
 
 what=$1 mode=$2 port=$3
@@ -183,7 +183,7 @@ checks() {
 	counts "$@"
 }
 
-# death asks with a new redis-cli each time. redis-cli repeats nothing by itself.
+# death starts a new redis-cli for each command, since redis-cli does not retry.
 again=0
 repeated() {
 	local tries

@@ -16,7 +16,7 @@ HIGH, LOW, DONE = (f"{name}-{RUN}" for name in ("high", "low", "done"))
 
 
 def note(n, failures=0):
-    """Is the job. It fails some times first."""
+    """The job. It fails a given number of times before it succeeds."""
     job = rq.get_current_job()
     if job.connection.hincrby(f"tries-{RUN}", n) <= failures:
         raise RuntimeError("once more")
@@ -69,7 +69,7 @@ def checks(ports):
 
 
 def death(ports, state):
-    """Has jobs done while the third node is killed. All programs use the others."""
+    """Runs jobs while the third node is killed. All programs use the others."""
     connection = redis.Redis(port=ports[1])
     queue = rq.Queue(HIGH, connection=connection)
     with workers(ports[:2]):

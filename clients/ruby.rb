@@ -1,4 +1,4 @@
-# redis-rb against Kindred; clients/run tells how it is called.
+# redis-rb against Kindred; see clients/run.
 require "redis"
 require "set"
 
@@ -7,7 +7,7 @@ BINARY = (0..255).map(&:chr).join.b + "\r\n$-1\r\n\0".b
 def connect(mode, ports)
   return Redis.new(cluster: ports.map { |p| "redis://127.0.0.1:#{p}" }, timeout: 5) if mode == "cluster"
 
-  # A connection to a node that stays alive has no reason to be made twice.
+  # A node that stays up must not need a reconnection.
   Redis.new(host: "127.0.0.1", port: ports[0], timeout: 5, reconnect_attempts: 0)
 end
 

@@ -1,4 +1,4 @@
-"""redis-py with nodes as its Sentinels; clients/run tells how it is called."""
+"""redis-py with nodes as its Sentinels; see clients/run."""
 
 import os
 import sys

@@ -7,7 +7,7 @@ RUN = ENV["RUN"] ||= Process.pid.to_s
 HIGH, LOW, DONE = %w[high low done].map { |name| "#{name}-#{RUN}" }
 Redis.silence_deprecations = true if Redis.respond_to?(:silence_deprecations=)
 
-# Note is the job. It fails some times first.
+# Note is the job. It fails a given number of times before it succeeds.
 class Note
   include Sidekiq::Worker
   sidekiq_options queue: HIGH, retry: 1
@@ -68,7 +68,7 @@ def checks(ports)
   puts "106 jobs"
 end
 
-# death has jobs done while the third node is killed. All programs use the others.
+# death runs jobs while the third node is killed. All programs use the others.
 def death(ports, state)
   workers(ports.first(2), 3) do
     Note.perform_async(-1)

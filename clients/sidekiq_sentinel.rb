@@ -1,4 +1,4 @@
-# Sidekiq with nodes as its Sentinels, in the sender and in a worker process; clients/run tells how this is called.
+# Sidekiq with nodes as its Sentinels, in the sender and in a worker process; see clients/run.
 require "logger"
 require "sidekiq"
 
@@ -28,7 +28,7 @@ def await(what)
   end
 end
 
-# perform has some jobs done.
+# perform runs some jobs.
 def perform(prefix, count)
   count.times { |n| Note.perform_async("#{prefix}#{n}") }
   await("the jobs #{prefix}") { Sidekiq.redis { |redis| redis.hkeys(DONE) }.grep(/^#{prefix}/).size == count }

@@ -1,4 +1,4 @@
-# Three nodes of Kindred on Kubernetes. kubernetes.sh applies this, and makes the secret that it needs.
+# Three Kindred nodes on Kubernetes. kubernetes.sh applies this file, and creates the secret that it needs.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# Three nodes on one machine; docs/deploying.md tells how to start them. The password of clients and the secret of the
-# nodes come from secrets/kindred.conf, so that they are in no command line and in no environment.
+# Three nodes on one machine; see docs/deploying.md. The client password and the cluster secret come from
+# secrets/kindred.conf, which keeps them out of command lines and the environment.
 version: "3.7"
 
 x-node: &node
@@ -12,15 +12,15 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-# In this form a file that is missing is an error; in the short one Docker would make a directory of that name.
+# With this syntax a missing file is an error; with the short one Docker would create a directory in its place.
 x-secret: &secret
   type: bind
   source: ./secrets/kindred.conf
   target: /etc/kindred/conf.d/secret.conf
   read_only: true
 
-# A node is advertised by its name, because its address may be another one after a restart. All are given the same list;
-# its first entry founds the cluster.
+# A node advertises its name, because its address may change at a restart. All nodes get the same list, whose first
+# entry founds the cluster.
 services:
   node1:
     <<: *node

@@ -2,7 +2,7 @@
 import { Queue, QueueEvents, Worker } from "bullmq";
 import { protocol, same, until, repeated, whileKilled, leave, run } from "./common.js";
 
-// Of workers and queues that close while a command is under way nobody needs to hear.
+// Workers and queues report errors if they close during a command, which is expected.
 const quiet = (o) => o.on("error", () => {});
 
 async function connect(_mode, ports) {
@@ -66,7 +66,7 @@ async function checks(connection) {
   await Promise.all([last.close(), events.close(), queue.close()]);
 }
 
-// dies has jobs done while a node is killed. An id makes one job of attempts to add it.
+// dies runs jobs while a node is killed. The job id makes it safe to repeat an add.
 async function dies(connection, name, mode) {
   const queue = quiet(new Queue(`${name}-${process.pid}`, { connection }));
   const client = await queue.getBackend().client;

@@ -1,9 +1,9 @@
-// What the clients for Node.js have in common; see clients/run.
+// Helpers of the Node.js clients; see clients/run.
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 
-// The version of RESP that a client is to speak. ioredis and node-redis speak 3 by default since their versions 6.
+// The RESP version to use. ioredis and node-redis default to 3 since version 6.
 const protocol = Number(process.env.RESP ?? 3);
 
 const binary = Buffer.concat([Buffer.from(Array.from({ length: 256 }, (_, i) => i)), Buffer.from("\r\n$-1\r\n\0")]);
@@ -13,7 +13,7 @@ function same(got, want, what) {
     throw new Error(`${what}: got ${JSON.stringify(got)}, want ${JSON.stringify(want)}`);
 }
 
-// sameProtocol checks a reply of CLIENT INFO: ioredis goes on with RESP2 in silence when HELLO 3 is refused.
+// sameProtocol checks a reply of CLIENT INFO, since ioredis silently falls back to RESP2 if HELLO 3 is refused.
 function sameProtocol(info) {
   same(Number(info.match(/resp=(\d)/)[1]), protocol, "the protocol");
 }
@@ -29,7 +29,7 @@ async function error(text, promise) {
   throw new Error(`got ${JSON.stringify(got)}, want the error "${text}"`);
 }
 
-// until waits for something that comes by itself.
+// until polls for a condition.
 async function until(what, reached) {
   for (const limit = Date.now() + 15000; !(await reached()); await sleep(10)) {
     if (Date.now() > limit) throw new Error(`not in time: ${what}`);
@@ -68,7 +68,7 @@ async function whileKilled(step) {
   }
 }
 
-// leave has clients/run read back what was acknowledged.
+// leave saves the acknowledged writes, which clients/run reads back.
 function leave(acked, what) {
   fs.writeFileSync(`${process.env.STATE}/acked`, acked.map(([key, value]) => `${key} ${value}\n`).join(""));
   console.log(`${acked.length} ${what}, ${again} retried`);
@@ -89,8 +89,8 @@ async function death(r, name, mode) {
   leave(acked, "writes");
 }
 
-// run calls checks or a death with a client, and ends the process whatever the client still has open.
-// name begins the keys of a death; with the protocol in it, no run finds the writes of another.
+// run runs the checks or the failover test with a client, and then exits even if it has open connections. The test's
+// keys begin with name and the protocol, so that runs do not see each other's writes.
 async function run(connect, checks, name, dies = death) {
   const [what, mode, ...ports] = process.argv.slice(2);
   try {

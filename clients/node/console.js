@@ -179,7 +179,7 @@ async function checkBinary(page, client) {
   await client.del(name);
 }
 
-// A user who may not look at the cluster is told so, and browses keys.
+// A user without permission for the cluster pages is told so, and can still browse keys.
 async function checkPlainUser(page, client) {
   for (const denied of ["-@dangerous", "-ring", "-info"]) {
     await client.aclSetUser("plain", ["reset", "on", ">secret", "~*", "+@all", denied]);

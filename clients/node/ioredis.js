@@ -11,7 +11,7 @@ async function connect(mode, ports) {
     r.on("error", () => {}); // commands tell of their own failures
     return r;
   }
-  // A connection to a node that stays alive has no reason to be made twice.
+  // A node that stays up must not need a reconnection.
   return new Redis({ host: "127.0.0.1", port: ports[0], protocol, retryStrategy: () => null });
 }
 
@@ -77,7 +77,7 @@ async function checks(r) {
     ],
     "a transaction",
   );
-  // Commands that nobody waits for between them, to any node.
+  // Concurrent commands, for any node.
   const many = Array.from({ length: 400 }, (_, i) => i);
   same(
     await Promise.all(many.map((i) => r.set(`io:many:${i}`, `v${i}`))),

@@ -10,7 +10,7 @@ async function connect(mode, ports) {
           RESP: protocol,
           // Otherwise commands to a node that has died wait until it is back.
           defaults: { disableOfflineQueue: true, socket: { reconnectStrategy: 50 } },
-          // It asks for the slots again when it has tried to reconnect to a node for so many ms, by default 5000.
+          // It reloads the slots after so many ms of failed reconnections; the default is 5000.
           topologyRefreshOnReconnectionAttemptStrategy: 100,
         })
       : // A connection to a node that stays alive has no reason to be made twice.
@@ -39,7 +39,7 @@ async function size(r, mode) {
   return sum;
 }
 
-// caching has a client keep what it reads at the first node, while another writes at the last.
+// caching tests client-side caching at the first node, while another client writes at the last.
 async function caching(ports) {
   const kept = new BasicClientSideCache();
   const reader = await createClient({ url: `redis://127.0.0.1:${ports[0]}`, RESP: 3, clientSideCache: kept }).connect();
@@ -98,7 +98,7 @@ async function checks(r, mode, ports) {
     "a pipeline",
   );
   same(await r.multi().set("{nr}q", 1).incr("{nr}q").del("{nr}q").exec(), ["OK", 2, 1], "a transaction");
-  // Commands that nobody waits for between them, to any node.
+  // Concurrent commands, for any node.
   same(
     await Promise.all(many.map((i) => r.set(`nr:many:${i}`, `v${i}`))),
     many.map(() => "OK"),

@@ -7,7 +7,7 @@ import { same, until, whileKilled, leave, run } from "./common.js";
 
 const prefix = `session-${process.pid}:`;
 
-// serve is a web server whose sessions count visits. A visit tells its number, so that a browser may send it again.
+// serve starts a web server whose sessions count visits. A visit carries its number, so it is safe to repeat.
 async function serve(port) {
   const client = createClient({ url: `redis://127.0.0.1:${port}` });
   client.on("error", () => {});
@@ -72,7 +72,7 @@ async function checks(servers) {
   same(await client.exists(browsers[0].key()), 0, "the session of a user that left");
 }
 
-// dies has users go on while a node is killed. The servers use the other nodes.
+// dies keeps visiting while a node is killed. The servers use the other nodes.
 async function dies(servers) {
   const browsers = Array.from({ length: 200 }, () => browser(servers.slice(0, 2)));
   await whileKilled((n) => browsers[n % browsers.length].visit());
