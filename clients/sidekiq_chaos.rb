@@ -15,6 +15,23 @@ class Report
   def perform(id) = $stdout.write("popped sidekiq #{id} 1\n")
 end
 
+# Doubts reports each BRPOP whose outcome is unknown, and changes nothing. redis-rb hides some by reconnecting.
+module Doubts
+  def write(command)
+    @popping = command.first == :brpop
+    super
+  end
+
+  def read
+    reply = super
+    known = !reply.is_a?(Redis::CommandError) || !reply.message.start_with?("NOQUORUM")
+    reply
+  ensure
+    $stdout.write("doubt sidekiq\n") if @popping && !known
+  end
+end
+Redis::Client.prepend(Doubts)
+
 # add_jobs uses a connection that repeats no command, since a repeated push would be a second job.
 def add_jobs(url)
   client = Sidekiq::Client.new(ConnectionPool.new { Redis.new(url: url, reconnect_attempts: 0) })

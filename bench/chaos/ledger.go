@@ -14,11 +14,13 @@ import (
 //	held LOCK FROM TO            a client had a lock, until it released it or its deadline; in Unix milliseconds
 //	added LIBRARY JOB            the library has confirmed a new job
 //	popped LIBRARY JOB ATTEMPT   a worker has received a job; each pop of a job has a new ATTEMPT
+//	doubt LIBRARY                a pop has an unknown outcome, and the library would not recover its job
 type ledger struct {
 	mu     sync.Mutex
 	holds  map[string][]hold
 	added  map[job]bool
 	popped map[job][]int // the attempts
+	doubts map[string]int
 }
 
 type hold struct{ from, to int64 }
@@ -26,7 +28,9 @@ type hold struct{ from, to int64 }
 type job struct{ library, id string }
 
 func newLedger() *ledger {
-	return &ledger{holds: map[string][]hold{}, added: map[job]bool{}, popped: map[job][]int{}}
+	return &ledger{
+		holds: map[string][]hold{}, added: map[job]bool{}, popped: map[job][]int{}, doubts: map[string]int{},
+	}
 }
 
 // record adds an event.
@@ -52,6 +56,8 @@ func (l *ledger) record(line string) error {
 		l.added[j] = true
 	case matches("popped %s %s %d", &j.library, &j.id, &attempt):
 		l.popped[j] = append(l.popped[j], attempt)
+	case matches("doubt %s", &j.library):
+		l.doubts[j.library]++
 	default:
 		return fmt.Errorf("unknown event %q", line)
 	}
@@ -83,6 +89,13 @@ func (l *ledger) unpopped(library string) (ids []string) {
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// inDoubt returns how many jobs a library may have lost.
+func (l *ledger) inDoubt(library string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.doubts[library]
 }
 
 // violations returns the locks that had two holders, and the jobs that were popped twice.

@@ -44,7 +44,11 @@ func TestLedgerFindsViolations(t *testing.T) {
 }
 
 func TestLedgerCountsWork(t *testing.T) {
-	l := ledgerOf(t, "popped bullmq 1 1; added bullmq 1; added bullmq 2; popped bullmq 1 2; added sidekiq 3; held a 1 2")
+	l := ledgerOf(t, "popped bullmq 1 1; added bullmq 1; added bullmq 2; popped bullmq 1 2; added sidekiq 3; "+
+		"held a 1 2; doubt sidekiq")
+	if l.inDoubt("sidekiq") != 1 || l.inDoubt("bullmq") != 0 {
+		t.Errorf("pops in doubt: %v", l.doubts)
+	}
 	if got := l.unpopped("bullmq"); !slices.Equal(got, []string{"2"}) {
 		t.Errorf("unpopped jobs: %q", got)
 	}

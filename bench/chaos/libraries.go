@@ -7,13 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-
-	"github.com/gomodule/redigo/redis"
 )
 
 // libraries is the workload of unmodified Redlock, BullMQ and Sidekiq. Each node has its own client processes.
@@ -81,16 +80,14 @@ func (l *libraries) startProgram(ctx context.Context, cmd *exec.Cmd, logName str
 	})
 }
 
-// summary also counts the Sidekiq jobs that no worker has received. Sidekiq loses a job if the reply to its BRPOP is
-// lost, on any server.
 func (l *libraries) summary() string {
 	n := l.ledger.counts()
-	return fmt.Sprintf("%d locks, %d BullMQ jobs, %d Sidekiq jobs (%d more not received)",
-		n["redlock"], n["bullmq"], n["sidekiq"], len(l.ledger.unpopped("sidekiq")))
+	return fmt.Sprintf("%d locks, %d BullMQ jobs, %d Sidekiq jobs (%d more not received, %d pops in doubt)",
+		n["redlock"], n["bullmq"], n["sidekiq"], len(l.ledger.unpopped("sidekiq")), l.ledger.inDoubt("sidekiq"))
 }
 
 func (l *libraries) verify() error {
-	err := l.drain()
+	err := errors.Join(l.drain("bullmq"), l.drain("sidekiq"))
 	for _, v := range l.ledger.violations() {
 		l.w.violate(v)
 	}
@@ -103,27 +100,21 @@ func (l *libraries) verify() error {
 	return err
 }
 
-// drain waits until BullMQ has run each of its jobs, and Sidekiq's queues are empty. Faults leave a backlog that can
-// take minutes, so it fails only without progress.
-func (l *libraries) drain() error {
-	for left := len(l.ledger.unpopped("bullmq")); left > 0; {
-		err := l.w.await("BullMQ runs another job", func() error {
-			ids := l.ledger.unpopped("bullmq")
-			if len(ids) >= left {
-				return fmt.Errorf("%d jobs have not run, such as %s", len(ids), ids[0])
+// drain waits until each confirmed job has run, except one for each pop in doubt. Faults leave a backlog that can take
+// minutes, so it fails only without progress.
+func (l *libraries) drain(library string) error {
+	for left := math.MaxInt; left > 0; {
+		err := l.w.await(library+" runs another job", func() error {
+			ids, excused := l.ledger.unpopped(library), l.ledger.inDoubt(library)
+			if len(ids)-excused >= left {
+				return fmt.Errorf("%d jobs have not run, such as %s; %d pops are in doubt", len(ids), ids[0], excused)
 			}
-			left = len(ids)
+			left = len(ids) - excused
 			return nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return l.w.await("Sidekiq's queues are empty", func() error {
-		n, err := redis.Int(l.w.nodes[0].call("EXISTS", "queue:high", "queue:low"))
-		if err == nil && n > 0 {
-			return fmt.Errorf("%d have jobs", n)
-		}
-		return err
-	})
+	return nil
 }
