@@ -24,20 +24,25 @@ async function repeat(step: (n: number) => Promise<void>) {
 
 // The types of Redlock 4 describe only an older ioredis.
 const client = logged(new Redis(connection)) as unknown as Redlock.CompatibleRedisClient;
-const redlock = new Redlock([client], { retryCount: 50, retryDelay: 10, retryJitter: 10 });
+// Redlock releases the lock after a failed attempt, and retries with the same value. If that release is in doubt, it
+// may take effect after the retry has succeeded. So each attempt here is a new lock.
+const redlock = new Redlock([client], { retryCount: 0 });
 
-// hold takes a lock. Some holders extend it, and some leave it to expire.
+// hold tries to take a lock. Some holders extend it, and some leave it to expire.
 async function hold(name: string, n: number) {
-  const lock = await redlock.lock(name, 1000);
+  const lock = await redlock.lock(name, 1000).catch(() => null);
+  if (!lock) return;
   const from = Date.now();
+  await sleep(20);
+  let to = Date.now();
   try {
-    await sleep(20);
-    if (n % 5 === 1) await lock.extend(1000);
+    if (n % 5 === 1) await lock.extend(1000); // a failure releases the lock
     await sleep(n % 50 === 49 ? Math.max(0, lock.expiration - Date.now()) : 20);
+    to = Date.now();
   } finally {
-    console.log(`held ${name} ${from} ${Math.min(Date.now(), lock.expiration)}`);
+    console.log(`held ${name} ${from} ${Math.min(to, lock.expiration)}`);
   }
-  if (Date.now() < lock.expiration) await lock.unlock();
+  if (to < lock.expiration) await lock.unlock();
 }
 
 for (const name of ["lock:a", "lock:b"]) repeat((n) => hold(name, n));
