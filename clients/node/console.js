@@ -1,6 +1,7 @@
 // Every page of the console in Chromium: with hostile key names, by keyboard, on a phone, light and dark.
 //
 //   console.js checks plain PORT     PORT is the client port; the HTTP port is 4 above it, as clients/run has it
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import puppeteer from "puppeteer-core";
 import { createClient } from "redis";
