@@ -58,7 +58,8 @@ func TestLedgerCountsWork(t *testing.T) {
 }
 
 func TestLedgerRefusesOtherLines(t *testing.T) {
-	for _, line := range []string{"", "ready", "held a 1", "held a 1 NaN", "held a 1 2 3", "popped bullmq 1 undefined"} {
+	lines := []string{"", "ready", "held a 1", "held a 1 NaN", "held a 1 2 3", "popped bullmq 1 undefined"}
+	for _, line := range lines {
 		if err := newLedger().record(line); err == nil {
 			t.Errorf("%q is accepted", line)
 		}
