@@ -3,6 +3,7 @@ package btree
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math"
 
 	"github.com/kindredkv/kindred/internal/mem"
@@ -10,6 +11,8 @@ import (
 
 // ErrCorrupt means that a stored page is malformed or missing.
 var ErrCorrupt = errors.New("corrupt page")
+
+var errMissing = fmt.Errorf("%w: its row is missing", ErrCorrupt)
 
 // rootHeader precedes the page in a root's row. Each field takes 8 bytes, but stamp only if lastID has the bit stamped.
 type rootHeader struct{ lastID, stamp uint64 }

@@ -95,7 +95,7 @@ func (f *File) read(buf []byte, from Source, id PageID, unsaved []byte) (*page, 
 		f.rootRead.Store(true)
 		return &page{}, nil
 	case b == nil:
-		return nil, ErrCorrupt
+		return nil, errMissing
 	case id == rootID:
 		var h rootHeader
 		h, b = cutRootHeader(b)

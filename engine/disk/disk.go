@@ -57,6 +57,7 @@ type Disk struct {
 	blocks       blockCache
 	tempFiles    atomic.Uint64 // the number of the last temporary file
 	ingestions   atomic.Int64
+	ingesting    chan struct{} // a lock: see ingest
 	turn         chan struct{} // see compactPart
 	reclaimed    atomic.Int64  // the sum of Usage.Released before each Compact
 

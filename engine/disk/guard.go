@@ -54,6 +54,7 @@ var compactionOutput = map[vfs.DiskWriteCategory]bool{"pebble-compaction": true,
 // Create returns its error even after failing the store, because there is no file to continue with.
 func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if compactionOutput[category] {
+		g.disk.awaitIngestion()
 		if g.disk.space.starved.Load() {
 			g.disk.sleep(compactionPause)
 			g.disk.space.starved.Store(false)

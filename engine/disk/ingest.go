@@ -122,12 +122,28 @@ func (in *Ingest) Commit() error {
 	if d.directory.check() != nil {
 		return errNoDirectory
 	}
-	if err := d.outcome(d.db.Ingest(context.Background(), in.paths)); err != nil {
+	if err := d.outcome(d.ingest(in.paths)); err != nil {
 		return err
 	}
 	in.paths = nil // Pebble has removed them
 	d.ingestions.Add(1)
 	return nil
+}
+
+// ingest adds tables to Pebble, and holds back compactions until reads can see them.
+//
+// Pebble offers new tables to compactions just before it makes them visible. A compaction that finished in between
+// would drop the rows that they replace, and reads would find older rows or none (cockroachdb/pebble#6085).
+func (d *Disk) ingest(paths []string) error {
+	d.ingesting <- struct{}{}
+	defer func() { <-d.ingesting }()
+	return d.db.Ingest(context.Background(), paths)
+}
+
+// awaitIngestion is called by a compaction before it creates a table: see ingest.
+func (d *Disk) awaitIngestion() {
+	d.ingesting <- struct{}{}
+	<-d.ingesting
 }
 
 // Abort discards the changes. It does nothing after Commit.

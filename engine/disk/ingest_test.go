@@ -100,6 +100,39 @@ func TestIngestIsAtomic(t *testing.T) {
 	})
 }
 
+// Pebble has no hook between adding tables and making them visible, so this ingestion is held at an earlier step.
+func TestNoCompactionEndsDuringAnIngestion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var holding atomic.Bool
+		resume := make(chan struct{})
+		d := open(t, testOptions(t, inject(vfs.NewMem(), func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpRename && holding.CompareAndSwap(true, false) {
+				<-resume
+			}
+			return nil
+		})))
+		defer closeDisk(t, d)
+		put(t, d, "key", "first")
+		put(t, d, "key", "second")
+		holding.Store(true)
+		ingested, compacted := make(chan error, 1), make(chan error, 1)
+		in := d.NewIngest()
+		in.Set([]byte("key"), []byte("third"))
+		go func() { ingested <- in.Commit() }()
+		synctest.Wait()
+		go func() { compacted <- d.db.Compact(t.Context(), []byte("a"), []byte("z"), false) }()
+		time.Sleep(time.Minute)
+		if len(ingested) > 0 || len(compacted) > 0 {
+			t.Errorf("%d ingestions and %d compactions have ended", len(ingested), len(compacted))
+		}
+		close(resume)
+		check(t, errors.Join(<-ingested, <-compacted))
+		if got := value(t, d, "key"); got != "third" {
+			t.Errorf("the row is %q", got)
+		}
+	})
+}
+
 func TestIngestOnFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()

@@ -14,7 +14,7 @@ const cleanupTimeout = time.Second
 // makes Open fail instead of calling Fatal. load runs on its own goroutine, which Pebble may end on a fatal error.
 func Open(o Options, load func(*Disk) error) (*Disk, error) {
 	d := &Disk{options: o, turn: make(chan struct{}, 1), openResult: make(chan error, 1)}
-	d.descriptorWaits = make(chan struct{})
+	d.ingesting, d.descriptorWaits = make(chan struct{}, 1), make(chan struct{})
 	present := directoryFS{o.FS, &d.directory}
 	d.options.FS = descriptorFS{present, d}
 	d.space.fs, d.space.dir, d.space.logger = present, o.Dir, o.Logger

@@ -34,7 +34,8 @@ func (d *Disk) Iterate(end []byte) (Iterator, error) {
 // Snapshot is a Reader of the rows at one point in time.
 type Snapshot struct{ rows *pebble.Snapshot }
 
-// Snapshot returns the current rows. It must be closed before the Disk is.
+// Snapshot returns the current rows. It must not be called during Ingest.Commit, or it may miss the rows which that
+// replaces (see ingest). It must be closed before the Disk is.
 func (d *Disk) Snapshot() *Snapshot { return &Snapshot{d.db.NewSnapshot()} }
 
 // Get implements Reader.
