@@ -60,11 +60,11 @@ type Disk struct {
 	ingesting    chan struct{} // a lock: see ingest
 	turn         chan struct{} // see compactPart
 	reclaimed    atomic.Int64  // the sum of Usage.Released before each Compact
+	retrying     atomic.Bool   // see delayRepeated
 
 	descriptorWaits chan struct{} // unbuffered, so that it tells of no past wait
 
 	failed     atomic.Bool
-	pebbleOpen atomic.Bool // db has been opened
 	opened     atomic.Bool // Open has succeeded, so failures call Fatal
 	openResult chan error
 	openMu     sync.Mutex // guards openErr and setting opened

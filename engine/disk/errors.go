@@ -35,17 +35,26 @@ var (
 // errNoDirectory is for a change that is refused while the directory is missing. Callers treat it like a full disk.
 var errNoDirectory = fmt.Errorf("%w: %w", ErrDirectoryMissing, ErrNoSpace)
 
-// asBroken wraps err in ErrBroken if it reports damaged or missing files. I/O errors, missing permissions and later
-// formats do not count, since the data may be intact. Pebble reports a missing version marker as ErrDBNotPristine.
+// asBroken wraps err in ErrBroken if it reports damaged or missing files.
 func asBroken(err error) error {
-	if err == nil || errors.Is(err, ErrBroken) {
-		return err
-	}
-	if pebble.IsCorruptionError(err) || errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) ||
-		errors.Is(err, pebble.ErrDBNotPristine) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+	if isDamage(err) && !errors.Is(err, ErrBroken) {
 		return fmt.Errorf("%w: %w", ErrBroken, err)
 	}
 	return err
+}
+
+// isDamage reports whether err is due to damaged or missing files. I/O errors, missing permissions and later formats do
+// not count, since the data may be intact. Pebble labels some of them as corruption, such as a read that fails while
+// it merges a row. It reports a missing version marker as ErrDBNotPristine.
+func isDamage(err error) bool {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.ENOENT {
+		return false
+	}
+	if errors.Is(err, ErrDirectoryMissing) {
+		return false
+	}
+	return pebble.IsCorruptionError(err) || errors.Is(err, ErrCorrupt) || errors.Is(err, fs.ErrNotExist) ||
+		errors.Is(err, pebble.ErrDBNotPristine) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)
 }
 
 // isFull reports whether err is due to a lack of disk space.

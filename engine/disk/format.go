@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"runtime"
 	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -66,7 +67,12 @@ func (d *Disk) recoverLegacy(mark brokenMark) error {
 	if mark.present {
 		d.options.Logger.Warn("an earlier version marked the store as broken: checking all rows", "reason", mark.reason)
 	}
-	err := d.options.RecoverLegacy(LegacyStore{Dir: d.options.Dir, Pebble: d.pebbleOptions(), Verify: mark.present})
+	o := d.pebbleOptions()
+	o.EventListener.BackgroundError = func(err error) { // Pebble would retry a flush forever, and never finish opening
+		d.abortOpening(err)
+		runtime.Goexit()
+	}
+	err := d.options.RecoverLegacy(LegacyStore{Dir: d.options.Dir, Pebble: o, Verify: mark.present})
 	if err == nil {
 		err = d.outcome(nil)
 	}

@@ -45,7 +45,7 @@ func (g guardedFS) file(f vfs.File, err error) (vfs.File, error) {
 	return guardedFile{File: f, disk: g.disk}, nil
 }
 
-// compactionPause is the delay after a compaction has run out of space. Pebble itself retries immediately.
+// compactionPause is the delay after a compaction has failed. Pebble itself retries immediately.
 const compactionPause = 2 * time.Second
 
 // compactionOutput has the categories of files that compactions write.
@@ -75,13 +75,17 @@ func (g guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	return f, err
 }
 
-// Open delays its error while the directory is missing, because Pebble retries a compaction immediately.
 func (g guardedFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := g.FS.Open(name, o...)
-	if errors.Is(err, ErrDirectoryMissing) {
-		g.disk.sleep(compactionPause)
+	return g.file(f, g.disk.delayRepeated(err))
+}
+
+// delayRepeated delays the error of a read if background work has just failed, since this is probably its next attempt.
+func (d *Disk) delayRepeated(err error) error {
+	if err != nil && d.retrying.Swap(false) {
+		d.sleep(compactionPause)
 	}
-	return f, err
+	return err
 }
 
 // Remove accounts for the space that a table frees.
@@ -135,6 +139,11 @@ type guardedFile struct {
 	vfs.File
 	disk       *Disk
 	compaction bool // it may fail for lack of space
+}
+
+func (f guardedFile) ReadAt(b []byte, at int64) (int, error) {
+	n, err := f.File.ReadAt(b, at)
+	return n, f.disk.delayRepeated(err)
 }
 
 func (f guardedFile) Write(b []byte) (int, error) {

@@ -56,7 +56,6 @@ func (d *Disk) openPebble() (err error) {
 	if d.db, err = pebble.Open(d.options.Dir, o); err != nil {
 		return err
 	}
-	d.pebbleOpen.Store(true)
 	o.EnsureDefaults()
 	d.tableOptions = o.MakeWriterOptions(0, d.db.TableFormat())
 	d.fitBlockCache()
@@ -82,13 +81,13 @@ func (d *Disk) pebbleOptions() *pebble.Options {
 		EventListener: &pebble.EventListener{
 			BackgroundError: d.backgroundError,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
-				d.Fail(fmt.Errorf("%w: %s: %w", ErrBroken, i.Path, i.Details))
+				d.Fail(fmt.Errorf("%s: %w", i.Path, i.Details))
 			},
 		},
 	}
 	o.CompactionConcurrencyRange = d.compactionConcurrency
 	o.Unsafe.AllowMissingWALDirs = true // format 5 has another spelling of the store's directory as its WALDir
-	o.Experimental.SpanPolicyFunc = splitByPrefix
+	o.Experimental.SpanPolicyFunc = spanPolicy
 	useRowBlocks(o)
 	snappy := *sstable.SnappyCompression
 	snappy.MinReductionPercent = minReductionPercent
@@ -143,31 +142,31 @@ func fakeTime() bool {
 	return now == now.Round(0)
 }
 
-// splitByPrefix makes compactions end a table where the first byte of the key changes, so that a kind of row that
+// spanPolicy makes compactions end a table where the first byte of the key changes, so that a kind of row that
 // changes often does not cause rewrites of its neighbours.
-func splitByPrefix(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+//
+// It also keeps the versions for snapshots out of value blocks. A compaction that fails to read one of those may write
+// an empty value instead (cockroachdb/pebble#6253).
+func spanPolicy(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	policy.DisableValueSeparationBySuffix = true
 	if len(first) > 0 && first[0] < 0xff {
 		end = []byte{first[0] + 1}
 	}
 	return policy, end, nil
 }
 
-// backgroundError handles failed flushes and compactions. Pebble retries them forever, and does not finish opening a
-// legacy store until its log is flushed. So an error at that stage aborts Open, and ends the retrying goroutine.
+// backgroundError handles the errors of compactions, which Pebble retries, and of its statistics.
 func (d *Disk) backgroundError(err error) {
+	d.retrying.Store(true)
 	switch {
-	case pebble.IsCorruptionError(err):
+	case pebble.IsCorruptionError(err) && isDamage(err):
 		d.Fail(fmt.Errorf("background: %w", err))
-	case d.DirectoryMissing() && d.pebbleOpen.Load(): // that has been logged
+	case d.DirectoryMissing(): // that has been logged
 	case errors.Is(err, ErrNoSpace):
 		d.options.Logger.Warn("not enough disk space for a compaction, which will be retried")
 	case errors.Is(err, pebble.ErrCancelledCompaction): // by a concurrent ingestion; Pebble picks another
 	default:
 		d.options.Logger.Error("storage background error", "error", err.Error()) // without its stack trace
-		if !d.pebbleOpen.Load() {
-			d.abortOpening(err)
-			runtime.Goexit()
-		}
 	}
 }
 

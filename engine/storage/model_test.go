@@ -33,9 +33,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// open opens a store that checkpoints and evicts all the time, or one in memory if fs is nil.
-func open(t *testing.T, fs disk.FS, partitions int, changes ...func(*Options)) *DB {
-	t.Helper()
+// testOptions are those of a store that checkpoints and evicts all the time, or of one in memory if fs is nil.
+func testOptions(t *testing.T, fs disk.FS, partitions int) Options {
 	o := Options{Partitions: partitions, CacheBytes: 64 << 10, CheckpointBytes: 128 << 10, Options: disk.Options{
 		FS: fs, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler),
 		Fatal: func(err error) { t.Errorf("fatal: %v", err) },
@@ -43,6 +42,12 @@ func open(t *testing.T, fs disk.FS, partitions int, changes ...func(*Options)) *
 	if fs != nil {
 		o.Dir = "/store"
 	}
+	return o
+}
+
+func open(t *testing.T, fs disk.FS, partitions int, changes ...func(*Options)) *DB {
+	t.Helper()
+	o := testOptions(t, fs, partitions)
 	for _, change := range changes {
 		change(&o)
 	}

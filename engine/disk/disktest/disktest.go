@@ -90,6 +90,9 @@ func OpenFile(m *Mem, name string) (disk.File, error) {
 // Op is a file system operation.
 type Op = errorfs.Op
 
+// Reads reports whether an operation only reads a file, a directory or their metadata.
+func Reads(op Op) bool { return op.Kind.ReadOrWrite() == errorfs.OpIsRead }
+
 // Writes reports whether an operation changes the content of a file, or syncs it.
 func Writes(op Op) bool {
 	switch op.Kind {
