@@ -25,6 +25,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/record"
 	"github.com/kindredkv/kindred/engine/storage"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 const dir = "/"
@@ -73,9 +74,13 @@ func killedStore(t testing.TB) (files *disktest.Mem, want content) {
 
 // open opens a store, and converts it in many steps.
 func open(t *testing.T, files disk.FS) (*storage.DB, error) {
+	return openWith(files, func(err error) { t.Errorf("fatal: %v", err) })
+}
+
+func openWith(files disk.FS, fatal func(error)) (*storage.DB, error) {
 	o := storage.Options{Partitions: 2, CacheBytes: 4 << 20, CheckpointBytes: 64 << 10, Options: disk.Options{
 		Dir: dir, FS: files, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), RecoverLegacy: Recover,
-		Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+		Logger: slog.New(slog.DiscardHandler), Fatal: fatal,
 	}}
 	return storage.Open(o, func(db *storage.DB) error {
 		writer := record.NewWriter(db, record.Layout{InlineBytes: 2 << 10, LongBytes: 8 << 10})
@@ -148,6 +153,32 @@ func TestCrashesDuringConversion(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestConversionResumesAfterAReadError(t *testing.T) {
+	killed, want := killedStore(t)
+	rng := rand.New(rand.NewPCG(testkit.Seed, 0))
+	for n, failed := int32(1), true; failed; n += 1 + rng.Int32N(int32(testkit.Rounds(8, 1))) {
+		intact := func(err error) {
+			if errors.Is(err, disk.ErrBroken) {
+				t.Errorf("read %d: %v", n, err)
+			}
+		}
+		var reads atomic.Int32
+		files := disktest.Crash(killed, 0, nil)
+		db, err := openWith(disktest.Refusing(files, func(op disktest.Op) error {
+			if disktest.Reads(op) && reads.Add(1) == n {
+				return syscall.EIO
+			}
+			return nil
+		}), intact)
+		if err == nil {
+			err = db.Close()
+		}
+		intact(err)
+		failed = reads.Load() >= n
+		want.verify(t, disktest.Crash(files, 100, rng))
+	}
 }
 
 func TestConversionResumesAfterFullDisk(t *testing.T) {

@@ -24,6 +24,7 @@ func Recover(s disk.LegacyStore) error {
 		return err
 	}
 	o.FS, o.MemTableSize, o.DisableAutomaticCompactions = &keepLogs{fs}, memTableBytes, true
+	o.DisableTableStats = true // their goroutine would outlive a failed Open, and panic
 	// As in format 5, this spelling of the directory locks out the first release, which would delete the logs.
 	o.WALDir = pebble.MakeStoreRelativePath(fs, "") + "/"
 	db, err := pebble.Open(s.Dir, o)
