@@ -42,8 +42,8 @@ func (r *Runner) Commit(g *GroupCommit) error {
 		if e.reported() {
 			*e.part.Changes = append(*e.part.Changes, e.change)
 		}
-		if counter := base.absences.counter(e, access.opts.Now); counter != nil {
-			counter.Add(1)
+		if event, ok := eventOf(e, access.opts.Now); ok {
+			base.absences.count(event)
 		}
 		g.note(base, e)
 	}

@@ -3,7 +3,6 @@ package txn
 import (
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -19,15 +18,15 @@ import (
 // Whatever does not fit is declined: a key on disk or one that was not declared, a long scan, a large value, a new
 // tree. A declined function has changed nothing, and its caller runs it as a task or a transaction.
 type InPlace struct {
-	access   Access
-	store    record.InPlace
-	simple   SimpleAccess
-	entries  []entry  // of the current function's keys, and beyond them of earlier ones
-	stale    []*entry // those that put reports to client-side caches
-	open     bool     // the only entry is a collection in a tree, and is valid for the next function
-	device   bool     // storage.DB.UsesDevice at Begin
-	origin   uint64
-	absences []*atomic.Uint32 // to be incremented by Unlatch
+	access  Access
+	store   record.InPlace
+	simple  SimpleAccess
+	entries []entry  // of the current function's keys, and beyond them of earlier ones
+	stale   []*entry // those that put reports to client-side caches
+	open    bool     // the only entry is a collection in a tree, and is valid for the next function
+	device  bool     // storage.DB.UsesDevice at Begin
+	origin  uint64
+	events  []keyEvent // to be counted by Unlatch
 }
 
 // Limits on what one function may read in place.
@@ -206,15 +205,15 @@ func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
 	p.open, p.stale = false, p.stale[:0]
 
 	// The old objects are in the table's memory, which Acquire and Commit invalidate. If the function is declined
-	// after all, the counters only cause needless retries of WATCH.
+	// after all, the events only cause needless retries of WATCH.
 	for _, e := range entries {
 		access.put(e)
 		n, watched := e.changes()
 		if changes += n; watched {
 			p.stale = append(p.stale, e)
 		}
-		if counter := access.base.absences.counter(e, access.opts.Now); counter != nil {
-			p.countLater(counter)
+		if event, ok := eventOf(e, access.opts.Now); ok {
+			p.countLater(event)
 		}
 	}
 	p.store.Acquire()
@@ -231,10 +230,10 @@ func (p *InPlace) put(entries []*entry, g *GroupCommit) bool {
 	return true
 }
 
-// countLater has Unlatch increment a counter of absences.
-func (p *InPlace) countLater(counter *atomic.Uint32) {
-	p.absences = append(p.absences, counter)
-	mem.Prefetch(counter)
+// countLater has Unlatch count an event for WATCH.
+func (p *InPlace) countLater(event keyEvent) {
+	p.events = append(p.events, event)
+	mem.Prefetch(&p.access.base.absences.hashes[event.hash%absenceSets])
 }
 
 // observed reports whether a change to a key must be published while its shard is held. Whoever begins to observe it
@@ -255,11 +254,11 @@ func (p *InPlace) invalidate(key object.Key, digest causal.Digest, g *GroupCommi
 // Unlatch publishes the changes so far, and releases the latches.
 func (p *InPlace) Unlatch() {
 	p.store.Save()
-	for _, counter := range p.absences {
-		counter.Add(1)
+	for _, event := range p.events {
+		p.access.base.absences.count(event)
 	}
 	p.store.Release()
-	p.open, p.absences = false, p.absences[:0]
+	p.open, p.events = false, p.events[:0]
 }
 
 // End unlatches, and frees what the functions have used.

@@ -145,7 +145,7 @@ func (p *InPlace) commitSimple(g *GroupCommit) bool {
 	}
 	p.store.CommitSimple(a.key, &a.object)
 	if !a.existed {
-		p.countLater(&base.absences.of(a.key).created)
+		p.countLater(keyEvent{hash: a.key.Hash})
 	}
 	g.wrote, g.changes = true, g.changes+1
 	return true

@@ -3,6 +3,7 @@ package redis
 import (
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -168,6 +169,36 @@ func TestWatchNoticesKeyThatCameAndWent(t *testing.T) {
 		}
 		if reply := n.run(s, "exec"); reply != "*-1\r\n" {
 			t.Errorf("after %s: EXEC replies %q", away, reply)
+		}
+	}
+}
+
+// What happens to other keys neither aborts the WATCH of an absent key, nor hides that it came and went.
+func TestWatchOfAbsentKeyAmongOthers(t *testing.T) {
+	const aborted, ran = "*-1\r\n", "*1\r\n$-1\r\n"
+	for _, c := range []struct {
+		first, others string
+		keys          int
+		last, want    string
+	}{
+		{"ping", "set # 1; del #", 40_000, "ping", ran},
+		{"ping", "watch #; set # 1; del #; unwatch", 1000, "ping", ran},
+		{"set k 1; del k", "watch #; unwatch", 40_000, "ping", aborted},
+		{"ping", "watch #; unwatch", 40_000, "set k 1; del k; watch k", aborted},
+	} {
+		n := newKeyspace(t)
+		n.cluster.store.SetStandalone(true)
+		watcher, other := n.session(), n.session()
+		run := func(lines string) { n.run(other, strings.Split(lines, "; ")...) }
+		n.run(watcher, "watch k")
+		run(c.first)
+		for i := range c.keys {
+			run(strings.ReplaceAll(c.others, "#", strconv.Itoa(i)))
+		}
+		run(c.last)
+		n.run(watcher, "multi", "get k")
+		if reply := n.run(watcher, "exec"); reply != c.want {
+			t.Errorf("%s; %d times %s; %s: EXEC replies %q", c.first, c.keys, c.others, c.last, reply)
 		}
 	}
 }
