@@ -7,7 +7,7 @@ import (
 )
 
 // TestWeightAndZone changes a node's weight and zone with RING STAGE, CONFIG SET and a restart with other flags. Each
-// changes only what it names, and reports when it cannot.
+// changes only what it names.
 func TestWeightAndZone(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -25,11 +25,6 @@ func TestWeightAndZone(t *testing.T) {
 	c.want("OK", "RING", "COMMIT")
 	becomes("2", "")
 	c.want("OK", "CONFIG", "SET", "zone", "east")
-	reply := c.do("CONFIG", "SET", "weight", "3")
-	if !strings.HasPrefix(reply, "-ERR CONFIG SET failed (possibly related to argument 'weight')") ||
-		!strings.Contains(reply, "under way") {
-		t.Errorf("while a change is under way: %q", reply)
-	}
 	c.config("weight", "1")
 	becomes("2", "east")
 	c.want("OK", "CONFIG", "SET", "weight", "1")
@@ -44,4 +39,26 @@ func TestWeightAndZone(t *testing.T) {
 	n.ready()
 	c = n.client()
 	becomes("4", "west")
+}
+
+func TestWeightIsRefusedDuringAChange(t *testing.T) {
+	t.Parallel()
+	oneCopy := []string{"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1"}
+	a := serve(t, "", oneCopy...)
+	b := serve(t, "", append(joining(a), oneCopy...)...)
+	awaitMembers(t, a, b)
+	c := a.client()
+	atRest := func() bool { return strings.Contains(c.do("RING", "STATUS"), " phase rest ") }
+	await(t, "the end of the join", atRest)
+	c.want("OK", "CONFIG", "SET", "handoff-rate", "0") // the change cannot end before this node has its new slots
+	c.want("OK", "CONFIG", "SET", "weight", "2")
+	reply := c.do("CONFIG", "SET", "weight", "3")
+	if !strings.HasPrefix(reply, "-ERR CONFIG SET failed (possibly related to argument 'weight')") ||
+		!strings.Contains(reply, "under way") {
+		t.Errorf("while a change is under way: %q", reply)
+	}
+	c.config("weight", "2")
+	c.want("OK", "CONFIG", "SET", "handoff-rate", "32mb")
+	await(t, "the end of the change", atRest)
+	wantText(t, c.do("RING", "NODES"), " weight 2 ")
 }
