@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/pubsub"
@@ -11,7 +12,10 @@ import (
 )
 
 // A blocking command that finds something runs in place. Its reply, events and statistics are those of the usual way.
-func TestBlockingCommandsInPlace(t *testing.T) {
+// On real time, the statistics would depend on whether a repeated attempt precedes a timeout of 1 ms.
+func TestBlockingCommandsInPlace(t *testing.T) { synctest.Test(t, compareBlockingCommands) }
+
+func compareBlockingCommands(t *testing.T) {
 	setup := []string{
 		"rpush l a b c", "rpush one a", "expire one 100", "zadd z 1 a 2.5 b", "set text 1",
 		"xadd x 1-1 f v", "xadd x 2-1 f w", "xadd y 1-1 f v", "xgroup create x g 0", "xgroup create x done $",
