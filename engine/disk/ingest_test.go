@@ -121,7 +121,7 @@ func TestNoCompactionEndsDuringAnIngestion(t *testing.T) {
 		go func() { ingested <- in.Commit() }()
 		synctest.Wait()
 		go func() { compacted <- d.db.Compact(t.Context(), []byte("a"), []byte("z"), false) }()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // fake time
 		if len(ingested) > 0 || len(compacted) > 0 {
 			t.Errorf("%d ingestions and %d compactions have ended", len(ingested), len(compacted))
 		}
