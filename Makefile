@@ -92,11 +92,18 @@ regions: build ## as root: measure three regions over delayed links, and destroy
 pages: ## write the parts of docs/ that are made from the code
 	KINDRED_PAGES=write $(GO) test -count=1 -run '^TestPage' ./server/... ./resp/...
 
-lint: ## gofmt, go vet, staticcheck
+# On arm64 the compiler fuses x*y+z into one instruction, which rounds differently. Replies and the ring must not depend
+# on the processor, so these packages write float64(x*y)+z. Only lua.power asks for that instruction.
+UNFUSED := kindred/(resp|engine|internal/lua|cluster/ring)
+lint: ## gofmt, go vet, staticcheck, and the arithmetic of the build for arm64
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "not gofmt'ed: $$files"; exit 1; }
 	GOGC=400 $(GO) vet ./...
 	GOGC=400 $(GO) tool staticcheck ./...
 	staticcheck=$$($(GO) tool -n staticcheck) && cd bench/lockload && $(GO) vet . && $$staticcheck .
+	GOARCH=arm64 GOGC=400 $(GO) build -o bin/arm64/kindred ./server/cmd/kindred
+	$(GO) tool objdump -s '$(UNFUSED)' bin/arm64/kindred | awk '$$1 == "TEXT" { name = $$2 } \
+		$$4 ~ /^FN?M(ADD|SUB)[DS]$$/ && name !~ /lua\.power\(/ { print $$1 ": fused multiply-add"; bad = 1 } \
+		END { exit bad || !name }'
 
 lint-scripts: ## lint, format-check and type-check all that is not Go; it needs Node.js 26, and root to install tools
 	clients/install node lint

@@ -184,8 +184,8 @@ func toInt(f float64) int {
 	return int(f)
 }
 
-// modulo is a % b.
-func modulo(a, b float64) float64 { return a - math.Floor(a/b)*b }
+// modulo is a % b. The conversion prevents a fused multiply-add, with which 1 % 0.1 is negative.
+func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
 
 // power is a ^ b. math.Pow rounds after each multiplication and C's pow only once, which floor(1000 * 1.2^3) shows. So
 // integer powers are computed with twice the precision.

@@ -78,7 +78,8 @@ func (p geoPosition) Text() string {
 	return string(text)
 }
 
-func toRadians(degrees float64) float64 { return degrees * (math.Pi / 180) }
+// toRadians rounds its result. In a fused multiply-add, the difference of two equal angles would not be 0.
+func toRadians(degrees float64) float64 { return float64(degrees * (math.Pi / 180)) }
 
 func toDegrees(radians float64) float64 { return radians / (math.Pi / 180) }
 

@@ -63,7 +63,7 @@ func (s *geoShape) reach() float64 {
 	if !s.Box {
 		return s.Radius * s.Unit
 	}
-	return math.Sqrt((s.Width/2)*(s.Width/2)+(s.Height/2)*(s.Height/2)) * s.Unit
+	return math.Sqrt(float64((s.Width/2)*(s.Width/2))+float64((s.Height/2)*(s.Height/2))) * s.Unit
 }
 
 // mercatorMax is half the width of the map at the equator, in meters.

@@ -107,3 +107,11 @@ func TestRangesAreDisjoint(t *testing.T) {
 		}
 	})
 }
+
+func TestAPositionIsAtDistanceZeroFromItself(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		if p := anywhere(t, "position"); p.Distance(p) != 0 {
+			t.Fatalf("%v is %g m from itself", p, p.Distance(p))
+		}
+	})
+}

@@ -126,6 +126,7 @@ return tostring(rawget(_G,"getfenv"))..tostring(rawget(_G,"print"))..tostring(ra
 return _VERSION
 return _G==_G._G
 return tostring(nil)..tostring(true)..tostring(1.5)
+local tenth=0.1 return {tostring(1%tenth), tostring(1%0.1), tostring((2^53+2)*16807%2147483647)}
 return tostring(0/0)
 return tostring(-(0/0))
 return tostring(1/0)..tostring(-1/0)
