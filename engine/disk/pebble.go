@@ -64,8 +64,9 @@ func (d *Disk) openPebble() (err error) {
 }
 
 func (d *Disk) pebbleOptions() *pebble.Options {
+	files := &pebbleFS{d.guarded, &d.reads, pebbleLogger{d}} // a pointer, because Pebble compares file systems
 	o := &pebble.Options{
-		FS:                    &pebbleFS{d.guarded, &d.reads}, // a pointer, because Pebble compares file systems
+		FS:                    files,
 		Lock:                  d.lock,
 		Merger:                concatenate,
 		DisableWAL:            true,

@@ -12,7 +12,8 @@ import (
 // pebbleFS is the file system that Pebble sees.
 type pebbleFS struct {
 	FS
-	reads *reads
+	reads  *reads
+	logger pebbleLogger
 }
 
 // Open returns a tableFile for random reads.
@@ -22,6 +23,28 @@ func (p pebbleFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error)
 		return f, err
 	}
 	return tableFile{f, p.reads}, nil
+}
+
+// OpenDir returns a pebbleDir.
+func (p pebbleFS) OpenDir(name string) (vfs.File, error) {
+	f, err := p.FS.OpenDir(name)
+	if err != nil {
+		return nil, err
+	}
+	return pebbleDir{f, p.logger}, nil
+}
+
+// pebbleDir treats a failed sync as one of Pebble's fatal errors. Pebble would panic, on any of its goroutines.
+type pebbleDir struct {
+	vfs.File
+	logger pebbleLogger
+}
+
+func (d pebbleDir) Sync() error {
+	if err := d.File.Sync(); err != nil {
+		d.logger.Fatalf("data directory: %w", err)
+	}
+	return nil
 }
 
 // Create buffers writes to tables, for which Pebble would make one system call per 4 KB.

@@ -24,7 +24,7 @@ func TestATableReadsTheSameWhateverIsCached(t *testing.T) {
 		t.Fatal(err)
 	}
 	var d Disk
-	f, err := pebbleFS{vfs.Default, &d.reads}.Open(path, vfs.RandomReadsOption)
+	f, err := pebbleFS{FS: vfs.Default, reads: &d.reads}.Open(path, vfs.RandomReadsOption)
 	if err != nil {
 		t.Fatal(err)
 	}
