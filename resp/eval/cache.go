@@ -68,7 +68,8 @@ func (s *scripts) init(h *command.Handler) {
 	s.engine, s.logger = script.NewEngine(transaction.ScriptMemory), h.Logger
 	s.running.now, s.running.lockLimit = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }
 	s.clearCache()
-	s.loaded.Store(&loadedLibraries{})
+	s.loaded.Store(newLibraryIndex())
+	s.pending = map[string]metadata.Change{}
 }
 
 // share makes r the register that stores scripts and functions.
@@ -82,12 +83,7 @@ func (s *scripts) share(r *metadata.Register) {
 			}
 		}
 	})
-	r.Subscribe(FunctionPrefix, func(changes []metadata.Change) {
-		for _, c := range changes {
-			s.replaced.Store(c.Name, true)
-		}
-		s.version.Add(1)
-	})
+	r.Subscribe(FunctionPrefix, s.noteChanges)
 }
 
 // clearCache drops all compiled scripts.
@@ -257,7 +253,7 @@ func (s *scripts) flush() error {
 }
 
 // libraries returns the cluster's libraries, for callers that have no request.
-func (h *Scripts) libraries() *loadedLibraries {
+func (h *Scripts) libraries() *libraryIndex {
 	return h.scripts.current(&scriptHost{
 		r: &command.Request{Ctx: context.Background(), Handler: h.Handler, Session: &frontend.Session{}},
 	})
@@ -287,10 +283,7 @@ func (h *Scripts) ScriptStats() (out ScriptStats) {
 	}
 	s.mu.RUnlock()
 	known := h.libraries()
-	out.Libraries, out.Functions = len(known.byName), len(known.functions)
-	for _, l := range known.byName {
-		out.FunctionBytes += int64(len(l.Code))
-	}
+	out.Libraries, out.Functions, out.FunctionBytes = known.byName.Len(), known.functions, known.codeBytes
 	out.ScriptBytes += scriptOverhead * int64(out.Scripts)
 	out.FunctionBytes += scriptOverhead * int64(out.Functions+out.Libraries)
 	return out

@@ -1,10 +1,7 @@
 package eval
 
 import (
-	"errors"
 	"maps"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,32 +12,42 @@ import (
 )
 
 // Function libraries are cluster-wide: each is an entry in the shared metadata register whose value is its source.
-// After a change, a node recompiles them on first use.
+// After a change, a node compiles the changed ones when it next needs any.
 
 // libraries holds a node's function libraries.
 type libraries struct {
 	version atomic.Uint64 // counts the changes of the register
-	loaded  atomic.Pointer[loadedLibraries]
-	// replaced holds the names of changed entries. Their libraries are reloaded even if the source is the same.
-	replaced sync.Map
+	loaded  atomic.Pointer[libraryIndex]
 
-	loading sync.Mutex // held while replacing loaded
+	noting  sync.Mutex                 // guards changed, and writes of version
+	changed map[string]metadata.Change // the latest change of each entry that loaded lacks
+
+	loading sync.Mutex                 // held while replacing loaded; guards pending
+	pending map[string]metadata.Change // those being applied; one that fails to compile stays for the next reload
 	// changing is held while this node checks and changes the entries, which waits for the other nodes.
 	changing sync.Mutex
 	repeats  repeats
 }
 
-// loadedLibraries is an immutable snapshot of the compiled libraries.
-type loadedLibraries struct {
-	version   uint64
-	byName    map[string]*script.Library
-	functions map[string]function
-	folded    map[string]function // functions by lower-case name
+// noteChanges receives the changes of the register. A library is reloaded even if its source is the same.
+func (l *libraries) noteChanges(changes []metadata.Change) {
+	l.noting.Lock()
+	defer l.noting.Unlock()
+	if l.changed == nil {
+		l.changed = map[string]metadata.Change{}
+	}
+	for _, c := range changes {
+		l.changed[c.Name] = c
+	}
+	l.version.Add(1)
 }
 
-type function struct {
-	script.Function
-	library *script.Library
+// takeChanges returns the changes since its last call, and the version that they lead to.
+func (l *libraries) takeChanges() (changes map[string]metadata.Change, version uint64) {
+	l.noting.Lock()
+	defer l.noting.Unlock()
+	changes, l.changed = l.changed, nil
+	return changes, l.version.Load()
 }
 
 // loadTimeout limits how long a library's code may take to register its functions. One that the cluster has accepted
@@ -56,9 +63,8 @@ func (s *scripts) loadLibrary(code string, host script.Host, timeout time.Durati
 	return run.Load(code, host)
 }
 
-// current returns the cluster's libraries. Concurrent loads on two nodes can yield two functions with the same name;
-// the one whose library's name sorts first wins.
-func (s *scripts) current(host script.Host) *loadedLibraries {
+// current returns the cluster's libraries.
+func (s *scripts) current(host script.Host) *libraryIndex {
 	version := s.version.Load()
 	if l := s.loaded.Load(); l.version >= version {
 		return l
@@ -71,87 +77,33 @@ func (s *scripts) current(host script.Host) *loadedLibraries {
 	return s.loaded.Load()
 }
 
-// reload returns the libraries in the register, and compiles those that have changed. loading must be held.
-func (s *scripts) reload(old *loadedLibraries, host script.Host) *loadedLibraries {
-	next := &loadedLibraries{
-		version: s.version.Load(),
-		byName:  map[string]*script.Library{}, functions: map[string]function{}, folded: map[string]function{},
-	}
-	for _, setting := range s.shared.List(FunctionPrefix) {
-		l := old.byName[setting.Name[len(FunctionPrefix):]]
-		_, replaced := s.replaced.LoadAndDelete(setting.Name)
-		if l == nil || replaced || l.Code != string(setting.Value) {
-			var err error
-			l, err = s.loadLibrary(string(setting.Value), host, reloadTimeout)
+// reload returns old with the changes since. loading must be held.
+func (s *scripts) reload(old *libraryIndex, host script.Host) *libraryIndex {
+	changes, version := s.takeChanges()
+	maps.Copy(s.pending, changes)
+	next := old.clone()
+	next.version = version
+	for name, c := range s.pending {
+		next.remove(name[len(FunctionPrefix):])
+		if !c.Deleted {
+			l, err := s.loadLibrary(string(c.Value), host, reloadTimeout)
 			if err != nil {
 				s.logger.Error("failed to load a function library; its functions are unavailable on this node",
-					"setting", setting.Name, "error", err)
+					"setting", name, "error", err)
 				continue
 			}
+			next.add(l)
 		}
-		next.add(l)
+		delete(s.pending, name)
 	}
 	return next
 }
-
-func (l *loadedLibraries) add(library *script.Library) {
-	l.byName[library.Name] = library
-	for _, f := range library.Functions {
-		if _, ok := l.functions[f.Name]; !ok {
-			l.functions[f.Name] = function{f, library}
-		}
-		if _, ok := l.folded[strings.ToLower(f.Name)]; !ok {
-			l.folded[strings.ToLower(f.Name)] = function{f, library}
-		}
-	}
-}
-
-// function looks up a function case-insensitively, preferring an exact match.
-func (l *loadedLibraries) function(name []byte) (f function, ok bool) {
-	f, ok = l.functions[string(name)]
-	if !ok {
-		f, ok = l.folded[strings.ToLower(string(name))]
-	}
-	return f, ok
-}
-
-// checkConflicts returns an error if adding others, each replacing the library of the same name, would leave two
-// libraries with a function of the same name.
-func (l *loadedLibraries) checkConflicts(others []*script.Library) error {
-	byName := map[string]*script.Library{}
-	maps.Copy(byName, l.byName)
-	for _, o := range others {
-		byName[o.Name] = o
-	}
-	owner := map[string]*script.Library{}
-	for _, library := range byName {
-		if slices.Contains(others, library) {
-			continue
-		}
-		for _, f := range library.Functions {
-			owner[strings.ToLower(f.Name)] = library
-		}
-	}
-	for _, library := range others {
-		for _, f := range library.Functions {
-			name := strings.ToLower(f.Name)
-			if o := owner[name]; o != nil && o.Name != library.Name {
-				return errors.New("ERR Function " + f.Name + " already exists")
-			}
-			owner[name] = library
-		}
-	}
-	return nil
-}
-
-// names returns the library names, sorted.
-func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.byName)) }
 
 // addLibraries adds libraries on all nodes if validate accepts them. With flush, all other libraries are removed in the
 // same update.
 func (s *scripts) addLibraries(
 	r *command.Request, codes []string, flush bool,
-	validate func(known *loadedLibraries, fresh []*script.Library) error,
+	validate func(known *libraryIndex, fresh []*script.Library) error,
 ) ([]*script.Library, error) {
 	if !r.Queued && r.Handler.MemoryFull() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)
@@ -161,7 +113,7 @@ func (s *scripts) addLibraries(
 	host := &scriptHost{r: r}
 	known := s.current(host)
 	if flush {
-		known = &loadedLibraries{}
+		known = newLibraryIndex()
 	}
 	var libraries []*script.Library
 	var changes []metadata.Change

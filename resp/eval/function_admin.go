@@ -95,8 +95,8 @@ func functionLoad(r *command.Request) {
 	}
 	s := &Of(r.Handler).scripts
 	loaded, err := s.addLibraries(r, []string{string(r.Args[last])}, false,
-		func(known *loadedLibraries, fresh []*script.Library) error {
-			if known.byName[fresh[0].Name] != nil && !replace {
+		func(known *libraryIndex, fresh []*script.Library) error {
+			if known.byName.Contains(fresh[0].Name) && !replace {
 				return errors.New("ERR Library '" + fresh[0].Name + "' already exists")
 			}
 			return known.checkConflicts(fresh)
@@ -114,7 +114,7 @@ func functionDelete(r *command.Request) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	name := string(r.Args[2])
-	if s.current(&scriptHost{r: r}).byName[name] == nil {
+	if !s.current(&scriptHost{r: r}).byName.Contains(name) {
 		if s.repeats.consume(r, name, "") {
 			r.OK()
 		} else {
@@ -170,9 +170,9 @@ func functionList(r *command.Request) {
 	}
 	known := Of(r.Handler).scripts.current(&scriptHost{r: r})
 	var shown []*script.Library
-	for _, name := range known.names() {
+	for name, l := range known.byName.All() {
 		if glob.MatchFold(pattern, name) {
-			shown = append(shown, known.byName[name])
+			shown = append(shown, l)
 		}
 	}
 	r.Reply.Array(len(shown))
@@ -225,8 +225,8 @@ func functionDump(r *command.Request) {
 // LibraryCodes returns the source of all libraries, sorted by name.
 func LibraryCodes(r *command.Request) (codes []string) {
 	known := Of(r.Handler).scripts.current(&scriptHost{r: r})
-	for _, name := range known.names() {
-		codes = append(codes, known.byName[name].Code)
+	for l := range known.byName.Values() {
+		codes = append(codes, l.Code)
 	}
 	return codes
 }
@@ -260,9 +260,9 @@ func functionRestore(r *command.Request) {
 		return
 	}
 	s := &Of(r.Handler).scripts
-	_, err = s.addLibraries(r, codes, flush, func(known *loadedLibraries, fresh []*script.Library) error {
+	_, err = s.addLibraries(r, codes, flush, func(known *libraryIndex, fresh []*script.Library) error {
 		for _, l := range fresh {
-			if known.byName[l.Name] != nil && !replace {
+			if known.byName.Contains(l.Name) && !replace {
 				return errors.New("ERR Library " + l.Name + " already exists")
 			}
 		}
@@ -290,9 +290,9 @@ func functionStats(r *command.Request) {
 	w.BulkString("LUA")
 	w.Map(2)
 	w.BulkString("libraries_count")
-	w.Int(int64(len(known.byName)))
+	w.Int(int64(known.byName.Len()))
 	w.BulkString("functions_count")
-	w.Int(int64(len(known.functions)))
+	w.Int(int64(known.functions))
 }
 
 func replyRunning(r *command.Request) {
