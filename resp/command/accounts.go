@@ -3,11 +3,12 @@ package command
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/tidwall/btree/v2"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/pubsub"
@@ -31,7 +32,7 @@ type accounts struct {
 	lock  chan struct{} // serializes changes, which are read-modify-write
 
 	// named holds all users except the default one. It is copied on write.
-	named atomic.Pointer[map[string]*acl.Account]
+	named atomic.Pointer[btree.Map[string, *acl.Account]]
 	// base is the default user's account. Its rules are shared once someone changes them. Until then it has all
 	// permissions, and the password from each node's configuration.
 	base       *acl.Account
@@ -52,7 +53,7 @@ type configured struct {
 func (a *accounts) init(t *Table) {
 	a.Commands, a.lock = t.Permissions(), make(chan struct{}, 1)
 	a.base, a.inner = acl.NewAccount(a.Commands.NewDefault()), acl.NewAccount(a.Commands.NewDefault())
-	a.named.Store(&map[string]*acl.Account{})
+	a.named.Store(btree.NewMap[string, *acl.Account]())
 }
 
 // Share stores users in r. Call it before serving the first client, and call ConfiguredUsers once r has synchronized
@@ -98,12 +99,12 @@ func (h *Handler) notifyUsersChanged() {
 // applyUsers applies changes to users, and closes the connections that they invalidate.
 func (h *Handler) applyUsers(changes []metadata.Change) {
 	a := &h.Accounts
-	named := maps.Clone(*a.named.Load())
+	named := a.named.Load().Clone()
 	var gone, changed []string
 	before := h.AuthState(acl.Default)
 	for _, c := range changes {
 		name := strings.TrimPrefix(c.Name, userPrefix)
-		account := named[name]
+		account := named.Get(name)
 		if name == acl.Default {
 			account = a.base
 		}
@@ -124,16 +125,16 @@ func (h *Handler) applyUsers(changes []metadata.Change) {
 			changed = append(changed, name)
 		case u == nil && account != nil:
 			account.Change(nil)
-			delete(named, name)
+			named.Delete(name)
 			gone = append(gone, name)
 		case u != nil && account == nil:
-			named[name] = acl.NewAccount(u)
+			named.Set(name, acl.NewAccount(u))
 		case u != nil:
 			account.Change(u)
 			changed = append(changed, name)
 		}
 	}
-	a.named.Store(&named)
+	a.named.Store(named)
 	if now := h.AuthState(acl.Default); !a.known.Load() && !now.Open && now != before {
 		gone = append(gone, acl.Default) // its clients were admitted without the cluster's password
 	}
@@ -246,7 +247,7 @@ func (h *Handler) account(name string) (*acl.Account, *acl.User) {
 	if name == acl.Default {
 		return h.Accounts.base, h.DefaultUser()
 	}
-	account := (*h.Accounts.named.Load())[name]
+	account := h.Accounts.named.Load().Get(name)
 	if account == nil {
 		return nil, nil
 	}
@@ -256,7 +257,7 @@ func (h *Handler) account(name string) (*acl.Account, *acl.User) {
 // Users returns all users, sorted by name.
 func (h *Handler) Users() []*acl.User {
 	out := []*acl.User{h.DefaultUser()}
-	for _, account := range *h.Accounts.named.Load() {
+	for account := range h.Accounts.named.Load().Values() {
 		if u := account.User(); u != nil {
 			out = append(out, u)
 		}
@@ -269,6 +270,7 @@ func (h *Handler) Users() []*acl.User {
 func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
 	refusal, denial := h.Check(s, spec, args, from)
 	if denial != nil {
+		s.SetLastCommand(&spec.fullName)
 		h.LogDenial(s, denial)
 	}
 	return refusal

@@ -28,6 +28,7 @@ func (h *Handler) User(name string) *acl.User {
 func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	account, u := r.Handler.account(user)
 	if !u.AcceptsPassword(password) {
+		r.NoteRunning()
 		r.Handler.LogDenial(r.Session,
 			&acl.Entry{Reason: acl.DeniedAuth, Context: acl.TopLevel, Object: string(r.Args[0]), User: user})
 		if !r.Handler.Accounts.known.Load() {

@@ -303,6 +303,22 @@ func TestLogOfRefusals(t *testing.T) {
 	}
 }
 
+func TestALoggedRefusalNamesTheCommandOfItsClient(t *testing.T) {
+	for lines, want := range map[string]string{
+		"get a": "get", "auth nobody x": "auth", "multi;get a;discard": "get",
+		"eval 'redis.call([[get]], [[a]])' 0":                       "eval",
+		"eval 'for i = 1, 3e6 do end redis.call([[get]], [[a]])' 0": "eval",
+	} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, "acl setuser bob on nopass +@all ~b*", "auth bob x")
+		n.run(s, strings.Split(lines, ";")...)
+		if log := fmt.Sprint(n.reply(t, s, batchOf("acl log"))); !strings.Contains(log, " cmd="+want+" ") {
+			t.Errorf("%s: %s", lines, log)
+		}
+	}
+}
+
 // A script runs on a private copy of its client's session.
 func TestLogOfRefusalsInScripts(t *testing.T) {
 	const denied = "redis.pcall([[get]], [[a]]) "

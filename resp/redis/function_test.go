@@ -3,6 +3,7 @@ package redis
 import (
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -124,5 +125,47 @@ func TestAnAcceptedLibraryMayLoadSlowly(t *testing.T) {
 	}
 	if got := n.reply(t, n.session(), batchOf("fcall f 0")); got != int64(1) {
 		t.Errorf("the reply is %v", got)
+	}
+}
+
+// Two nodes have loaded a function of the same name at once.
+func TestTheFirstLibraryWithAFunctionWins(t *testing.T) {
+	n, _, shared := twoNodes(t)
+	s := n.session()
+	for _, library := range []string{"b", "a", "c"} {
+		code := fmt.Sprintf("#!lua name=%s\nredis.register_function('f', function() return '%[1]s' end)", library)
+		if err := shared.Set(eval.FunctionPrefix+library, []byte(code)); err != nil {
+			t.Fatal(err)
+		}
+		n.run(s, "fcall f 0")
+	}
+	n.expect(t, s, "fcall f 0", "a", "function delete a", "OK", "fcall F 0", "b", "function delete c", "OK",
+		"fcall f 0", "b", "function delete b", "OK", "fcall f 0", "ERR Function not found")
+}
+
+func TestLoadingALibraryOrUserCostsTheSameBesideMany(t *testing.T) {
+	for name, format := range map[string]string{
+		"library": "function load '#!lua name=l%d\nredis.register_function([[f%[1]d]], function() return 1 end)'",
+		"user":    "acl setuser u%d on nopass",
+	} {
+		n, added := newKeyspace(t), 0
+		s := n.session()
+		allocatedBy := func(commands int) uint64 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for range commands {
+				if added++; strings.Contains(n.run(s, fmt.Sprintf(format, added)), "ERR") {
+					t.Fatalf("%s %d was refused", name, added)
+				}
+			}
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+		allocatedBy(100)
+		few := allocatedBy(100)
+		allocatedBy(2000)
+		if many := allocatedBy(100); many > 2*few {
+			t.Errorf("%s: %d bytes beside 100 others, and %d beside 2,200", name, few/100, many/100)
+		}
 	}
 }

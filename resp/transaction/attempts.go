@@ -313,7 +313,7 @@ func (a *runner) end(err error) error {
 	}
 	ran := err == nil || errors.Is(err, cluster.ErrNoQuorum) || errors.Is(err, cluster.ErrIndeterminate)
 	if ran || (!a.fn.batched && !errors.Is(err, ErrSlowScript)) {
-		a.scripting.denials.log(a.r.Handler, a.r.Session)
+		a.scripting.denials.logFor(a.r)
 	}
 	return err
 }

@@ -118,6 +118,14 @@ func (d *denials) log(h *command.Handler, client *frontend.Session) {
 	*d = denials{}
 }
 
+// logFor is log for the request that has run the scripts.
+func (d *denials) logFor(r *command.Request) {
+	if len(d.entries) > 0 {
+		r.NoteRunning()
+		d.log(r.Handler, r.Session)
+	}
+}
+
 // RejectInScript counts a command that a script may not call.
 func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec, "").Rejected++ }
 

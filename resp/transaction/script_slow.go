@@ -202,7 +202,7 @@ func runFuncOptimistic(
 			break
 		}
 		if !errors.Is(err, errConflict) && !errors.Is(err, errLeaseFirst) {
-			record.denials.log(r.Handler, r.Session)
+			record.denials.logFor(r)
 			return last, err
 		}
 		if errors.Is(err, errConflict) && r.Handler.Now().Sub(began) < r.Handler.Settings().BusyReplyThreshold/4 {
