@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"math"
 	"time"
 
 	"github.com/kindredkv/kindred/internal/wire"
@@ -8,10 +9,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-const (
-	// maxPause is the longest pause, in milliseconds, that fits a time.Duration.
-	maxPause = int64(1<<63-1) / int64(time.Millisecond)
-)
+// maxPause is the longest pause, in milliseconds, that fits a time.Duration. Longer ones are cut to its 292 years.
+const maxPause = math.MaxInt64 / int64(time.Millisecond)
 
 // CLIENT PAUSE milliseconds [WRITE | ALL]
 func clientPause(r *command.Request) {
@@ -32,10 +31,10 @@ func clientPause(r *command.Request) {
 		r.Fail("ERR timeout is not an integer or out of range")
 	case ms < 0:
 		r.Fail("ERR timeout is negative")
-	case ms > maxPause:
+	case ms > math.MaxInt64-r.Handler.Now().UnixMilli():
 		r.Fail("ERR timeout is out of range")
 	default:
-		r.Handler.Clients.Pause(mode, time.Duration(ms)*time.Millisecond)
+		r.Handler.Clients.Pause(mode, time.Duration(min(ms, maxPause))*time.Millisecond)
 		runOnPeers(r, r.Args)
 		r.Handler.DrainWrites()
 		r.OK()

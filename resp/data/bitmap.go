@@ -15,7 +15,7 @@ func BitmapSpecs() []command.Spec {
 	access := []command.KeyFlags{command.KeyRO | command.KeyAccess}
 	specs := []command.Spec{
 		{
-			Name: "bitcount", InPlace: true, Usage: "<key> [<start> <end> [BYTE|BIT]]",
+			Name: "bitcount", InPlace: true, Usage: "<key> [<start> [<end> [BYTE|BIT]]]",
 			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: "2.6.0", Complexity: "O(N)", Mode: reads,
 			Run: bitCount, Summary: "Counts the bits that are 1 in a string or a part of it.",
 		},
@@ -171,9 +171,9 @@ func parseBitRange(c *command.Call, i int, unitFirst bool) (r bitRange, ok bool)
 	return r, ok
 }
 
-// BITCOUNT key [start end [BYTE | BIT]]
+// BITCOUNT key [start [end [BYTE | BIT]]]. Only Valkey accepts a start without an end.
 func bitCount(c *command.Call) {
-	if len(c.Args) == 3 || len(c.Args) > 5 {
+	if len(c.Args) > 5 {
 		c.Fail(command.ErrSyntax)
 		return
 	}

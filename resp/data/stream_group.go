@@ -1,6 +1,8 @@
 package data
 
 import (
+	"math"
+
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
@@ -13,6 +15,11 @@ const errGroupKey = "ERR The XGROUP subcommand requires the key to exist. Note t
 type groupOptions struct {
 	makes bool
 	read  int64
+}
+
+// readOf returns the count of ENTRIESREAD, limited to the entries that were ever added to a stream.
+func (g groupOptions) readOf(o *object.Object) int64 {
+	return min(g.read, int64(min(kind.HeadOf(o).Added(), math.MaxInt64)))
 }
 
 // parseGroup parses the options after the ID. On failure it writes the error reply.
@@ -107,7 +114,7 @@ func xGroupCreate(c *command.Call) {
 	}
 	e := c.Access.Edit(key)
 	kind.MakeStream(e)
-	kind.SetGroup(e, c.Args[3], id, options.read)
+	kind.SetGroup(e, c.Args[3], id, options.readOf(o))
 	c.Reply.SimpleString("OK")
 }
 
@@ -129,7 +136,7 @@ func xGroupSetID(c *command.Call) {
 	if !ok {
 		return
 	}
-	kind.SetGroup(c.Access.Edit(c.Key(2)), c.Args[3], id, options.read)
+	kind.SetGroup(c.Access.Edit(c.Key(2)), c.Args[3], id, options.readOf(o))
 	c.Reply.SimpleString("OK")
 }
 

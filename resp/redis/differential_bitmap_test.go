@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -94,6 +95,17 @@ func TestBitmapArguments(t *testing.T) {
 	)
 	n.settings.ProtoMaxBulkLen = 2
 	n.expect(t, s, "setbit b 15 1", "0", "setbit b 16 1", "ERR bit offset is not an integer or out of range")
+}
+
+func TestBitCountFromAStartAgreesWithValkey(t *testing.T) {
+	valkey, n := connectRedis(t, testkit.Valkey.Start(t)), newKeyspace(t)
+	s := n.session()
+	for _, args := range batchOf("set a foobar", "rpush l e", "bitcount a 0", "bitcount a 1", "bitcount a 1000",
+		"bitcount a -1", "bitcount a -1000", "bitcount a x", "bitcount l 0", "bitcount nothing 0") {
+		if theirs, ours := valkey.do(args...), n.reply(t, s, [][][]byte{args}); ours != theirs {
+			t.Errorf("%s: ours %#v, theirs %#v", args, ours, theirs)
+		}
+	}
 }
 
 func TestBitOpAcrossSlots(t *testing.T) {

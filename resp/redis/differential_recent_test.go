@@ -270,7 +270,11 @@ func (g *generator) valkeyHashWords() []string {
 func (g *generator) bitOpWords() []string {
 	switch g.rng.IntN(8) {
 	case 6:
-		return append([]string{"bitcount", g.stringKey()}, g.bitRange()...)
+		part := g.bitRange()
+		if len(part) == 1 { // only Valkey accepts that
+			part = nil
+		}
+		return append([]string{"bitcount", g.stringKey()}, part...)
 	case 7:
 		return append([]string{"bitpos", g.stringKey(), g.bitValue()}, g.bitRange()...)
 	case 0, 1:

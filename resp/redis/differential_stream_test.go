@@ -122,11 +122,14 @@ func (g *generator) streamWords() []string {
 		return []string{"xinfo", g.pick("stream", "groups"), g.pick(k, k, "trimmed")}
 	case 26, 27:
 		return append([]string{"xgroup", "create", k, g.pick("g", "g2", "g3"), g.pick("$", "0", g.streamID())},
-			g.options("mkstream", "mkstream", "entriesread %i", "entriesread")...)
+			g.options("mkstream", "mkstream", g.noEntriesRead(), "entriesread")...)
 	default:
 		return g.groupWords(k, group, consumer)
 	}
 }
+
+// noEntriesRead has no positive count, which Redis 7.0 does not limit to the entries of the stream: see lagWords.
+func (g *generator) noEntriesRead() string { return "entriesread " + g.pick("0", "-1", "-2", "x") }
 
 // lagWords lets groups fall behind removals. Redis 7.0 then counts wrongly, so Redis 8 is the reference.
 func (g *generator) lagWords() []string {
@@ -142,7 +145,7 @@ func (g *generator) lagWords() []string {
 	case 7:
 		words := []string{"xgroup", g.pick("create", "setid"), "x", group, g.pick("$", "0", recent)}
 		if g.rng.IntN(3) == 0 {
-			words = append(words, "entriesread", g.pick("0", "-1", recent))
+			words = append(words, "entriesread", g.pick("0", "-1", recent, fmt.Sprint(g.ids+1), "9223372036854775807"))
 		}
 		return words
 	case 8, 9, 10, 11:
@@ -234,7 +237,7 @@ func (g *generator) groupWords(k, group, consumer string) []string {
 		return []string{"xgroup", "destroy", k, group}
 	case 1, 2:
 		return append([]string{"xgroup", "setid", k, group, g.pick("$", "0", g.streamID())},
-			g.options("entriesread %i", "mkstream")...)
+			g.options(g.noEntriesRead(), "mkstream")...)
 	case 3:
 		return []string{"xgroup", "createconsumer", k, group, g.pick("m", "n")}
 	case 4:

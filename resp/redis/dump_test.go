@@ -102,8 +102,8 @@ func dumpedStreams() map[string][]string {
 		many = append(many, fmt.Sprintf("xadd k %d-%d field%d %d same value", 1000+i/3*7, i%3+i/100, i/40, i*i-500))
 	}
 	groups := append([]string{"xgroup create k all 0 mkstream", "xgroup create k new $",
-		"xgroup create k part 1300-1 entriesread 7", "xgroup create k 'empty group' 0"}, many...)
-	groups = append(groups,
+		"xgroup create k 'empty group' 0"}, many...)
+	groups = append(groups, "xgroup create k part 1300-1 entriesread 7",
 		"xreadgroup group all alice count 200 streams k >", "xreadgroup group all bob count 20 streams k >",
 		"xreadgroup group new alice count 5 streams k >",
 		"xreadgroup group part carol count 3 noack streams k >", "xgroup createconsumer k part idle",
