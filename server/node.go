@@ -284,6 +284,7 @@ func (n *Node) apply(c *config.Config) {
 		LFUPolicy:         strings.HasSuffix(c.MaxMemoryPolicy, "-lfu"),
 		ConflictError:     c.ConflictReply == config.ReplyError && c.ConflictPolicy != config.ConflictLWW,
 		SlowlogSlowerThan: c.SlowlogLogSlowerThan, SlowlogMaxLen: c.SlowlogMaxLen,
+		SlowlogMaxArgs: c.SlowlogMaxArgs, SlowlogMaxArgBytes: c.SlowlogMaxArgBytes,
 		BusyReplyThreshold: c.BusyReplyThreshold,
 		LatencyTracking:    c.LatencyTracking, LatencyPercentiles: c.LatencyPercentiles,
 		EnableDebugCommand: c.EnableDebugCommand, Events: c.NotifyKeyspaceEvents.Enabled(),

@@ -213,6 +213,8 @@ type Settings struct {
 	SlowlogSlowerThan time.Duration
 	// SlowlogMaxLen bounds the entries of SLOWLOG.
 	SlowlogMaxLen int
+	// SlowlogMaxArgs and SlowlogMaxArgBytes bound what an entry keeps of a command.
+	SlowlogMaxArgs, SlowlogMaxArgBytes int
 	// BusyReplyThreshold is how long a script that must hold locks may block other clients; 0 means no limit.
 	BusyReplyThreshold time.Duration
 	// OneSlot rejects multi-slot commands from cluster clients.

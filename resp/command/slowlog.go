@@ -29,12 +29,6 @@ type slowEntry struct {
 	name    string
 }
 
-const (
-	// slowMaxArgs and slowMaxBytes bound what an entry keeps of a command, as in Redis.
-	slowMaxArgs  = 32
-	slowMaxBytes = 128
-)
-
 // addEach logs the recorder's commands, which took duration each, and trims the log to limit entries.
 func (l *slowlog) addEach(rec *Recorder, duration time.Duration, now time.Time, limit int) {
 	l.mu.Lock()
@@ -115,9 +109,10 @@ func (l *slowlog) trim(limit int) {
 
 // slowArgs is what an entry keeps of a command: the first arguments and the beginnings of long ones, without passwords.
 func (h *Handler) slowArgs(args [][]byte) [][]byte {
-	kept := args
-	if len(args) > slowMaxArgs {
-		kept = args[:slowMaxArgs-1]
+	settings, kept := h.Settings(), args
+	maxArgs, maxBytes := max(settings.SlowlogMaxArgs, 1), settings.SlowlogMaxArgBytes
+	if len(args) > maxArgs {
+		kept = args[:maxArgs-1]
 	}
 	out := make([][]byte, 0, len(kept)+1)
 	secret := h.SecretsOf(args)
@@ -125,15 +120,15 @@ func (h *Handler) slowArgs(args [][]byte) [][]byte {
 		switch {
 		case secret(i):
 			out = append(out, []byte("(redacted)"))
-		case len(arg) > slowMaxBytes:
+		case len(arg) > maxBytes:
 			out = append(out,
-				fmt.Appendf(bytes.Clone(arg[:slowMaxBytes]), "... (%d more bytes)", len(arg)-slowMaxBytes))
+				fmt.Appendf(bytes.Clone(arg[:maxBytes]), "... (%d more bytes)", len(arg)-maxBytes))
 		default:
 			out = append(out, bytes.Clone(arg))
 		}
 	}
-	if len(args) > slowMaxArgs {
-		out = append(out, fmt.Appendf(nil, "... (%d more arguments)", len(args)-slowMaxArgs+1))
+	if len(args) > maxArgs {
+		out = append(out, fmt.Appendf(nil, "... (%d more arguments)", len(args)-maxArgs+1))
 	}
 	return out
 }

@@ -132,6 +132,7 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 		clients: &fakeClients{},
 		settings: &command.Settings{
 			Databases: 16, Replicas: 3, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1, SlowlogMaxLen: 128,
+			SlowlogMaxArgs: 32, SlowlogMaxArgBytes: 128,
 			ACLLogMaxLen: 128, TrackingTableMaxKeys: 1000,
 			LatencyTracking: true, LatencyPercentiles: []float64{50, 99, 99.9}, EnableDebugCommand: "local",
 		},

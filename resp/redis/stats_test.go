@@ -274,3 +274,68 @@ func TestStatisticsCommandsFollowTheirPipeline(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowlogKeepsBoundedEntriesWithoutSecrets(t *testing.T) {
+	n := newNode(t)
+	n.settings.SlowlogSlowerThan, n.settings.SlowlogMaxLen = 0, 8
+	s := n.session()
+	n.run(s, "t.mset"+strings.Repeat(" k v", 20), "t.set k '"+strings.Repeat("x", 130)+"'", "auth default hidden",
+		"hello 3 auth default hidden setname shown", "config set requirepass hidden",
+		"quorum r 1 -- auth hidden", "nope")
+	got := n.reply(t, s, batchOf("slowlog get")).([]any)
+	var commands [][]any
+	for _, e := range got {
+		commands = append(commands, e.([]any)[3].([]any))
+	}
+	slices.Reverse(commands)
+	if len(commands) != 6 || len(commands[0]) != 32 || commands[0][31] != "... (10 more arguments)" ||
+		commands[1][2] != strings.Repeat("x", 128)+"... (2 more bytes)" {
+		t.Errorf("%v", commands)
+	}
+	for _, c := range commands {
+		if slices.Contains(c, any("hidden")) {
+			t.Errorf("a password is shown: %v", c)
+		}
+	}
+	if !slices.Contains(commands[3], any("shown")) {
+		t.Errorf("too much is hidden: %v", commands[3])
+	}
+	for range 20 {
+		n.run(s, "ping")
+	}
+	if got := n.run(s, "slowlog len"); got != ":8\r\n" {
+		t.Errorf("length %q", got)
+	}
+	if e := n.reply(t, s, batchOf("slowlog get 1")).([]any)[0].([]any); e[4] != "127.0.0.1:5000" || e[5] != "shown" {
+		t.Errorf("%v", e)
+	}
+}
+
+func TestSlowlogEntriesHaveTheConfiguredSize(t *testing.T) {
+	n := newNode(t)
+	n.settings.SlowlogSlowerThan, n.settings.SlowlogMaxArgs, n.settings.SlowlogMaxArgBytes = 0, 3, 6
+	s := n.session()
+	n.run(s, "t.mset 123456789 v k v")
+	entry := n.reply(t, s, batchOf("slowlog get 1")).([]any)[0].([]any)
+	if got := fmt.Sprint(entry[3]); got != "[t.mset 123456... (3 more bytes) ... (3 more arguments)]" {
+		t.Error(got)
+	}
+}
+
+// TestSlowCommandsBeforeOneThatMayWait checks that the batch copy made by a blocking command omits the commands before
+// it.
+func TestSlowCommandsBeforeOneThatMayWait(t *testing.T) {
+	for _, line := range []string{"xread streams x 0", "xread block 1 streams x 0", "blpop l 0.001"} {
+		n := newKeyspace(t)
+		n.settings.SlowlogSlowerThan = 0
+		s := n.session()
+		n.replies(t, s, batchOf("set a 1", "set b 2", line))
+		var names []any
+		for _, e := range n.reply(t, s, batchOf("slowlog get")).([]any) {
+			names = append(names, e.([]any)[3].([]any)[0])
+		}
+		if want := []any{strings.Fields(line)[0], "set", "set"}; !slices.Equal(names, want) {
+			t.Errorf("%s: the log has %v, want %v", line, names, want)
+		}
+	}
+}

@@ -151,6 +151,8 @@ type Config struct {
 	SlowlogLogSlowerThan time.Duration
 	// SlowlogMaxLen bounds the entries of SLOWLOG.
 	SlowlogMaxLen int
+	// SlowlogMaxArgs and SlowlogMaxArgBytes bound what an entry keeps of a command.
+	SlowlogMaxArgs, SlowlogMaxArgBytes int
 	// BusyReplyThreshold bounds the time that a script keeps other clients waiting; 0 is no bound.
 	BusyReplyThreshold time.Duration
 	// LatencyTracking keeps a histogram of durations for each command.

@@ -171,8 +171,6 @@ func inertList() []inert {
 		{name: "shutdown-on-sigint", value: "default", kind: onSignal},
 		{name: "shutdown-on-sigterm", value: "default", kind: onSignal},
 		{name: "slot-migration-max-failover-repl-bytes", value: "0", kind: text[string]("bytes", nil)},
-		{name: "slowlog-entry-max-argc", value: "32", kind: num(2, maxInt)},
-		{name: "slowlog-entry-max-string-len", value: "128", kind: num(1, maxLong)},
 		{name: "socket-mark-id", value: "0", kind: num(0, maxUint), fixed: true},
 		{name: "stop-writes-on-bgsave-error", value: "yes", kind: yn},
 		{name: "stream-idmp-duration", value: "100", kind: num(1, 86400)},
