@@ -165,7 +165,7 @@ func HLLRuns(text []byte) string {
 // count is Ertl's improved raw estimator, which needs no correction for small or large numbers (his algorithm 6).
 func (h *hllHistogram) count() int64 {
 	const m = float64(hllRegisters)
-	z := m * tau(float64((m-float64(h[maxRank]))/m))
+	z := m * tau(float64((m-float64(h[maxRank]))/m)) // the outer conversion prevents a fused multiply-add
 	for rank := maxRank - 1; rank >= 1; rank-- {
 		z += float64(h[rank])
 		z *= 0.5

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidwall/btree/v2"
 
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -70,11 +71,12 @@ func (x *libraryIndex) remove(library string) {
 
 // function looks up a function case-insensitively, preferring an exact match.
 func (x *libraryIndex) function(name []byte) (f function, ok bool) {
-	all := x.folded.Get(strings.ToLower(string(name)))
+	all := x.folded.Get(strings.ToLower(mem.AsString(name)))
 	if len(all) == 0 {
 		return f, false
 	}
-	return all[max(0, slices.IndexFunc(all, func(f function) bool { return f.Name == string(name) }))], true
+	exact := slices.IndexFunc(all, func(f function) bool { return f.Name == string(name) })
+	return all[max(exact, 0)], true
 }
 
 // checkConflicts returns an error if adding others, each replacing the library of the same name, would leave two

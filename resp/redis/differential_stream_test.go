@@ -122,14 +122,14 @@ func (g *generator) streamWords() []string {
 		return []string{"xinfo", g.pick("stream", "groups"), g.pick(k, k, "trimmed")}
 	case 26, 27:
 		return append([]string{"xgroup", "create", k, g.pick("g", "g2", "g3"), g.pick("$", "0", g.streamID())},
-			g.options("mkstream", "mkstream", g.noEntriesRead(), "entriesread")...)
+			g.options("mkstream", "mkstream", g.entriesReadOption(), "entriesread")...)
 	default:
 		return g.groupWords(k, group, consumer)
 	}
 }
 
-// noEntriesRead has no positive count, which Redis 7.0 does not limit to the entries of the stream: see lagWords.
-func (g *generator) noEntriesRead() string { return "entriesread " + g.pick("0", "-1", "-2", "x") }
+// entriesReadOption has no positive count, which Redis 7.0 does not limit to the stream's entries: see lagWords.
+func (g *generator) entriesReadOption() string { return "entriesread " + g.pick("0", "-1", "-2", "x") }
 
 // lagWords lets groups fall behind removals. Redis 7.0 then counts wrongly, so Redis 8 is the reference.
 func (g *generator) lagWords() []string {
@@ -237,7 +237,7 @@ func (g *generator) groupWords(k, group, consumer string) []string {
 		return []string{"xgroup", "destroy", k, group}
 	case 1, 2:
 		return append([]string{"xgroup", "setid", k, group, g.pick("$", "0", g.streamID())},
-			g.options(g.noEntriesRead(), "mkstream")...)
+			g.options(g.entriesReadOption(), "mkstream")...)
 	case 3:
 		return []string{"xgroup", "createconsumer", k, group, g.pick("m", "n")}
 	case 4:
