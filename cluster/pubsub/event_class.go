@@ -28,6 +28,8 @@ const (
 	KeyeventChannel                          // E: on the channel of the event
 
 	eventLetters = "g$lshztdxenmocKE"
+	// otherTypes are the classes of arrays, compressed bitmaps, path hashes and rate limits. No key has such a type.
+	otherTypes = "abpr"
 	// allEvents is the alias A.
 	allEvents = GenericEvents | StringEvents | ListEvents | SetEvents | HashEvents | SortedSetEvents | StreamEvents |
 		ModuleEvents | ExpiredEvents | EvictedEvents
@@ -40,6 +42,7 @@ func ParseEventClass(text string) (c EventClass, err error) {
 		switch {
 		case letter == 'A':
 			c |= allEvents
+		case strings.ContainsRune(otherTypes, letter):
 		case i < 0:
 			return 0, fmt.Errorf("unknown class of events %q", letter)
 		default:

@@ -83,6 +83,7 @@ func TestRulesForDatabases(t *testing.T) {
 	c := few()
 	for rule, want := range map[string]error{
 		"alldbs": nil, "(+get ALLDBS)": nil, "db=0,1": ErrDatabases, "(resetdbs)": ErrDatabases,
+		"resetroles": nil, "role=reader": ErrRoles,
 	} {
 		if _, err := c.Apply(user(t, c, ""), []string{rule}, false); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", rule, err, want)

@@ -23,6 +23,7 @@ const (
 		"hexadecimal characters"
 	ErrFirstArg  errorText = "Allowing first-arg of a subcommand is not supported"
 	ErrDatabases errorText = "Permissions per database (db=, resetdbs) are not supported"
+	ErrRoles     errorText = "Roles are not supported: give each user the rules of its roles"
 	// ErrName reports an invalid user name.
 	ErrName errorText = "Usernames can't contain spaces or null characters"
 )

@@ -26,6 +26,10 @@ func (c *Commands) ParseFile(name, text string, allChannels bool) ([]*User, erro
 			continue
 		}
 		at := fmt.Sprintf("%s:%d", name, i+1)
+		if words[0] == "role" {
+			all.add("%s: %s.", at, ErrRoles)
+			continue
+		}
 		if words[0] != "user" || len(words) < 2 {
 			all.add("%s should start with user keyword followed by the username.", at)
 			continue

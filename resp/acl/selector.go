@@ -75,10 +75,13 @@ func (s *selector) apply(c *Commands, rule string, lenient bool) error {
 		s.allowAll(c, true)
 	case "nocommands", "-@all":
 		s.allowAll(c, false)
-	case "alldbs": // Valkey 9.1 writes it for every user
+	case "alldbs", "resetroles": // rules of Valkey that hold for every user here
 	default:
-		if name, _, _ := strings.Cut(lower(rule), "="); name == "db" || name == "resetdbs" {
+		switch name, _, _ := strings.Cut(lower(rule), "="); name {
+		case "db", "resetdbs":
 			return ErrDatabases
+		case "role":
+			return ErrRoles
 		}
 		switch rule[0] {
 		case '~', '%':

@@ -59,3 +59,11 @@ func checkReplicaOf(words []string) error {
 	}
 	return errReplicaOf
 }
+
+// checkPreload rejects preload-file, which would start a node without the data that is expected.
+func checkPreload(file string) error {
+	if file == "" {
+		return nil
+	}
+	return valueError("start without this directive, and load the file with kindred import")
+}

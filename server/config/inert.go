@@ -67,6 +67,19 @@ func (c *Config) Inert(name string) (string, bool) {
 	return d.text(c), true
 }
 
+// either accepts the values of a directive that Redis and Valkey define differently. Its error is that of the first.
+func either(first, second kind[string]) kind[string] {
+	both := first
+	both.syntax += " or " + second.syntax
+	both.parse = func(words []string, old string) (string, error) {
+		if value, err := second.parse(words, old); err == nil {
+			return value, nil
+		}
+		return first.parse(words, old)
+	}
+	return both
+}
+
 func checkPercent(s string) error {
 	if digits, ok := strings.CutSuffix(s, "%"); ok {
 		if n, err := parseInt(digits); err != nil || n < 0 {

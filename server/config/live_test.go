@@ -145,7 +145,8 @@ func TestGet(t *testing.T) {
 		{"nosuch", ""},
 		{"", ""},
 		{"TIMEOUT", "TIMEOUT"},
-		{"maxmemory*", "maxmemory maxmemory-clients maxmemory-eviction-tenacity maxmemory-policy maxmemory-samples"},
+		{"maxmemory*", "maxmemory maxmemory-clients maxmemory-eviction-tenacity maxmemory-policy maxmemory-samples " +
+			"maxmemory-scripts"},
 		{"MAXMEM??? [st]ave timeout maxmemory", "maxmemory save timeout"},
 		{"*slave-pri*", "slave-priority"},
 		{"save appendonly", "appendonly save"},

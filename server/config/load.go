@@ -183,6 +183,8 @@ func (l *loader) special(s statement) {
 		l.rename(s)
 	case "sentinel":
 		l.fault(s, errSentinel)
+	case "role":
+		l.fault(s, acl.ErrRoles)
 	case "loadmodule":
 		l.warning(s, "loadmodule has no effect: the commands of modules are unknown here")
 	default:

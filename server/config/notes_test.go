@@ -49,6 +49,8 @@ func TestUnsafeToIgnore(t *testing.T) {
 		"tls-cluster yes": "tls-cluster: it needs tls-cert-file, tls-key-file, and tls-ca-cert-file or " +
 			"tls-ca-cert-dir",
 		"replicaof 127.0.0.1 6379": "stdin:1: replicaof: replication from a Redis cannot be configured here",
+		"preload-file rdb:/a.rdb":  "stdin:1: preload-file: start without this directive",
+		"role reader +@read":       "stdin:1: role: Roles are not supported",
 		"sentinel monitor a b 1 2": "stdin:1: sentinel: nodes need no Sentinel",
 		"slaveof 127.0.0.1 6379":   "stdin:1: replicaof: replication from a Redis cannot be configured here",
 	} {
