@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// unsupportedFamily is a data type of Redis 8, or of a module, that Kindred does not have.
+// unsupportedFamily is a data type of Redis 8, of Valkey 9, or of a module, that Kindred does not have.
 type unsupportedFamily struct {
 	what     string
 	prefixes []string
@@ -18,6 +18,10 @@ var unsupportedFamilies = []unsupportedFamily{
 		ARLEN ARMGET ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET`)},
 	{what: "vector sets", names: strings.Fields(`VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE
 		VREM VSETATTR VSIM`)},
+	{what: "path hashes", names: strings.Fields(`PHDEL PHGET PHGETALL PHMGET PHMSET PHPATHCOUNT PHPATHDEL PHPATHEXISTS
+		PHPATHSCAN PHPREFIXES PHSCAN PHSET`)},
+	{what: "sets with member TTLs", names: strings.Fields(`SADDEX SEXPIRE SEXPIREAT SEXPIRETIME SPERSIST SPEXPIRE
+		SPEXPIREAT SPEXPIRETIME SPTTL STTL`)},
 	{what: "JSON documents", prefixes: []string{"JSON."}},
 	{what: "search indexes", prefixes: []string{"FT.", "_FT."}},
 	{what: "time series", prefixes: []string{"TS."}},

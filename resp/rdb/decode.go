@@ -12,6 +12,8 @@ type decoder struct {
 	budget int64 // bytes that may yet be decompressed
 	failed bool
 	valkey bool // the payload is from Valkey, which has its own types
+	// unsupported names the value's type, if Kindred does not have it.
+	unsupported string
 }
 
 func (d *decoder) fail() { d.failed, d.b = true, nil }
@@ -136,7 +138,7 @@ func (d *decoder) strings(n uint64) (out [][]byte) {
 
 // value reads a type and a value of it.
 func (d *decoder) value() *Value {
-	switch d.byte() {
+	switch kind := d.byte(); kind {
 	case typeString:
 		return &Value{Kind: String, Elements: [][]byte{d.string()}}
 	case typeList:
@@ -185,7 +187,14 @@ func (d *decoder) value() *Value {
 		return d.stream(4)
 	case typeStream5:
 		return d.stream(5)
+	case typeCompactListpack, typeCompactStrings:
+		return d.compactHash(kind == typeCompactListpack)
+	case typeBitmap:
+		return d.bitmap()
+	case typeSetListpackEx:
+		return d.expiringSet()
 	default:
+		d.unsupported = d.typeName(kind)
 		d.fail()
 		return &Value{}
 	}

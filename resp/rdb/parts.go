@@ -25,16 +25,28 @@ func (r *Reader) begin(kind byte) {
 	s := r.s
 	key := s.string()
 	r.record = Record{Database: r.database, Key: key, Expires: r.expires}
-	r.expires = 0
-	if r.valkey && kind > typeHashValkey {
+	r.expires, s.kept = 0, s.kept[:0]
+	switch {
+	case r.skipUnsupported(kind):
+	case r.valkey && kind > typeHashValkey:
 		r.failType(kind)
-		return
+	case kind == typeCompactListpackRef, kind == typeCompactStringsRef:
+		r.open = r.beginCompactHash(kind == typeCompactListpackRef)
+	case kind == typeBitmap:
+		r.open = r.beginBitmap()
+	case kind == typeSetListpackEx:
+		r.open = r.beginExpiringSet()
+	default:
+		r.open = r.beginCopy(kind)
 	}
-	if r.skipUnsupported(kind) {
-		return
-	}
+	s.keeps = r.open != nil
+}
+
+// beginCopy prepares to read a value whose payload has the encoding that it has in the file.
+func (r *Reader) beginCopy(kind byte) *parts {
+	s := r.s
 	p := &parts{kind: kind}
-	s.keeps, s.kept = true, s.kept[:0]
+	s.keeps = true
 	if kind == typeHashMetadata {
 		s.pass(8, nil)
 	}
@@ -42,7 +54,6 @@ func (r *Reader) begin(kind byte) {
 	switch {
 	case p.element != nil:
 		p.head = append(p.head, s.kept...)
-		s.kept = s.kept[:0]
 		p.left = s.number()
 		s.kept = s.kept[:0]
 	case kind == typeString:
@@ -50,7 +61,7 @@ func (r *Reader) begin(kind byte) {
 	default:
 		r.whole(kind)
 	}
-	r.open = p
+	return p
 }
 
 // beginString skips a short string, and prepares to read a long one in parts.

@@ -299,6 +299,9 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Add([]byte("\x18\x88\x13\x00\x00\x00\x00\x00\x00\x02\x01\x01a\xc0\x01\x00\x01b\x01c"))
 	f.Add([]byte("\x19\x88\x13\x00\x00\x00\x00\x00\x00\x0e\x0e\x00\x00\x00\x03\x00\x81a\x02\x01\x01\x05\x01\xff"))
+	for _, c := range recentValues {
+		f.Add([]byte(c.payload))
+	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		v, err := Decode(withFooter(string(body), 11), 1<<16)
 		if err != nil {

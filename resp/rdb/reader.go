@@ -40,8 +40,10 @@ type Reader struct {
 	expires  int64
 	open     *parts // of the value that is being read; nil between values
 	record   Record
+	// templates are the names of the fields of compact hashes, by id.
+	templates map[uint64][][]byte
 
-	// Skipped counts, by type name, the keys that were left out: arrays, vector sets and the types of modules.
+	// Skipped counts, by type name, the keys that were left out because Kindred does not have their type.
 	Skipped map[string]int
 	// SkippedKeys are the first MaxSkippedKeys of them.
 	SkippedKeys []SkippedKey
@@ -54,7 +56,10 @@ var ErrNoFile = errors.New("this is no RDB file")
 
 // NewReader reads a file from its first byte on.
 func NewReader(r io.Reader) *Reader {
-	return &Reader{s: newSource(r), partBytes: partBytes, Skipped: map[string]int{}, Aux: map[string]string{}}
+	return &Reader{
+		s: newSource(r), partBytes: partBytes, templates: map[uint64][][]byte{}, Skipped: map[string]int{},
+		Aux: map[string]string{},
+	}
 }
 
 // Offset is how many bytes of the file were read.
@@ -151,6 +156,8 @@ func (r *Reader) end() error {
 
 // Opcodes of metadata.
 const (
+	opNoEvict   = 0xf1
+	opTemplate  = 0xf2 // in Valkey, a command
 	opKeyMeta   = 0xf3
 	opSlot      = 0xf4
 	opModuleAux = 0xf7
@@ -193,6 +200,13 @@ func (r *Reader) readMetadata(op byte) bool {
 	case opModuleAux: // no key: the modules that ship with Redis 8 write this even when nobody uses them
 		s.number()
 		r.module()
+	case opNoEvict: // BLESS has marked the next key
+	case opTemplate:
+		if r.valkey {
+			s.fail(fmt.Errorf("%w: the file comes from a forkless sync: run BGSAVE on its server", ErrFormat))
+			return true
+		}
+		r.readTemplate()
 	case opKeyMeta:
 		if r.valkey {
 			s.fail(fmt.Errorf("%w: the file was written during a slot migration", ErrFormat))

@@ -388,10 +388,11 @@ func FuzzReader(f *testing.F) {
 		f.Add([]byte("REDIS0011" + parts[:1] + "\x01k" + parts[1:]))
 	}
 	f.Add([]byte("REDIS0004\x00\x01k\xc3\x05\x41\x09\x00a\xe0\xff\x00\xff"))
+	f.Add([]byte(recentFile))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		r := NewReader(bytes.NewReader(file))
 		r.partBytes = 2
-		for {
+		for range 1 << 16 { // a few bytes can stand for a bitmap of 512 MB
 			rec, err := r.Next()
 			if err != nil {
 				return

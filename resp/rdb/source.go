@@ -194,6 +194,25 @@ func (s *source) string() []byte {
 	return out
 }
 
+// listpack reads a string that holds a listpack, and returns the elements. There is at least one.
+func (s *source) listpack() [][]byte {
+	d := decoder{b: appendString(nil, s.string())}
+	elements := d.listpack()
+	if len(elements) == 0 {
+		s.fail(ErrFormat)
+	}
+	return elements
+}
+
+// keeper returns a function that appends the next of some strings to kept, as if it were read, and returns its size.
+func (s *source) keeper(strings [][]byte) func() uint64 {
+	return func() uint64 {
+		next := strings[0]
+		s.kept, strings = appendString(s.kept, next), strings[1:]
+		return uint64(len(next))
+	}
+}
+
 func (s *source) milliseconds() int64 {
 	b := s.take(8)
 	if len(b) < 8 {

@@ -3,10 +3,11 @@ package rdb
 import (
 	"bytes"
 	"fmt"
+	"slices"
 )
 
-// TypeError says that a value is of a type that Kindred does not have: an array, a vector set, or a module's type.
-// It wraps ErrFormat.
+// TypeError says that a value is of a type that Kindred does not have: an array, a vector set, a path hash, a set with
+// member TTLs, or a module's type. It wraps ErrFormat.
 type TypeError struct {
 	Type string // as the TYPE command names it
 }
@@ -29,25 +30,81 @@ func (k SkippedKey) String() string {
 // MaxSkippedKeys bounds Reader.SkippedKeys.
 const MaxSkippedKeys = 1000
 
-const arrayName = "array"
+// The names of the types. For those with spaces, the TYPE command has the first word.
+const (
+	arrayName       = "array"
+	pathHashName    = "pathhash"
+	expiringSetName = "set with member TTLs"
+	longBitmapName  = "bitmap above 512 MB"
+)
 
 // skipUnsupported skips the value of the current key and records the key, if Kindred does not have its type.
 func (r *Reader) skipUnsupported(kind byte) (skipped bool) {
-	name := arrayName
-	switch kind {
-	case typeModule:
-		name = moduleName(r.s.number())
+	switch s := r.s; {
+	case kind == typeModule:
+		r.noteSkipped(moduleName(s.number()))
 		r.module()
-	case typeArray:
+	case r.valkey && kind == typePathHash:
+		r.noteSkipped(pathHashName)
+		s.times(func() { // a path, and its fields with their values
+			s.skipString()
+			s.times(func() { s.skipString(); s.skipString() })
+		})
+	case r.valkey:
+		return false
+	case kind == typeArray:
+		r.noteSkipped(arrayName)
 		r.array()
+	case kind == typeSetMetadata:
+		r.noteSkipped(expiringSetName)
+		s.milliseconds() // the earliest deadline, from which those of the members count
+		s.times(func() { s.number(); s.skipString() })
 	default:
 		return false
 	}
+	return true
+}
+
+func (r *Reader) noteSkipped(name string) {
 	r.Skipped[name]++
 	if len(r.SkippedKeys) < MaxSkippedKeys {
 		r.SkippedKeys = append(r.SkippedKeys, SkippedKey{r.record.Database, r.record.Key, name})
 	}
-	return true
+}
+
+// A small set of Redis 8.12 keeps the encoding for member TTLs after the last one is gone. That is the earliest
+// deadline, and a listpack in which each member is followed by its deadline, or by 0.
+
+// lastingMembers returns the members of such a listpack. ok is false if any has a deadline.
+func lastingMembers(list [][]byte) (members [][]byte, ok bool) {
+	for pair := range slices.Chunk(list, 2) {
+		if len(pair) < 2 || string(pair[1]) != "0" {
+			return nil, false
+		}
+		members = append(members, pair[0])
+	}
+	return members, true
+}
+
+// expiringSet reads the payload of such a set.
+func (d *decoder) expiringSet() *Value {
+	d.milliseconds()
+	members, ok := lastingMembers(d.listpack())
+	if !ok {
+		d.unsupported = expiringSetName
+	}
+	return &Value{Kind: Set, Elements: members}
+}
+
+// beginExpiringSet prepares to read such a set of a file as an ordinary one. It returns nil if it has skipped the key.
+func (r *Reader) beginExpiringSet() *parts {
+	r.s.milliseconds()
+	members, ok := lastingMembers(r.s.listpack())
+	if !ok {
+		r.noteSkipped(expiringSetName)
+		return nil
+	}
+	return &parts{kind: typeSet, left: uint64(len(members)), element: r.s.keeper(members)}
 }
 
 // How an element of an array is stored.
@@ -100,15 +157,19 @@ func withoutKeyMetadata(body []byte) []byte {
 	return body[1+r.Offset():]
 }
 
-// unsupportedType is the name of the type of a payload's body, if Kindred does not have that type.
-func unsupportedType(body []byte) (name string, unsupported bool) {
-	d := decoder{b: body}
-	switch d.byte() {
-	case typeArray:
-		return arrayName, true
-	case typeModule:
-		name = moduleName(d.number())
-		return name, !d.failed
+// typeName names a type that Kindred does not have, or is empty if the type is unknown.
+func (d *decoder) typeName(kind byte) string {
+	switch {
+	case kind == typeModule:
+		if name := moduleName(d.number()); !d.failed {
+			return name
+		}
+	case d.valkey && kind == typePathHash:
+		return pathHashName
+	case kind == typeArray:
+		return arrayName
+	case kind == typeSetMetadata:
+		return expiringSetName
 	}
-	return "", false
+	return ""
 }

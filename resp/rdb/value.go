@@ -90,13 +90,26 @@ const (
 	typeSetListpack    = 20
 	typeStream3        = 21 // adds consumers' active times
 	typeHashValkey     = 22 // Valkey's hash with field TTLs; in Redis, a type of a release candidate
+	typePathHash       = 23 // the same for Valkey's path hash
 	typeHashMetadata   = 24 // with field TTLs
 	typeHashListpackEx = 25 // the same
 	typeStream4        = 26 // adds idempotent producers
 	typeStream5        = 27 // adds released entries
 	typeArray          = 28
-	containerPlain     = 1
-	containerListpack  = 2
+
+	typeCompactListpack    = 29 // a compact hash, in a payload
+	typeCompactListpackRef = 30 // in a file
+	typeCompactStrings     = 31
+	typeCompactStringsRef  = 32
+	typeBitmap             = 33
+	typeSetListpackEx      = 34 // with member TTLs
+	typeSetMetadata        = 35 // the same
+)
+
+// How a node of a quicklist holds its elements.
+const (
+	containerPlain    = 1
+	containerListpack = 2
 )
 
 // jones is the polynomial of David Jones, reflected.
@@ -121,15 +134,13 @@ func Decode(payload []byte, budget int64) (*Value, error) {
 		return nil, err
 	}
 	valkey := binary.LittleEndian.Uint16(payload[len(body):]) >= versionValkey
-	body = withoutKeyMetadata(body)
-	if name, unsupported := unsupportedType(body); unsupported {
-		return nil, &TypeError{name}
-	}
-	d := decoder{b: body, budget: budget, valkey: valkey}
+	d := decoder{b: withoutKeyMetadata(body), budget: budget, valkey: valkey}
 	v := d.value()
 	switch {
 	case d.budget < 0:
 		return nil, ErrBudget
+	case d.unsupported != "":
+		return nil, &TypeError{d.unsupported}
 	case d.failed || len(d.b) > 0:
 		return nil, ErrFormat
 	case v.Kind != StreamKind && len(v.Elements)+len(v.Members) == 0:

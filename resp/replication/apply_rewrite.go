@@ -15,6 +15,12 @@ func Rewrite(args [][]byte) [][]byte {
 	switch name := args[0]; {
 	case command.EqualFold(name, "restore-asking"): // what MIGRATE sends within a Redis Cluster
 		args[0] = []byte("RESTORE")
+	case command.EqualFold(name, "bitroarop"): // compressed bitmaps are strings here
+		args[0] = []byte("BITOP")
+	case command.EqualFold(name, "bitconvert") && len(args) == 2: // it also creates the key
+		return [][]byte{[]byte("APPEND"), args[1], {}}
+	case command.EqualFold(name, "bless") && len(args) > 2: // keys have no mark against eviction
+		return [][]byte{[]byte("EXISTS"), args[2]}
 	case command.EqualFold(name, "xadd"), command.EqualFold(name, "xtrim"):
 		return withoutLimit(args)
 	case command.EqualFold(name, "hpexpireat") && len(args) > 2:

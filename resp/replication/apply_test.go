@@ -277,6 +277,9 @@ func TestRewrite(t *testing.T) {
 		"HPEXPIREAT h 253402300799000 FIELDS 1 f":     "HPEXPIREAT h 70368744177663 FIELDS 1 f",
 		"HSETEX h PXAT 253402300799000 FIELDS 1 f v":  "HSETEX h PXAT 70368744177663 FIELDS 1 f v",
 		"HSETEX h FIELDS 1 pxat 253402300799000":      "HSETEX h FIELDS 1 pxat 253402300799000",
+		"BITROAROP AND d a b":                         "BITOP AND d a b",
+		"BITCONVERT k":                                "APPEND k ",
+		"BLESS SET k NO-EVICT":                        "EXISTS k",
 		"RESTORE-ASKING k 0 payload":                  "RESTORE k 0 payload",
 	} {
 		if got := bytes.Join(replication.Rewrite(bytes.Fields([]byte(line))), []byte(" ")); string(got) != want {

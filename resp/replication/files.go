@@ -1,9 +1,7 @@
 package replication
 
 import (
-	"bufio"
 	"bytes"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -187,31 +185,5 @@ type counter struct {
 func (c counter) Read(b []byte) (int, error) {
 	n, err := c.r.Read(b)
 	*c.n += int64(n)
-	return n, err
-}
-
-// decompressed reads a file through gzip if it begins with gzip's magic number, and as it is otherwise.
-func decompressed(file io.Reader) (*bufio.Reader, error) {
-	in := bufio.NewReader(file)
-	if head, _ := in.Peek(2); string(head) != "\x1f\x8b" { // an error comes again with the next read
-		return in, nil
-	}
-	z, err := gzip.NewReader(in)
-	if err != nil {
-		return nil, err
-	}
-	return bufio.NewReader(gzipReader{z}), nil
-}
-
-// errTruncatedGzip is not io.ErrUnexpectedEOF: that is tolerated at the end of an append-only file.
-var errTruncatedGzip = errors.New("the compressed file is truncated")
-
-type gzipReader struct{ z *gzip.Reader }
-
-func (g gzipReader) Read(b []byte) (int, error) {
-	n, err := g.z.Read(b)
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = errTruncatedGzip
-	}
 	return n, err
 }

@@ -19,18 +19,23 @@ var errUnsupported = errors.New("nothing of this master was copied, since it has
 	"(--force copies the rest)")
 
 // supportedTypes are answers of TYPE. A key that is gone since it was listed has the type none.
-var supportedTypes = []string{"string", "list", "set", "zset", "hash", "stream", "none"}
+var supportedTypes = []string{"string", "list", "set", "zset", "hash", "stream", "bitmap", "none"}
 
 const (
 	checkBatch = 1000
 	maxListed  = 100
 )
 
-// mayHaveOtherTypes reports whether INFO is that of a server with modules, or of Redis 8 or later.
+// mayHaveOtherTypes reports whether INFO is that of a server with modules, of Redis 8 or later, or of Valkey 9.2 or
+// later.
 func mayHaveOtherTypes(info map[string]string) bool {
-	major, _, _ := strings.Cut(info["redis_version"], ".")
-	n, _ := strconv.Atoi(major) // 0 where it is missing
-	return n >= 8 || info["module"] != ""
+	return atLeast(info["redis_version"], 8, 0) || atLeast(info["valkey_version"], 9, 2) || info["module"] != ""
+}
+
+func atLeast(version string, major, minor int) bool {
+	own := make([]int, 2)
+	_, _ = fmt.Sscanf(version, "%d.%d", &own[0], &own[1]) // what is missing counts as 0
+	return slices.Compare(own, []int{major, minor}) >= 0
 }
 
 // check lists the master's keys of unsupported types before the first snapshot. If the user may not list keys, they are

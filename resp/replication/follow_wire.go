@@ -152,7 +152,7 @@ type syncReply struct {
 
 // valkeyVersion is the newest Valkey whose snapshots are read. Valkey sends deadlines of fields only to a replica that
 // names a version.
-const valkeyVersion = "9.1.0"
+const valkeyVersion = "9.2.0"
 
 // sync requests the stream after an offset, or a snapshot. It announces no port: a Sentinel would take the node for one
 // of its replicas, send clients to it, and reconfigure it after the migration.

@@ -62,6 +62,7 @@ var valueTypes = map[string]struct {
 	count    string
 }{
 	"string": {(*probe).compareString, ""},
+	"bitmap": {(*probe).compareBitmap, ""},
 	"list":   {(*probe).compareList, "LLEN"},
 	"set":    {(*probe).compareSet, "SCARD"},
 	"zset":   {(*probe).compareSortedSet, "ZCARD"},
@@ -85,7 +86,7 @@ func (p *probe) compare() *mismatch {
 		return &mismatch{"unsupported type", raw(a), strings.Replace(raw(b), "none", missing, 1)}
 	case b == "none":
 		return &mismatch{"key", raw(a), missing}
-	case a != b:
+	case a != b && (a != "bitmap" || b != "string"):
 		return differ("type", a, b)
 	}
 	if m := valueType.elements(p); m != nil {
@@ -175,6 +176,28 @@ func (p *probe) compareString() *mismatch {
 		case len(a) < pageBytes:
 			return nil
 		}
+	}
+}
+
+// compareBitmap compares a compressed bitmap of Redis 8.12, which has no GETRANGE, with a string. It skips zeros.
+func (p *probe) compareBitmap() *mismatch {
+	const pageWords = 512
+	for offset := int64(0); ; {
+		a, b := p.both("BITPOS", p.name, 1, offset)
+		bit, _ := a.(int64)
+		if m := differ(fmt.Sprint("first set bit from byte ", offset), a, b); m != nil || bit < 0 {
+			return m
+		}
+		first := bit / (64 * pageWords) * pageWords
+		command := []any{"BITFIELD_RO", p.name}
+		for word := range int64(pageWords) {
+			command = append(command, "GET", "i64", 64*(first+word))
+		}
+		a, b = p.both(command...)
+		if m := differ(fmt.Sprint("value from byte ", 8*first), a, b); m != nil {
+			return m
+		}
+		offset = 8 * (first + pageWords)
 	}
 }
 
