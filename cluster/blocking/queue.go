@@ -32,7 +32,7 @@ type queue struct {
 	again    bool                // elements may have arrived since the batch began
 	readers  readers             // for a shared type
 	refused  []ring.Quorum       // quorums that cannot be met now
-	skipped  map[*Waiter]bool    // waiters whose other keys may be unavailable now
+	skipped  map[*Waiter]bool    // waiters whose attempt in this round was Skipped
 	took     int                 // how many clients were served in this round
 	atEnd    []func(offerResult) // called when this round ends: they respond to offers, or start new consumers
 	arrivals []*Waiter           // new clients that wait for a batch to include them

@@ -188,7 +188,7 @@ func (s *Service) batchDone(t *attemptBatch) {
 			continue
 		case Unavailable:
 			q.refused = append(q.refused, a.Waiter.Quorum)
-		case OthersUnavailable:
+		case Skipped:
 			if q.skipped == nil {
 				q.skipped = map[*Waiter]bool{}
 			}

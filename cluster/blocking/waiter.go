@@ -18,8 +18,9 @@ const (
 	Completed
 	// Unavailable means that the attempt had no effect, because the quorum cannot be met now.
 	Unavailable
-	// OthersUnavailable is Unavailable for an attempt that also needs other slots. It says nothing about other waiters.
-	OthersUnavailable
+	// Skipped means that the attempt had no effect for a reason that says nothing about other waiters: another of its
+	// slots is unavailable, or it needs more elements.
+	Skipped
 )
 
 // Attempt is one attempt to take something for a client.

@@ -31,6 +31,7 @@ type Wanted struct {
 	First, Last int           // the positions of the keys
 	Timeout     time.Duration // 0: none
 	Count       int64         // the maximum number of elements to pop; 0 means one
+	Exact       bool          // fewer than Count are of no use
 }
 
 const (

@@ -77,7 +77,23 @@ func BlockSpecs() []command.Spec {
 			LastKey: 2, KeyStep: 1, KeyFlags: move,
 			Since: "6.2.0", Complexity: "O(1)",
 			Summary: "Pops an element from a list and pushes it to another list. Blocks until one is available.",
-			Block:   &command.Block{Kind: object.List, Read: readMove, Attempt: listMove, Reply: same, Scalar: true},
+			Block:   &command.Block{Kind: object.List, Read: readMove, Attempt: attemptMove, Reply: same, Scalar: true},
+		},
+		{
+			Name: "blmovem", Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT) <timeout> " + manyMoveUsage,
+			Arity: -6, Flags: command.WriteFlag | command.DenyOOM | command.Blocking, FirstKey: 1, LastKey: 2,
+			KeyStep: 1, KeyFlags: move,
+			Since: "8.10.0", Complexity: "O(N) where N is the number of elements returned.",
+			Summary: "Moves up to or exactly a number of elements from one list to another. Blocks until they are " +
+				"available.",
+			Block: &command.Block{Kind: object.List, Read: readMove, Attempt: attemptManyMove, Reply: same},
+		},
+		{
+			Name: "bzmove", Usage: "<source> <destination> (MIN|MAX) <timeout> [COUNT <count>]",
+			Arity: -5, Flags: command.WriteFlag | command.DenyOOM | command.Blocking, FirstKey: 1, LastKey: 2,
+			KeyStep: 1, KeyFlags: scoredMoveKeys, Since: "8.12.0", Complexity: scoredMoveComplexity,
+			Summary: "Moves the members at one end of a sorted set to another. Blocks until one is available.",
+			Block:   &command.Block{Kind: object.ZSet, Read: readScoredMove, Attempt: attemptScoredMove, Reply: same},
 		},
 		{
 			Name: "brpoplpush", Usage: "<source> <destination> <timeout>",
@@ -88,7 +104,7 @@ func BlockSpecs() []command.Spec {
 			Summary: "Pops the last element of a list and pushes it to the front of another list. Blocks until one " +
 				"is available.",
 			Block: &command.Block{
-				Kind: object.List, Read: readPopPush, Attempt: listPopPush, Reply: same, Scalar: true,
+				Kind: object.List, Read: readPopPush, Attempt: attemptPopPush, Reply: same, Scalar: true,
 			},
 		},
 	}
@@ -139,35 +155,6 @@ func readPop(r *command.Request) (w command.Wanted, ok bool) {
 	w.First, w.Last = 1, len(r.Args)-2
 	w.Timeout, ok = WaitTime(r, len(r.Args)-1)
 	return w, ok
-}
-
-// readMove reads source destination LEFT|RIGHT LEFT|RIGHT timeout. Only the source is waited for.
-func readMove(r *command.Request) (w command.Wanted, ok bool) {
-	for i := 3; i <= 4; i++ {
-		if !r.Is(i, "left") && !r.Is(i, "right") {
-			r.Fail(command.ErrSyntax)
-			return w, false
-		}
-	}
-	w.First, w.Last = 1, 1
-	w.Timeout, ok = WaitTime(r, 5)
-	return w, ok
-}
-
-// readPopPush reads source destination timeout.
-func readPopPush(r *command.Request) (w command.Wanted, ok bool) {
-	w.First, w.Last = 1, 1
-	w.Timeout, ok = WaitTime(r, 3)
-	return w, ok
-}
-
-// listMove is an attempt of BLMOVE, listPopPush one of BRPOPLPUSH.
-func listMove(args [][]byte, _ *command.Wanted, _ [][]byte) [][]byte {
-	return [][]byte{[]byte("lmove"), args[1], args[2], args[3], args[4]}
-}
-
-func listPopPush(args [][]byte, _ *command.Wanted, _ [][]byte) [][]byte {
-	return [][]byte{[]byte("rpoplpush"), args[1], args[2]}
 }
 
 // readMPop reads timeout numkeys key [key ...] side [COUNT count].

@@ -135,8 +135,8 @@ func KeySpecs() []command.Spec {
 			Summary: "Copies the value of a key to a new key.",
 		}),
 		one(command.Spec{
-			Name: "move", Usage: "<key> <db>",
-			Arity: 3, Flags: command.WriteFlag | command.Fast, Since: "1.0.0",
+			Name: "move", Usage: "<key> <db> [REPLACE]",
+			Arity: -3, Flags: command.WriteFlag | command.Fast, Since: "1.0.0",
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			MayWait:  move, Summary: "Moves a key to another database.",
 		}),

@@ -347,8 +347,13 @@ func renameNoted(c *command.Call, from, to object.Key) (moved bool) {
 	return moved
 }
 
-// MOVE key db
+// MOVE key db [REPLACE]
 func move(r *command.Request) {
+	replace := len(r.Args) == 4 && r.Is(3, "replace")
+	if len(r.Args) > 3 && !replace {
+		r.Fail(command.WrongArity(r.Spec())) // as in Redis, which has no options
+		return
+	}
 	if r.OnlyDatabaseZero() {
 		r.Fail("ERR MOVE is not allowed in cluster mode")
 		return
@@ -361,7 +366,7 @@ func move(r *command.Request) {
 		r.Fail(ErrSameObject)
 		return
 	}
-	if beginTransfer(r, db, r.Args[1], true, true) == copied {
+	if beginTransfer(r, db, r.Args[1], !replace, true) == copied {
 		r.Reply.Int(1)
 	} else {
 		r.Reply.Int(0)

@@ -17,12 +17,12 @@ func ListSpecs() []command.Spec {
 			"arguments."
 		pops = "O(N) where N is the number of elements returned"
 	)
-	move := func(s command.Spec) command.Spec {
+	move := func(run func(*command.Call), s command.Spec) command.Spec {
 		s.Flags, s.FirstKey, s.LastKey, s.KeyStep = command.WriteFlag|command.DenyOOM, 1, 2, 1
 		s.KeyFlags = []command.KeyFlags{
 			command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyInsert,
 		}
-		s.Mode, s.Run = changes, lMove
+		s.Mode, s.Run = changes, run
 		return s
 	}
 	specs := []command.Spec{
@@ -44,11 +44,16 @@ func ListSpecs() []command.Spec {
 			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: lLen,
 			Summary: "Returns the length of a list.",
 		},
-		move(command.Spec{
+		move(lMove, command.Spec{
 			Name: "lmove", InPlace: true, Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT)",
 			Arity: 5, Since: "6.2.0",
 			Summary: "Returns an element after popping it from one list and pushing it to another. Deletes the list " +
 				"if the last element was moved.",
+		}),
+		move(lMoveMany, command.Spec{
+			Name: "lmovem", InPlace: true, Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT) " + manyMoveUsage,
+			Arity: -5, Since: "8.10.0", Complexity: pops,
+			Summary: "Moves up to or exactly a number of elements from one list to another, and returns them.",
 		}),
 		{
 			Name: "lmpop", Usage: "<numkeys> <key> ... (LEFT|RIGHT) [COUNT <count>]",
@@ -118,7 +123,7 @@ func ListSpecs() []command.Spec {
 			Summary: "Returns and removes the last elements of a list. Deletes the list if the last element was " +
 				"popped.",
 		},
-		move(command.Spec{
+		move(lMove, command.Spec{
 			Name: "rpoplpush", InPlace: true, Usage: "<source> <destination>",
 			Arity: 3, Since: "1.2.0", Deprecated: "`LMOVE` with the `RIGHT` and `LEFT` arguments",
 			DeprecatedSince: "6.2.0",

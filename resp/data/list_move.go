@@ -1,12 +1,15 @@
 package data
 
 import (
+	"slices"
+
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// LMOVE and RPOPLPUSH are one keyed command within a slot, and a transaction on both lists across slots. Only nodes of
+// A move between lists is one keyed command within a slot, and a transaction on both lists across slots. Only nodes of
 // protocol version 4 send kindred.end, kindred.push and kindred.take, the three parts of a move.
 
 // ends returns the ends that a command pops from and pushes to. ok is false for invalid arguments.
@@ -32,39 +35,98 @@ func sideOf(arg []byte) (side kind.Side, ok bool) {
 	}
 }
 
-// LMOVE source destination LEFT|RIGHT LEFT|RIGHT and RPOPLPUSH source destination, both keys in one slot: the element.
+const manyMoveUsage = "[((COUNT <count>|EXACTLY <count>) (OBO|BULK))]"
+
+// listMove holds the arguments of a move.
+type listMove struct {
+	from, to kind.Side
+	count    int64
+	exact    bool // fewer elements than count are not moved
+	bulk     bool // the elements keep their order; otherwise they move one by one
+}
+
+// parseListMove parses the ends in args, and options: [COUNT | EXACTLY count OBO | BULK].
+func parseListMove(args, options [][]byte) (q listMove, failure string) {
+	var ok bool
+	q.from, q.to, ok = ends(args)
+	q.count = 1
+	if !ok || (len(options) != 0 && len(options) != 3) {
+		return q, command.ErrSyntax
+	}
+	if len(options) == 0 {
+		return q, ""
+	}
+	q.exact, q.bulk = command.EqualFold(options[0], "exactly"), command.EqualFold(options[2], "bulk")
+	q.count, ok = wire.ParseInt(options[1])
+	switch {
+	case !q.exact && !command.EqualFold(options[0], "count"):
+		return q, command.ErrSyntax
+	case !ok || q.count < 1:
+		return q, errCount
+	case !q.bulk && !command.EqualFold(options[2], "obo"):
+		return q, command.ErrSyntax
+	}
+	return q, ""
+}
+
+// LMOVE source destination LEFT|RIGHT LEFT|RIGHT and RPOPLPUSH source destination: the element.
 func lMove(c *command.Call) {
-	from, to, ok := ends(c.Args)
-	if !ok {
-		c.Fail(command.ErrSyntax)
-		return
+	switch moved, ok := moveItems(c, nil); {
+	case !ok:
+	case len(moved) == 0:
+		c.Reply.Null()
+	default:
+		c.Reply.Bulk(moved[0])
+	}
+}
+
+// LMOVEM source destination LEFT|RIGHT LEFT|RIGHT [COUNT|EXACTLY count OBO|BULK]: the elements.
+func lMoveMany(c *command.Call) {
+	switch moved, ok := moveItems(c, c.Args[5:]); {
+	case !ok:
+	case len(moved) == 0:
+		c.Reply.NullArray()
+	default:
+		bulks(c, moved)
+	}
+}
+
+// moveItems moves elements from the first key to the second, and returns them in their new order.
+func moveItems(c *command.Call, options [][]byte) (moved [][]byte, ok bool) {
+	q, failure := parseListMove(c.Args, options)
+	if failure != "" {
+		c.Fail(failure)
+		return nil, false
 	}
 	source, target := c.Key(1), c.Key(2)
 	o, ok := readForUpdate(c, source, object.List)
-	if !ok {
-		return
+	if !ok || o == nil || (q.exact && o.Count(object.List) < q.count) {
+		return nil, ok
 	}
-	if o == nil {
-		c.Reply.Null()
-		return
-	}
-	_, ok = readForUpdate(c, target, object.List)
-	if !ok {
-		return
+	if _, ok = readForUpdate(c, target, object.List); !ok {
+		return nil, false
 	}
 	e := c.Access.Edit(source)
-	for _, value := range kind.Pop(e, from, 1) {
-		if source == target { // keeps its deadline, although it may be briefly empty
-			kind.Push(e, to, value)
-		} else {
-			kind.End(e)
-			pushed := begin(c, target)
-			kind.Push(pushed, to, value)
-			pushed.Count(0) // a move is one change
-		}
-		e.Count(1)
-		c.Reply.Bulk(value)
+	moved = kind.Pop(e, q.from, q.count)
+	if len(moved) == 0 {
+		return nil, true
 	}
+	if q.bulk && q.from == q.to {
+		slices.Reverse(moved)
+	}
+	if source == target { // keeps its deadline, although it may be briefly empty
+		kind.Push(e, q.to, moved...)
+	} else {
+		kind.End(e)
+		pushed := begin(c, target)
+		kind.Push(pushed, q.to, moved...)
+		pushed.Count(0) // a moved element is one change
+	}
+	e.Count(len(moved))
+	if q.to == kind.Left {
+		slices.Reverse(moved)
+	}
+	return moved, true
 }
 
 // kindred.end key LEFT|RIGHT → [spot, element], or null

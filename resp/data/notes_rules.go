@@ -36,7 +36,7 @@ func eventRules() map[string]func(*command.Notifier) {
 		"rename": noteRename, "renamenx": noteRename, "copy": noteMade(1, "copy_to"),
 		"restore": noteMade(0, "restore"), "restore-asking": noteMade(0, "restore"),
 		"setnx": noteEachSet, "getset": noteEachSet,
-		"lmove": noteListMove, "rpoplpush": noteListMove,
+		"lmove": noteListMove, "lmovem": noteListMove, "rpoplpush": noteListMove,
 		"lmpop": notePops(pubsub.ListEvents, "lpop", "rpop", listSides),
 		"ltrim": noteTrim,
 		"sadd":  noteAdded(pubsub.SetEvents, "sadd"), "smove": noteSetMove,

@@ -28,6 +28,13 @@ func SetSpecs() []command.Spec {
 			Run: combinedInto(how), Summary: summary,
 		}
 	}
+	size := func(name, since, summary string, run func(*command.Call)) command.Spec {
+		return command.Spec{
+			Name: name, Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access,
+			Since: since, Complexity: total, Summary: summary,
+			Mode: reads, Run: run, NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedSets,
+		}
+	}
 	specs := []command.Spec{
 		combine("sdiff", total, "Returns the difference of multiple sets.", difference).WithUsage("<key> ..."),
 		combine("sinter", least, "Returns the intersect of multiple sets.", intersection).WithUsage("<key> ..."),
@@ -50,13 +57,12 @@ func SetSpecs() []command.Spec {
 			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: sCard,
 			Summary: "Returns the number of members in a set.",
 		},
-		{
-			Name: "sintercard", Usage: "<numkeys> <key> ... [LIMIT <limit>]",
-			Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access,
-			Since: "7.0.0", Complexity: total,
-			Mode: reads, Run: sInterCard, NeedsMayWait: command.Misnumbered(1), MayWait: misnumberedSets,
-			Summary: "Returns the number of members of the intersect of multiple sets.",
-		},
+		size("sdiffcard", "8.10.0", "Returns the number of members of the difference of multiple sets.",
+			combinedCount(difference, false)).WithUsage("<numkeys> <key> ... [LIMIT <limit>]"),
+		size("sintercard", "7.0.0", "Returns the number of members of the intersect of multiple sets.",
+			combinedCount(intersection, false)).WithUsage("<numkeys> <key> ... [LIMIT <limit>]"),
+		size("sunioncard", "8.10.0", "Returns the number of members of the union of multiple sets.",
+			combinedCount(unsortedUnion, true)).WithUsage("<numkeys> <key> ... [APPROX] [LIMIT <limit>]"),
 		{
 			Name: "sismember", Usage: "<key> <member>", Element: 2,
 			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: sIsMember,

@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -96,9 +97,9 @@ func (s localSet) each(visit func(string) bool) {
 	}
 }
 
-// readSets reads the sets of the keys from argument i on. On failure it writes the error reply.
-func readSets(c *command.Call, i int) (out []members, ok bool) {
-	for ; i < len(c.Args); i++ {
+// readSets reads the sets of the keys from argument i up to end. On failure it writes the error reply.
+func readSets(c *command.Call, i, end int) (out []members, ok bool) {
+	for ; i < end; i++ {
 		o, ok := read(c, c.Key(i), object.Set)
 		if !ok {
 			return nil, false
@@ -111,7 +112,7 @@ func readSets(c *command.Call, i int) (out []members, ok bool) {
 // SUNION, SINTER and SDIFF key [key ...] in one slot.
 func combined(how combination) func(*command.Call) {
 	return func(c *command.Call) {
-		sets, ok := readSets(c, 1)
+		sets, ok := readSets(c, 1, len(c.Args))
 		if !ok {
 			return
 		}
@@ -136,7 +137,7 @@ func storeMode(args [][]byte) cluster.Mode {
 // SUNIONSTORE, SINTERSTORE and SDIFFSTORE destination key [key ...] in one slot.
 func combinedInto(how combination) func(*command.Call) {
 	return func(c *command.Call) {
-		sets, ok := readSets(c, 2)
+		sets, ok := readSets(c, 2, len(c.Args))
 		if !ok {
 			return
 		}
@@ -206,54 +207,49 @@ func storeMembers(c *command.Call) {
 	store(c, c.Key(1), result)
 }
 
-// SINTERCARD numkeys key [key ...] [LIMIT limit], in one slot.
-func sInterCard(c *command.Call) {
-	keys, _ := command.Numbered(c.Args, 1, c.Spec().Name)
-	limit, failure := parseLimit(c.Args[2+keys:])
-	if failure != "" {
-		c.Fail(failure)
-		return
-	}
-	var sets []members
-	for i := range keys {
-		o, ok := read(c, c.Key(2+i), object.Set)
+// SINTERCARD, SUNIONCARD and SDIFFCARD numkeys key [key ...] [LIMIT limit]. SUNIONCARD's APPROX counts exactly too.
+func combinedCount(how combination, takesApprox bool) func(*command.Call) {
+	return func(c *command.Call) {
+		keys, _ := command.Numbered(c.Args, 1, c.Spec().Name)
+		limit, failure := parseLimit(c.Args[2+keys:], takesApprox)
+		if failure != "" {
+			c.Fail(failure)
+			return
+		}
+		sets, ok := readSets(c, 2, 2+keys)
 		if !ok {
 			return
 		}
-		sets = append(sets, newLocalSet(o))
+		n := int64(0)
+		how(sets, func(string) bool {
+			n++
+			return n < limit
+		})
+		c.Reply.Int(n)
 	}
-	c.Reply.Int(common(sets, limit))
 }
 
-// common is how many members sets have in common, up to a limit.
-func common(sets []members, limit int64) (n int64) {
-	intersection(sets, func(string) bool {
-		n++
-		return n < limit
-	})
-	return n
-}
-
-// parseLimit parses the options of SINTERCARD.
-func parseLimit(args [][]byte) (limit int64, failure string) {
+// parseLimit parses the options of such a command.
+func parseLimit(args [][]byte, takesApprox bool) (limit int64, failure string) {
 	limit = math.MaxInt64
-	for ; len(args) > 0; args = args[2:] {
+	for ; len(args) > 0; args = args[1:] {
+		if takesApprox && command.EqualFold(args[0], "approx") {
+			continue
+		}
 		if len(args) < 2 || !command.EqualFold(args[0], "limit") {
 			return 0, command.ErrSyntax
 		}
-		n, ok := wire.ParseInt(args[1])
+		args = args[1:]
+		n, ok := wire.ParseInt(args[0])
 		if !ok || n < 0 {
 			return 0, "ERR LIMIT can't be negative"
 		}
-		limit = n
-		if n == 0 {
-			limit = math.MaxInt64
-		}
+		limit = cmp.Or(n, math.MaxInt64)
 	}
 	return limit, ""
 }
 
-// misnumberedSets replies to SINTERCARD with an invalid numkeys.
+// misnumberedSets replies to such a command with an invalid numkeys.
 func misnumberedSets(r *command.Request) {
 	if n, ok := wire.ParseInt(r.Args[1]); ok && n > 0 {
 		r.Fail("ERR Number of keys can't be greater than number of args")

@@ -1,10 +1,14 @@
 package data
 
-import "github.com/kindredkv/kindred/resp/command"
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/resp/command"
+)
 
 // ZsetSpecs returns the commands on sorted sets.
 func ZsetSpecs() []command.Spec {
-	return append(zsetMemberSpecs(), zsetRangeSpecs()...)
+	return slices.Concat(zsetMemberSpecs(), zsetRangeSpecs(), zsetMoveSpecs())
 }
 
 // zsetMemberSpecs returns the commands on members, on single sorted sets and on several.

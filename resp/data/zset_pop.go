@@ -64,6 +64,16 @@ func writePopped(c *command.Call, popped []kind.SortKey) {
 	}
 }
 
+// writeScored is writePopped with the pairs nested in RESP2 too.
+func writeScored(c *command.Call, members []kind.SortKey) {
+	c.Reply.Array(len(members))
+	for _, s := range members {
+		c.Reply.Array(2)
+		c.Reply.BulkString(s.Member())
+		c.Reply.Double(s.Score())
+	}
+}
+
 // ZMPOP numkeys key [key ...] MIN | MAX [COUNT count], all keys in one slot: from the first that is not empty.
 func zMPop(c *command.Call) {
 	q, failure := parseMultiPop(c.Args[1:], scoreSides)
@@ -83,13 +93,7 @@ func zMPop(c *command.Call) {
 			if q.count == 1 {
 				c.Access.PrefetchPops(key, q.last)
 			}
-			popped := popScored(c, key, o, q.count, q.last)
-			c.Reply.Array(len(popped))
-			for _, s := range popped {
-				c.Reply.Array(2)
-				c.Reply.BulkString(s.Member())
-				c.Reply.Double(s.Score())
-			}
+			writeScored(c, popScored(c, key, o, q.count, q.last))
 			return
 		}
 	}

@@ -254,7 +254,7 @@ func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 	w, from := b.wanted, a.Key
 	if b.waiter.Atomic {
 		from = 0
-	} else if a.Max > 0 {
+	} else if a.Max > 0 && !w.Exact {
 		w.Count = min(w.Count, int64(a.Max))
 	}
 	b.tried = b.spec.Block.Attempt(b.args, &w, keys[from:a.Key+1])
@@ -284,7 +284,7 @@ func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][
 	b.command.DB = r.Databases.Stored(b.waiter.Keys[0].DB) // for undo
 	transaction.StartAttempt(&r, b.args, a.Key, &out, func(err error) {
 		if b.recordOutcome(a, out.Buf, err); a.Outcome == blocking.Unavailable {
-			a.Outcome = blocking.OthersUnavailable
+			a.Outcome = blocking.Skipped
 		}
 		done()
 	})
@@ -312,6 +312,9 @@ func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 		a.Found, _ = strconv.Atoi(strings.TrimSpace(string(reply[min(1, len(reply)):])))
 		return
 	case command.IsNull(reply):
+		if b.wanted.Exact {
+			a.Outcome = blocking.Skipped
+		}
 		return
 	default:
 		b.spec.Block.Reply(&w, reply)

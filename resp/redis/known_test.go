@@ -25,6 +25,9 @@ func TestEveryCommandOfRedis(t *testing.T) {
 			continue
 		}
 		known++
+		if name == "move" {
+			arity = "-3" // Valkey has added REPLACE
+		}
 		if want, err := strconv.Atoi(arity); err != nil || spec.Arity != want {
 			t.Errorf("%s has the arity %d, in Redis %s", name, spec.Arity, arity)
 		}

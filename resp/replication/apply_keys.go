@@ -76,7 +76,7 @@ func otherDatabases(args [][]byte) (list []int) {
 		}
 	}
 	switch {
-	case len(args) == 3 && command.EqualFold(args[0], "move"):
+	case len(args) >= 3 && command.EqualFold(args[0], "move"):
 		add(args[2])
 	case command.EqualFold(args[0], "copy"):
 		for i := 3; i+1 < len(args); i++ {
