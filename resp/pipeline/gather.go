@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"strings"
+
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine/object"
@@ -37,6 +39,10 @@ func (p *pipeline) gatherOne(args [][]byte, choice ring.Quorum) {
 		}
 	}
 	if refusal := p.h.Refusal(p.s, spec, args, choice); refusal != "" {
+		if spec != nil && spec.FullName() == "exec" { // a client takes any reply for the end of its transaction
+			command.EndMulti(p.s)
+			refusal = command.ExecAbortPrefix + strings.TrimPrefix(refusal, "ERR ")
+		}
 		p.reject(spec, refusal)
 		return
 	}

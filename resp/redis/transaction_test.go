@@ -293,3 +293,14 @@ func TestATransactionRunsOnlyUnderItsLease(t *testing.T) {
 		})
 	}
 }
+
+// After a refused EXEC, a pooled connection must not go on queuing the commands of its next user.
+func TestRefusedExecEndsTheTransaction(t *testing.T) {
+	const discarded = "EXECABORT Transaction discarded because of: "
+	n := newKeyspace(t)
+	n.expect(t, n.session(), "acl setuser u on nopass ~* +@all -exec", "OK",
+		"multi", "OK", "set k v", "QUEUED",
+		"exec nx k", discarded+"wrong number of arguments for 'exec' command", "exists k", "0",
+		"auth u any", "OK", "multi", "OK", "set k v", "QUEUED",
+		"exec", discarded+"NOPERM User u has no permissions to run the 'exec' command", "exists k", "0")
+}
