@@ -24,9 +24,17 @@ type StreamTrim struct {
 	Policy      ReferencePolicy
 }
 
-// trimBlock is the number of entries that an approximate trim removes at once: Redis's default of
-// stream-node-max-entries.
-const trimBlock = 100
+// A block is limited as a node of a stream is by default in Redis.
+const maxBlockEntries, maxBlockBytes = 100, 4096
+
+// trimBlock returns the number of entries that an approximate trim removes at once, if all are as long as the first.
+func trimBlock(o *object.Object) int64 {
+	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
+		fitting := maxBlockBytes / max(1, len(entry.cell.Newest().Payload))
+		return int64(max(1, min(fitting, maxBlockEntries)))
+	}
+	return maxBlockEntries
+}
 
 // Apply trims the stream o, which may be nil, and returns the number of entries removed. It calls edit only if there
 // are any.
@@ -64,8 +72,8 @@ func (t *StreamTrim) excess(o *object.Object) int64 {
 	if t.Limit > 0 {
 		n = min(n, t.Limit)
 	}
-	if t.Approximate && n < length {
-		n -= n % trimBlock
+	if t.Approximate && 0 < n && n < length {
+		n -= n % trimBlock(o)
 	}
 	return max(n, 0)
 }
@@ -76,11 +84,11 @@ func (t *StreamTrim) excess(o *object.Object) int64 {
 func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
 	references, length := ReferencesOf(o), StreamLength(o)
 	defer references.stop()
-	seen, lastBlock := int64(0), false
+	perBlock, seen, lastBlock := trimBlock(o), int64(0), false
 	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
 		removed := int64(len(ids))
-		if seen%trimBlock == 0 {
-			block := min(trimBlock, length-seen)
+		if seen%perBlock == 0 {
+			block := min(perBlock, length-seen)
 			if lastBlock || t.Limit > 0 && removed+block > t.Limit {
 				break
 			}

@@ -126,3 +126,16 @@ func TestStreamStateMovesBetweenRedis8AndANode(t *testing.T) {
 		}
 	}
 }
+
+// An approximate trim leaves less than a block too much, which is few entries if they are long.
+func TestApproximateTrimOfLongEntries(t *testing.T) {
+	for size, want := range map[int]string{1: "60", 1000: "12", 5000: "10"} {
+		overStores(t, func(t *testing.T, n *node) {
+			s := n.session()
+			for range 60 {
+				n.run(s, "xadd x maxlen ~ 10 * f "+strings.Repeat("v", size))
+			}
+			n.expect(t, s, "xlen x", want)
+		})
+	}
+}
