@@ -26,7 +26,8 @@ setbit K @ 1|setex K 99999 @|setnx $new@ @|setrange K @ @|strlen K|substr K 0 @|
 	{"rpush K 1 2 3 4 5< 10000#>", "lrange K 0 -1", `blmove K K left right 0.001|blmpop 0.001 2 K K left|
 blpop K 0.001|brpop K K 0.001|brpoplpush K K 0.001|lindex K @|linsert K before 3 @|llen K|lmove K K right left|
 lmpop 2 K K right count 2|lpop K|lpos K @|lpush K @|lpushx K @|lrange K 0 @|lrem K 1 @|lset K 1 @|ltrim K 1 -1|rpop K 2|
-rpoplpush K K|rpush K @|rpushx K @|sort K desc|sort K store K|sort_ro K limit 0 2 get $*|` + genericCommands},
+rpoplpush K K|rpush K @|rpushx K @|sort K desc|sort K store K|sort_ro K limit 0 2 get $*|
+lmovem K K left left count 1@ bulk|blmovem K K right left 0.001 exactly 3 obo|move K 1 replace|` + genericCommands},
 	{"hset K 1 1 2 2 3 3< field# 1>", "hgetall K", `hdel K @ @|hexists K @|hexpire K 99999 nx fields 1 @|
 hexpireat K 400000000@ gt fields 1 @|hexpiretime K fields 1 @|hget K @|hgetall K|hgetdel K fields 1 @|
 hgetex K exat 4000000000 fields 1 @|hincrby K @ 1|hincrbyfloat K @ 0.5|hkeys K|hlen K|hmget K @ @|hmset K @ @|
@@ -35,13 +36,14 @@ hpttl K fields 1 @|hrandfield K 999|hscan K 0 count 999|hset K @ @|hsetex K fnx 
 httl K fields 1 @|hvals K`},
 	{"sadd K @ @ @ @< member#>", "smembers K", `sadd K @|scard K|sdiff K K|sdiffstore K K K|sinter K K|
 sintercard 2 K K|sinterstore K K K|sismember K @|smembers K|smismember K @ @|smove K K @|spop K 999|srandmember K 999|
-srem K @ @|sscan K 0 count 999|sunion K K|sunionstore K K K`},
+srem K @ @|sscan K 0 count 999|sunion K K|sunionstore K K K|sdiffcard 2 K K|sunioncard 2 K K limit @`},
 	{"zadd K 1 @ 1 @ 1 @< 1 member#>", "zrange K 0 -1 withscores", `bzmpop 0.001 2 K K min|bzpopmax K 0.001|
 bzpopmin K K 0.001|zadd K gt ch @ @|zcard K|zcount K 0 @|zdiff 2 K K|zdiffstore K 2 K K|zincrby K 1 @|zinter 2 K K|
 zintercard 2 K K|zinterstore K 2 K K|zlexcount K - [@|zmpop 2 K K max|zmscore K @ @|zpopmax K|zpopmin K 2|
 zrandmember K 999|zrange K 0 @|zrangebylex K - [@|zrangebyscore K 0 @|zrangestore K K 1 -1|zrank K @|zrem K @ @|
 zremrangebylex K - [@|zremrangebyrank K 0 0|zremrangebyscore K @ @|zrevrange K 0 @|zrevrangebylex K [@ -|
-zrevrangebyscore K @ 0|zrevrank K @|zscan K 0 count 999|zscore K @|zunion 2 K K|zunionstore K 2 K K`},
+zrevrangebyscore K @ 0|zrevrank K @|zscan K 0 count 999|zscore K @|zunion 2 K K|zunionstore K 2 K K|
+zmove K K max count 2|zmove K K byscore 0 @|bzmove K K min 0.001|zmovemember K K nx members 2 @ @`},
 	{"geoadd K 1 1 1 2 2 2< 50.# 50 member#>", "zrange K 0 -1 withscores", `geoadd K ch @ @ @|geodist K 1 2|
 geohash K @|geopos K @|georadius K 1 1 500 km store K|georadius_ro K 1 1 500 km asc|georadiusbymember K 1 500 km asc|
 georadiusbymember_ro K 1 500 km asc|geosearch K frommember 1 byradius 500 km asc|

@@ -34,6 +34,9 @@ var atomicExamples = [][2]string{
 	{"rpush L a", "brpop K L 1"},
 	{"rpush K a", "brpoplpush K L 1"}, {"zadd L 1 a", "bzmpop 1 2 K L min"}, {"zadd L 1 a", "bzpopmax K L 1"},
 	{"zadd L 1 a", "bzpopmin K L 1"},
+	{"rpush K a b", "lmovem K L left right count 2 obo"}, {"rpush K a b", "blmovem K L left right 1 exactly 2 bulk"},
+	{"zadd K 1 a", "zmove K L min"}, {"zadd K 1 a", "bzmove K L max 1"}, {"zadd K 1 a", "zmovemember K L members 1 a"},
+	{"sadd K a", "sdiffcard 2 K L"}, {"sadd K a", "sunioncard 2 K L"},
 }
 
 // severalKeys reports whether a command may have several keys, or run in several phases.
