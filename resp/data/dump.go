@@ -1,7 +1,6 @@
 package data
 
 import (
-	"bytes"
 	"errors"
 	"strconv"
 
@@ -120,7 +119,16 @@ func restore(c *command.Call) {
 		c.Fail("ERR Invalid TTL value, must be >= 0")
 		return
 	}
-	v, err := rdb.Decode(c.Args[3], c.Settings.ProtoMaxBulkLen)
+	// A few bytes can stand for a very long value, which is not to be built where others wait.
+	const quickBytes = 1 << 20
+	most := c.Settings.ProtoMaxBulkLen
+	v, err := rdb.Decode(c.Args[3], min(quickBytes, most))
+	if errors.Is(err, rdb.ErrBudget) {
+		if !c.Access.MayAllocate(most) {
+			return
+		}
+		v, err = rdb.Decode(c.Args[3], most)
+	}
 	var unsupported *rdb.TypeError
 	switch {
 	case errors.As(err, &unsupported):
@@ -165,7 +173,7 @@ func restoreValue(c *command.Call, key object.Key, v *rdb.Value, at int64) {
 	}
 	switch v.Kind {
 	case rdb.String:
-		kind.Set(e, bytes.Clone(v.Elements[0]), false)
+		kind.Set(e, v.Elements[0], false)
 	case rdb.List:
 		kind.Push(e, kind.Right, v.Elements...)
 	case rdb.Set:

@@ -3,7 +3,6 @@ package rdb
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
 )
@@ -39,18 +38,15 @@ func parseBitmap(portable []byte, length uint64) (*roaring.Bitmap, error) {
 	return offsets, nil
 }
 
-// appendBitmap appends n bytes of a bitmap, from the byte at first on.
-func appendBitmap(b []byte, offsets *roaring.Bitmap, first, n uint64) []byte {
-	b = slices.Grow(b, int(n))
-	out := b[len(b) : len(b)+int(n)]
-	clear(out)
-	window := roaring.New()
+// bitmapBytes returns n bytes of a bitmap, from the byte at first on.
+func bitmapBytes(offsets *roaring.Bitmap, first, n uint64) []byte {
+	b, window := make([]byte, n), roaring.New()
 	window.AddRange(8*first, 8*(first+n))
 	window.And(offsets)
 	for start, end := range window.Ranges() {
-		setBits(out, uint64(start)-8*first, end-8*first)
+		setBits(b, uint64(start)-8*first, end-8*first)
 	}
-	return b[:len(b)+int(n)]
+	return b
 }
 
 // setBits sets the bits from start up to end, which is excluded. Bit 0 is the highest of the first byte.
@@ -65,12 +61,8 @@ func setBits(b []byte, start, end uint64) {
 // bitmap reads the payload of a bitmap.
 func (d *decoder) bitmap() *Value {
 	length := d.number()
-	if length > maxBitmapBytes {
+	if length > uint64(min(d.budget, maxBitmapBytes)) {
 		d.budget = -1
-	} else {
-		d.budget -= int64(length)
-	}
-	if d.budget < 0 {
 		d.fail()
 		return &Value{}
 	}
@@ -79,7 +71,7 @@ func (d *decoder) bitmap() *Value {
 		d.fail()
 		return &Value{}
 	}
-	return &Value{Kind: String, Elements: [][]byte{appendBitmap([]byte{}, offsets, 0, length)}}
+	return &Value{Kind: String, Elements: [][]byte{bitmapBytes(offsets, 0, length)}}
 }
 
 // beginBitmap prepares to read a bitmap of a file as a string. It returns nil if it has skipped the key, or failed.
@@ -101,7 +93,7 @@ func (r *Reader) beginBitmap() *parts {
 		if length <= wholeParts*r.partBytes {
 			n = length
 		}
-		s.kept = appendBitmap(s.kept, offsets, length-p.left, n)
+		s.kept = append(s.kept, bitmapBytes(offsets, length-p.left, n)...)
 	}
 	return p
 }

@@ -78,6 +78,9 @@ func TestPayloadsOfRecentServers(t *testing.T) {
 	if _, err := Decode(withFooter("!"+someBits, newestVersion), 3); !errors.Is(err, ErrBudget) {
 		t.Errorf("a bitmap above the budget: %v", err)
 	}
+	if _, err := Decode(withFooter("!\x40\x64"+someBits[1:], newestVersion), 100); err != nil {
+		t.Errorf("a bitmap as long as the budget: %v", err)
+	}
 }
 
 // describedFile describes the values of a file by key, and checks that nodes of earlier releases could read them.
@@ -186,7 +189,7 @@ func FuzzBitmap(f *testing.F) {
 		if err != nil {
 			return
 		}
-		text := appendBitmap(nil, offsets, 0, length)
+		text := bitmapBytes(offsets, 0, length)
 		for bit := range roaring.Values(offsets) {
 			if text[bit/8]&(0x80>>(bit%8)) == 0 {
 				t.Fatalf("bit %d is not set", bit)

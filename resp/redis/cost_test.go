@@ -3,6 +3,7 @@ package redis
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -121,5 +122,18 @@ func TestLongInputsTakeLinearWork(t *testing.T) {
 		if small, large := work(1000), work(4000); large > 8*small {
 			t.Errorf("%s: %d bytes, and %d for four times the input", c.command, small, large)
 		}
+	}
+}
+
+// A short payload can stand for a long value. RESTORE must leave the shard before it builds that.
+func TestRestoreOfALongValueIsStopped(t *testing.T) {
+	// This is what Redis 8.12 dumps for a bitmap of 2,500,001 zero bytes.
+	const zeros = "!\x80\x00&%\xa1\x08\x00\x00\x00\x00\x00\x00\x00\x00\x11\x00\x93\xfd\x91o\xbe\x7f\xb3E"
+	n := newKeyspace(t)
+	s := n.session()
+	restore := [][]byte{[]byte("restore"), []byte("k"), []byte("0"), []byte(zeros)}
+	batch := slices.Concat(batchOf("multi", "exists elsewhere"), [][][]byte{restore}, batchOf("strlen k", "exec"))
+	if got := fmt.Sprint(n.replies(t, s, batch)[4]); got != "[0 OK 2500001]" || !n.cluster.stopped.Load() {
+		t.Errorf("%s; stopped: %t", got, n.cluster.stopped.Load())
 	}
 }
