@@ -229,7 +229,7 @@ func inertList() []inert {
 		{name: "tls-dh-params-file", value: "", kind: str},
 		{
 			name: "tls-expected-peer-name", value: "", kind: str,
-			caveat: "nodes authenticate each other with secret; a rediss:// URL verifies the name of a followed Redis",
+			caveat: "nodes use secret; a rediss:// URL verifies the name of a followed Redis",
 		},
 		{name: "tls-groups", value: "", kind: str, caveat: "client and node agree on any of Go's default groups"},
 		{name: "tls-prefer-server-ciphers", value: "no", kind: yn},
