@@ -120,8 +120,8 @@ func (g *GroupCommit) Flush(base *Base) error {
 		if len(g.logged) > 0 {
 			base.ChangeLog.Append(g.logged...)
 		}
+		base.Observer.Notify(g.observed) // a client that is woken has its invalidations
 		base.Watched.Notify(g.woken)
-		base.Observer.Notify(g.observed)
 		base.Flushed()
 	}
 	*g = GroupCommit{logged: reuse(g.logged), woken: reuse(g.woken), observed: reuse(g.observed)}

@@ -248,13 +248,19 @@ func (s *Session) BeginWait(copied int) {
 	}
 }
 
-// EndWait ends the blocked state that BeginWait began.
+// EndWait ends the blocked state that BeginWait began. Messages that have arrived so far precede the reply, even if
+// that is in Out already: a worker must not get a job before the invalidations of what was written for it.
 func (s *Session) EndWait() {
 	if c := s.conn; c != nil {
 		c.pushes.mu.Lock() // later pushes wait for the end of the batch
 		c.blocked.Store(false)
 		c.pushes.mu.Unlock()
 		c.server.blocked.Add(-1)
+		reply := s.Out.Buf
+		s.Out.Buf = nil
+		s.TakePushes()
+		s.Queue(nil)
+		s.Out.Buf = reply
 	}
 }
 

@@ -1,7 +1,10 @@
 package redis
 
 import (
+	"io"
 	"maps"
+	"net"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
@@ -40,4 +43,42 @@ func compareInvalidations(t *testing.T, n *node) {
 			}
 		}
 	}
+}
+
+// A worker must not get a job before the invalidations of what was written for it.
+func TestInvalidationsPrecedeTheReplyOfABlockedClient(t *testing.T) {
+	n := standaloneOn(t, disktest.New(), inRecords)
+	_, ours := talkersBeside(t, n)
+	for wait, push := range map[string]string{
+		"blpop q 0": "lpush q job", "xread block 0 streams x $": "xadd x * f job",
+	} {
+		for range 20 {
+			worker, writer := ours.dial(), ours.dial()
+			readUntil(t, worker, "hello 3\r\nclient tracking on\r\nget input\r\nping\r\n"+wait, "PONG")
+			for info := ""; !strings.Contains(info, "blocked_clients:1\r"); {
+				info = readUntil(t, writer, "info clients\r\nping", "PONG")
+			}
+			readUntil(t, writer, "set input new\r\n"+push+"\r\nping", "PONG")
+			if before := readUntil(t, worker, "", "job"); !strings.Contains(before, "input") {
+				t.Fatalf("%s: only %q precedes the job", wait, before)
+			}
+			_, _ = worker.Close(), writer.Close() // the test is done with them
+		}
+	}
+}
+
+// readUntil sends lines, and returns what arrives before a word.
+func readUntil(t *testing.T, conn net.Conn, lines, word string) string {
+	t.Helper()
+	_, err := io.WriteString(conn, lines+"\r\n")
+	for got, b := "", make([]byte, 4096); err == nil; {
+		var n int
+		n, err = conn.Read(b)
+		got += string(b[:n])
+		if before, _, found := strings.Cut(got, word); found {
+			return before
+		}
+	}
+	t.Fatal(err)
+	return ""
 }
