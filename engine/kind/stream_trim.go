@@ -24,16 +24,17 @@ type StreamTrim struct {
 	Policy      ReferencePolicy
 }
 
-// A block is limited as a node of a stream is by default in Redis.
-const maxBlockEntries, maxBlockBytes = 100, 4096
+// Redis ends a block at 100 entries or 4 KB by default. The bytes here also include IDs and the names of fields.
+const maxBlockEntries, maxBlockBytes = 100, 8 << 10
 
-// trimBlock returns the number of entries that an approximate trim removes at once, if all are as long as the first.
+// trimBlock returns the number of entries that an approximate trim removes at once. It goes by their average length,
+// which is known without reading any.
 func trimBlock(o *object.Object) int64 {
-	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
-		fitting := maxBlockBytes / max(1, len(entry.cell.Newest().Payload))
-		return int64(max(1, min(fitting, maxBlockEntries)))
+	cells, bytes := o.Content()
+	if bytes <= 0 {
+		return maxBlockEntries
 	}
-	return maxBlockEntries
+	return max(1, min(maxBlockBytes*int64(cells)/int64(bytes), maxBlockEntries))
 }
 
 // Apply trims the stream o, which may be nil, and returns the number of entries removed. It calls edit only if there
@@ -82,6 +83,9 @@ func (t *StreamTrim) excess(o *object.Object) int64 {
 // to its limit. As in Redis, a trim by length ends with the first block that it could not remove as a whole even if no
 // group needed it.
 func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
+	if o == nil {
+		return nil
+	}
 	references, length := ReferencesOf(o), StreamLength(o)
 	defer references.stop()
 	perBlock, seen, lastBlock := trimBlock(o), int64(0), false

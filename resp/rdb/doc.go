@@ -4,8 +4,8 @@
 // A payload is a type (1 byte), the value, the format version (2 bytes, little endian), and the CRC-64 of everything
 // before it (8 bytes, little endian). Contents use the oldest encoding that can hold a value, and that encoding's
 // version: 9 by default, which Redis 5 and later read; 10 (Redis 7.0) for streams; 12 (Redis 7.4) for hashes with field
-// TTLs. Decode accepts every version up to 17, those of Valkey 9, and every encoding of Redis up to 8.12 except those of
-// release candidates. Compact hashes become hashes, and compressed bitmaps strings. Other types are rejected by name.
+// TTLs. Decode accepts every version up to 17, those of Valkey 9, and every encoding of Redis up to 8.12 except those
+// of release candidates. Compact hashes become hashes, and bitmaps strings. Other types are rejected by name.
 //
 // Contents are encoded in pieces, as their elements are read. A Dialect writes what one kind of server can read. A
 // Reader streams a file and returns its values as payloads. It splits a large value into parts, and decodes only what

@@ -129,7 +129,7 @@ func TestStreamStateMovesBetweenRedis8AndANode(t *testing.T) {
 
 // An approximate trim leaves less than a block too much, which is few entries if they are long.
 func TestApproximateTrimOfLongEntries(t *testing.T) {
-	for size, want := range map[int]string{1: "60", 1000: "12", 5000: "10"} {
+	for size, want := range map[int]string{1: "60", 2000: "12", 9000: "10"} {
 		overStores(t, func(t *testing.T, n *node) {
 			s := n.session()
 			for range 60 {
