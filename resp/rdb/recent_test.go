@@ -130,7 +130,12 @@ func TestFilesOfRecentServers(t *testing.T) {
 			t.Errorf("%q: %q", file, got)
 		}
 	}
+	const emptyListpack = "\x07\x07\x00\x00\x00\x00\x00\xff"
+	if got := describedFile(t, "REDIS0017\x22\x01k"+farDeadline+emptyListpack, partBytes); len(got) > 0 {
+		t.Errorf("a set without members: %q", got)
+	}
 	for name, file := range map[string]string{
+		"a hash without a template": "REDIS0017\x1e\x01k" + emptyListpack,
 		"an unknown template":       "REDIS0017 \x01k\x05\x01x",
 		"a template without fields": "REDIS0017\xf2\x00\x00 \x01k\x00",
 		"too few values": "REDIS0017\xf2\x01\x02\x01a\x01b" +

@@ -194,11 +194,11 @@ func (s *source) string() []byte {
 	return out
 }
 
-// listpack reads a string that holds a listpack, and returns the elements. There is at least one.
+// listpack reads a string that holds a listpack, and returns the elements.
 func (s *source) listpack() [][]byte {
 	d := decoder{b: appendString(nil, s.string())}
 	elements := d.listpack()
-	if len(elements) == 0 {
+	if d.failed {
 		s.fail(ErrFormat)
 	}
 	return elements

@@ -64,7 +64,9 @@ func (r *Reader) beginCompactHash(packed bool) *parts {
 	keepValue := s.skipString
 	if !packed {
 		names = r.template(s.number())
-	} else if values := s.listpack(); len(values) > 0 {
+	} else if values := s.listpack(); len(values) == 0 {
+		s.fail(ErrFormat)
+	} else {
 		id, err := strconv.ParseUint(string(values[0]), 10, 64)
 		if names = r.template(id); err != nil || len(names) != len(values)-1 {
 			s.fail(ErrFormat)

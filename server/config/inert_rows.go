@@ -102,7 +102,7 @@ func inertList() []inert {
 		{name: "hide-user-data-from-log", value: "no", kind: yn},
 		{name: "hll-sparse-max-bytes", value: "3000", kind: size},
 		{name: "hotkeys-sampling-percentage", value: "1", kind: num(1, 100)},
-		{name: "hotkeys-top-k", value: "0", kind: num(0, 1000), caveat: "HOTKEYS with a count lists the most used keys"},
+		{name: "hotkeys-top-k", value: "0", kind: num(0, 1000), caveat: "HOTKEYS 10 lists the most used keys"},
 		{name: "hotkeys-window-seconds", value: "1", kind: num(1, 300)},
 		{name: "hz", value: "10", kind: count},
 		{name: "ignore-warnings", value: "", kind: str},

@@ -211,8 +211,8 @@ func FuzzLoad(f *testing.F) {
 // The files that Redis 8.10, Redis 8.12 and Valkey 9.2 ship set these directives.
 func TestLoadRecentDefaults(t *testing.T) {
 	for _, line := range []string{
-		`backupdirname "backupdir"`, "backup-sealed-ttl 0", "hash-min-template-entries 0", "hash-max-template-entries 0",
-		"hash-rdb-load-min-template-entries 0", "hash-rdb-load-max-template-entries 0",
+		`backupdirname "backupdir"`, "backup-sealed-ttl 0", "hash-min-template-entries 0",
+		"hash-max-template-entries 0", "hash-rdb-load-min-template-entries 0", "hash-rdb-load-max-template-entries 0",
 		"hash-rdb-load-template-disassembly-threshold 0", "off-cpu-tracking yes", "repl-compression no",
 		"repl-throttling-enabled no",
 	} {
