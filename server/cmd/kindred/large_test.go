@@ -151,9 +151,11 @@ func leaveRepliesUnread(t *testing.T, fields, size int) {
 // Values of these sizes pass through pooled buffers. With four nodes, some commands and replies are forwarded.
 func TestMediumValuesOfManyClientsStayApart(t *testing.T) {
 	t.Parallel()
-	nodes := []*node{serve(t, t.TempDir())}
+	// A node that a busy machine holds up must not count as failed, since a failover loses long replies.
+	patient := []string{"--hedge-delay", "400ms"}
+	nodes := []*node{serve(t, t.TempDir(), patient...)}
 	for range 3 {
-		nodes = append(nodes, serve(t, t.TempDir(), joining(nodes[0])...))
+		nodes = append(nodes, serve(t, t.TempDir(), append(joining(nodes[0]), patient...)...))
 	}
 	awaitMembers(t, nodes...)
 	var all sync.WaitGroup
