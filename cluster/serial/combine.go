@@ -1,6 +1,8 @@
 package serial
 
 import (
+	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -128,9 +130,27 @@ func (d *delivery) endShares() {
 		return
 	}
 	d.readOutcomes()
+	if d.late != nil && d.err == nil && slices.ContainsFunc(d.commands, lacksReply) {
+		d.s.resume(d.awaitReplies)
+		return
+	}
 	for _, part := range d.shares {
 		part.of.endPart()
 	}
+}
+
+func lacksReply(c *coordinator.Command) bool { return errors.Is(c.Err, coordinator.ErrIndeterminate) }
+
+// awaitReplies ends a delivery whose result lacks long replies. The leader that has run it may only be slow.
+func (d *delivery) awaitReplies() {
+	if r := <-d.late; r.status == statusOK {
+		d.response = r
+		resetOutcomes(d.commands)
+	} else {
+		d.response.payload = nil // it has been read
+	}
+	d.late = nil
+	d.endShares()
 }
 
 // sendApart sends each share of a refused request on its own. For a while, no more are combined for its group.

@@ -56,7 +56,7 @@ func (s *Service) serveCopy(payload []byte, respond func(response)) error {
 				rows = append(rows, r)
 			}
 		}
-		respond(response{outcome, appendList(nil, rows, appendRow)})
+		respond(response{status: outcome, payload: appendList(nil, rows, appendRow)})
 	})
 	return nil
 }

@@ -1,6 +1,7 @@
 package serial
 
 import (
+	"bytes"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ type expectation struct {
 	due   time.Time
 	ended atomic.Bool
 	done  func(response)
+	late  atomic.Pointer[chan response] // takes the first response after the wait was abandoned
 }
 
 // expect returns a function that passes its first response on to done. If the node fails before, or this one stops,
@@ -29,6 +31,8 @@ func (s *Service) expect(from ring.NodeID, g *group, due time.Time, done func(re
 func (e *expectation) end(r response) {
 	if before := e.ended.Swap(true); !before {
 		e.done(r)
+	} else if late := e.late.Swap(nil); late != nil {
+		*late <- response{status: r.status, payload: bytes.Clone(r.payload)}
 	}
 }
 
@@ -40,7 +44,9 @@ func (e *expectation) check() bool {
 	case e.s.overdue(e.due):
 		e.s.probe(e.from, e.due)
 		if hopeless := e.hopeless(); hopeless {
-			e.end(response{status: statusAbandoned})
+			late := make(chan response, 1)
+			e.late.Store(&late)
+			e.end(response{status: statusAbandoned, late: late})
 		}
 	}
 	return !e.ended.Load()

@@ -126,6 +126,7 @@ const (
 type response struct {
 	status  status
 	payload []byte
+	late    <-chan response // with statusAbandoned, it gets the node's answer, or the failure of the call
 }
 
 // grant is the payload of the response to opLock.

@@ -29,7 +29,7 @@ func (s *Service) call(v *view, to ring.NodeID, kind uint8, payload []byte, done
 		case status(r.Status) == statusOtherView:
 			s.Peers.Agree(to, func(bool) { done(response{status: statusNotDone}) })
 		default:
-			done(response{status(r.Status), r.Payload})
+			done(response{status: status(r.Status), payload: r.Payload})
 		}
 	})
 }

@@ -2,6 +2,7 @@ package serial
 
 import (
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
@@ -59,6 +60,26 @@ func sharedRetry(s script) {
 			s.t.Errorf("command %d is answered with %d bytes and %v", i, len(c.Reply), c.Err)
 		}
 	}
+}
+
+func pausedWithLongReply(s script) {
+	long := strings.Repeat("x", 2*longResult)
+	swapWhilePaused := func(pause time.Duration) <-chan *coordinator.Command {
+		s.want(leaderOfA, s.command(leaderOfA, step{swap, keyA, long}), statusOK)
+		var once sync.Once
+		s.service(3).Routed = func([]*coordinator.Command, ring.NodeID, bool) {
+			once.Do(func() { s.locked(func() { s.silent[leaderOfA] = time.Now().Add(pause) }) })
+		}
+		return s.submit(3, step{swap, keyA, "y"})
+	}
+	if c := <-swapWhilePaused(settings.Timeout / 2); c.Err != nil || string(c.Reply) != long {
+		s.t.Errorf("after a short pause, the answer has %d bytes and %v", len(c.Reply), c.Err)
+	}
+	if c := <-swapWhilePaused(2 * settings.Timeout); !lacksReply(c) || s.silence(leaderOfA) == 0 {
+		s.t.Errorf("%v before the end of a long pause, the error is %v", s.silence(leaderOfA), c.Err)
+	}
+	s.wantOutcome(s.submit(3, setA), "y")
+	time.Sleep(2 * settings.Timeout) // fake time
 }
 
 func originReads(s script) {

@@ -40,6 +40,7 @@ func TestScenarios(t *testing.T) {
 		"a blocked slot delays no other":                   blockedSlot,
 		"clients share a request, but not a wait":          sharedRequest,
 		"a shared request is retried as a whole":           sharedRetry,
+		"a paused leader still supplies a long reply":      pausedWithLongReply,
 		"a leader outbids a challenger that keeps failing": failingChallenger,
 		"a command takes one round":                        oneRound,
 		"a clock far ahead does not block a slot":          clockFarAhead,

@@ -40,6 +40,8 @@ type delivery struct {
 	attempts int
 	tried    []ring.NodeID
 	hopeful  bool // one of those is connected to a quorum
+	// late has the answer to an abandoned attempt, if no other can have taken effect before the current one.
+	late <-chan response
 
 	// The outcome. err is coordinator.ErrNoQuorum if the request may have taken effect.
 	leader   ring.NodeID
@@ -217,6 +219,9 @@ func (d *delivery) answered(r response) {
 	case statusNotDone:
 		d.err = errBusy
 	case statusUnknown, statusAbandoned:
+		if d.late = r.late; d.retry {
+			d.late = nil
+		}
 		d.retry = d.retry || d.mayTakeEffect()
 	default:
 		d.succeed(r)

@@ -116,7 +116,7 @@ func (t *term) grantLock(p *pending) {
 		case err != nil:
 			t.fail(statusNotDone, p)
 		case t.lacksSpace():
-			t.answer(p, response{statusLacksSpace, appendGrant(nil, g)})
+			t.answer(p, response{status: statusLacksSpace, payload: appendGrant(nil, g)})
 		default:
 			t.answer(p, response{payload: appendGrant(nil, g)})
 		}

@@ -51,7 +51,7 @@ func (s *Service) servePages(payload []byte, respond func(response)) error {
 	if err == nil {
 		s.start(func() {
 			payload, err := s.exportPages(q)
-			respond(response{okIf(err == nil), payload})
+			respond(response{status: okIf(err == nil), payload: payload})
 		})
 	}
 	return err

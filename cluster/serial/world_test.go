@@ -102,6 +102,7 @@ type world struct {
 	rng      *rand.Rand
 	odds     odds
 	cut      [machines][machines]bool
+	silent   [machines]time.Time // until then others suspect the node, and its answers wait
 	views    []viewOf
 	patterns []string // of the next view
 }
@@ -342,7 +343,12 @@ func (p *process) IsBootstrapping(id ring.NodeID) (is bool) {
 }
 
 func (p *process) IsReachable(id ring.NodeID) bool {
-	return id == idOf(p.n.index) || (id != "" && !p.w.chance(&p.w.odds.suspected))
+	return id == idOf(p.n.index) || (id != "" && p.w.silence(indexOf(id)) == 0 && !p.w.chance(&p.w.odds.suspected))
+}
+
+func (w *world) silence(node int) (left time.Duration) {
+	w.locked(func() { left = max(0, time.Until(w.silent[node])) })
+	return left
 }
 
 func (p *process) IsResponsive(id ring.NodeID) bool     { return p.IsReachable(id) }
@@ -406,8 +412,13 @@ func (p *process) CallBy(
 		r := &transport.Request{Kind: kind, Payload: b, RingVersion: view}
 		peer.service.serve(r, time.Now().Add(limit), func(r response) {
 			reset()
+			answer := func() { end(transport.Reply{Status: uint8(r.status), Payload: r.payload}) }
+			if wait := p.w.silence(peer.n.index); wait > 0 {
+				time.AfterFunc(wait, answer)
+				return
+			}
 			timeout.Stop()
-			peer.transmit(p.n.index, func() { end(transport.Reply{Status: uint8(r.status), Payload: r.payload}) }, lost)
+			peer.transmit(p.n.index, answer, lost)
 		})
 	}, lost)
 }
