@@ -71,22 +71,22 @@ func (s *selector) allows(c *Command, args [][]byte) bool {
 func (s *selector) deniedKey(keys Keys, args [][]byte) int {
 	if keys.First > 0 {
 		for i := keys.First; i <= keys.Last; i += keys.Step {
-			if !s.allowsKey(args[i], keys.Access) {
+			if !s.allowsKey(string(args[i]), keys.Access) {
 				return i
 			}
 		}
 	}
 	for _, k := range keys.More {
-		if !s.allowsKey(args[k.At], k.Access) {
+		if !s.allowsKey(string(args[k.At]), k.Access) {
 			return k.At
 		}
 	}
 	return 0
 }
 
-func (s *selector) allowsKey(key []byte, access Access) bool {
+func (s *selector) allowsKey(key string, access Access) bool {
 	for _, k := range s.keys {
-		if k.access&access == access && glob.Match(k.pattern, string(key)) {
+		if k.access&access == access && glob.Match(k.pattern, key) {
 			return true
 		}
 	}
@@ -110,6 +110,13 @@ func (u *User) MayReadAll(c *Command, args [][]byte) bool {
 		return why == Allowed && (s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool {
 			return k.pattern == "*" && k.access&Read != 0
 		}))
+	})
+}
+
+// MayRead reports whether one of the user's selectors allows reading a key.
+func (u *User) MayRead(key string) bool {
+	return u.unlimited || slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return s.allKeys || s.allowsKey(key, Read)
 	})
 }
 

@@ -340,6 +340,18 @@ func (h *Handler) PermitAllKeys(s *frontend.Session, args [][]byte) bool {
 	return u != nil && spec != nil && u.MayReadAll(h.Accounts.Commands.Command(spec.ID), args)
 }
 
+// ReadableKeys returns those of the keys that a session's user may read, without modifying them. Any goroutine may call
+// it.
+func (h *Handler) ReadableKeys(s *frontend.Session, keys []string) []string {
+	var u *acl.User
+	s.Update(func() { u = h.userOf(s) })
+	hidden := func(key string) bool { return u == nil || !u.MayRead(key) }
+	if slices.ContainsFunc(keys, hidden) {
+		return slices.DeleteFunc(slices.Clone(keys), hidden)
+	}
+	return keys
+}
+
 // userOf returns the session's user, or nil if it was removed.
 func (h *Handler) userOf(s *frontend.Session) *acl.User {
 	if s.Account == nil {

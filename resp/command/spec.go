@@ -242,10 +242,13 @@ func (s *Spec) numbered(args [][]byte) (first, last int) {
 	return s.NumKeys + 1, s.NumKeys + 1 + (int(n)-1)*step
 }
 
-// afterKeyword returns the range of the keys that follow Keyword: the first half of the remaining arguments.
+// afterKeyword returns the range of the keys that follow Keyword: the first half of the remaining arguments. A group or
+// a consumer may be named like Keyword; the values of all other options are numbers.
 func (s *Spec) afterKeyword(args [][]byte) (first, last int) {
-	for i := s.KeywordFrom(); i < len(args); i++ {
-		if EqualFold(args[i], s.Keyword) {
+	for i := 1; i < len(args); i++ {
+		if EqualFold(args[i], "group") {
+			i += 2
+		} else if EqualFold(args[i], s.Keyword) {
 			if n := (len(args) - i - 1) / 2; n > 0 {
 				return i + 1, i + n
 			}

@@ -38,6 +38,9 @@ func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	}
 	r.Session.Authenticated = true
 	r.Session.Update(func() { r.Session.User, r.Session.Account = user, account })
+	if r.Handler.hasForbiddenSubscription(r.Session) { // it would outlast the permissions of the earlier user
+		r.Session.Close = true
+	}
 	return ""
 }
 

@@ -15,6 +15,8 @@ type push struct {
 	redirect uint64
 	node     string // the redirect target's node; "" for this node
 	message  *invalidation
+	// unread says that the client has not read the keys, so it may lack the permission to learn their names.
+	unread bool
 }
 
 // invalidation is a message that invalidates keys, or all keys if there are none. It is encoded once per protocol
@@ -30,7 +32,7 @@ func (p *pushes) add(to []*trackingClient, keys ...string) {
 	}
 	message := &invalidation{keys: keys}
 	for _, c := range to {
-		*p = append(*p, push{c, c.Redirect, c.RedirectNode, message})
+		*p = append(*p, push{c, c.Redirect, c.RedirectNode, message, c.Broadcast && keys != nil})
 	}
 }
 
@@ -77,7 +79,15 @@ func (h *Sessions) push(out pushes) {
 	h.Clients.BeginPushes()
 	defer h.Clients.EndPushes()
 	for _, p := range out {
-		switch own := p.to.To.(*frontend.Session); {
+		own := p.to.To.(*frontend.Session)
+		if p.unread {
+			if keys := h.ReadableKeys(own, p.message.keys); len(keys) == 0 {
+				continue
+			} else if len(keys) < len(p.message.keys) {
+				p.message = &invalidation{keys: keys}
+			}
+		}
+		switch {
 		case p.redirect != 0:
 			h.redirect(p)
 		case own.Version() == 3:
