@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"hash/maphash"
 	"math"
 	"unsafe"
 )
@@ -199,10 +200,15 @@ func (v Value) text() string {
 		return "userdata: (nil)"
 	case KindFunction:
 		if v.function().native != nil {
-			return fmt.Sprintf("function: builtin: %p", v.p)
+			return fmt.Sprintf("function: builtin: %#x", v.identity())
 		}
-		return fmt.Sprintf("function: %p", v.p)
+		return fmt.Sprintf("function: %#x", v.identity())
 	default:
-		return fmt.Sprintf("%s: %p", k, v.p)
+		return fmt.Sprintf("%s: %#x", k, v.identity())
 	}
 }
+
+var identitySeed = maphash.MakeSeed()
+
+// identity tells objects apart as their addresses would, without showing those to a script.
+func (v Value) identity() uint64 { return maphash.Comparable(identitySeed, uintptr(v.p)) }
