@@ -101,9 +101,33 @@ func watchKeys(r *command.Request) {
 		watched, _, ok = readVersions(r, swaps)
 	}
 	if ok {
-		r.Session.Update(func() { r.Session.Watched = append(r.Session.Watched, watched...) })
+		r.Session.Update(func() { r.Session.Watched = addWatched(r.Session.Watched, watched) })
 		r.OK()
 	}
+}
+
+// addWatched appends keys. So that watching one again and again takes no memory, it keeps only the first version of
+// each: always in a short list, and in a long one before that would grow.
+func addWatched(all, more []frontend.Watched) []frontend.Watched {
+	const short = 16
+	grows := len(all)+len(more) > cap(all)
+	if all = append(all, more...); len(all) == 1 || (len(all) > short && !grows) {
+		return all
+	}
+	type key struct {
+		db   uint8
+		name string
+	}
+	seen := map[key]bool{}
+	all = slices.DeleteFunc(all, func(w frontend.Watched) (again bool) {
+		k := key{w.Shown, w.Name}
+		again, seen[k] = seen[k], true
+		return again
+	})
+	if len(all) > short {
+		all = slices.Grow(slices.Clip(all), len(all)/2)
+	}
+	return all
 }
 
 // readVersions reads the keys of WATCH, and also returns those that hold something expired. On failure it replies with
