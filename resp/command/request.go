@@ -251,6 +251,8 @@ type Transaction interface {
 	// Flush and SwapDatabases take effect with the transaction.
 	Flush(db int)
 	SwapDatabases(a, b uint8)
+	// InScript reports whether a script has called the command.
+	InScript() bool
 }
 
 // Flush removes the keys of a stored database, or of all for a negative number.

@@ -144,7 +144,8 @@ func sortKey(r *command.Request) {
 		return
 	}
 	switch {
-	case o.unsorted && of == object.Set && o.store != nil: // the order must not depend on how a set is kept
+	case o.unsorted && of == object.Set && (o.store != nil || r.InTxn() && r.Txn.InScript()):
+		// What is stored must not depend on how a set is kept.
 		o.by, o.alpha, o.unsorted = nil, true, false
 	case o.unsorted && of != object.Set: // only the window was read
 		o.offset = 0

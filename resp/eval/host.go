@@ -110,9 +110,15 @@ func allowedInScripts(s *command.Spec) bool {
 }
 
 // MayCall reports whether the user may run a command.
-func (h *scriptHost) MayCall(args [][]byte) (may, known bool) {
-	spec := h.r.Handler.PublicTable().Find(args)
-	return spec != nil && h.r.Handler.Allows(h.r.Session, spec, args), spec != nil
+func (h *scriptHost) MayCall(args [][]byte) (may bool, failure string) {
+	switch spec := h.r.Handler.PublicTable().Find(args); {
+	case spec == nil:
+		return false, "Invalid command passed to redis.acl_check_cmd()"
+	case !spec.ArityOK(len(args)):
+		return false, "Wrong number of args for redis.acl_check_cmd()"
+	default:
+		return h.r.Handler.Allows(h.r.Session, spec, args), ""
+	}
 }
 
 // Held returns the approximate bytes that the transaction holds for commands called by scripts.

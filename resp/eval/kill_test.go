@@ -32,3 +32,16 @@ func TestKillFindsAScriptBetweenItsRuns(t *testing.T) {
 		time.Sleep(time.Minute) // fake time, until watch has ended
 	})
 }
+
+// The watch may come late, after a pause of the process or with a very low busy-reply-threshold.
+func TestAFirstRunBeyondTheLockLimitIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &runningScripts{now: time.Now, lockLimit: func() time.Duration { return time.Millisecond }}
+		r := &runningScript{run: &script.Run{}, interruptible: true, holdsLocks: true, began: time.Now()}
+		s.during(r, func() { time.Sleep(time.Second) }) // fake time
+		if !r.slow {
+			t.Error("the script fails instead of running again without locks")
+		}
+		time.Sleep(time.Minute) // fake time, until watch has ended
+	})
+}

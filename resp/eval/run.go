@@ -161,8 +161,8 @@ func (s *runningScripts) watch() {
 			case s.halted:
 				r.halted = true
 				r.run.Stop(cluster.ErrClosed.Error())
-			case r.holdsLocks && lockLimit > 0 && s.now().Sub(r.began) > lockLimit:
-				r.run.Stop(ErrKeptWaiting) // on every tick, so that it never counts as slow and runs again
+			case r.holdsLocks && !r.interruptible && lockLimit > 0 && s.now().Sub(r.began) > lockLimit:
+				r.run.Stop(ErrKeptWaiting)
 			case r.interruptible && r.ticks*int(tickInterval) >= int(transaction.MaxLockTime):
 				r.slow = true
 				r.run.Stop(transaction.ErrSlowScript.Error())

@@ -187,6 +187,8 @@ func TestScriptsObeyUsers(t *testing.T) {
 		`eval 'return {tostring(redis.acl_check_cmd("get", "a")), tostring(redis.acl_check_cmd("get", "b")), `+
 			`tostring(redis.acl_check_cmd("incr", "a"))}' 0`,
 		"[true false false]",
+		`eval 'return select(2, pcall(redis.acl_check_cmd, "get"))' 0`,
+		"ERR Wrong number of args for redis.acl_check_cmd()",
 		`eval 'return redis.acl_check_cmd("nothing")' 0`,
 		"ERR Invalid command passed to redis.acl_check_cmd() script: b70c2ea6376177c2d6c9431cf9a58429a85123c8, on "+
 			"@user_script:1.",
@@ -238,7 +240,7 @@ func TestScriptsReadLargeCollections(t *testing.T) {
 	)
 }
 
-// A script in a transaction locks its keys, but only for a limited time.
+// A script with too many commands to record locks its keys, but only for a limited time.
 func TestScriptsInTransactionsAreBounded(t *testing.T) {
 	var settings atomic.Pointer[command.Settings]
 	n := newKeyspace(t, func(o *command.Options) {
@@ -249,7 +251,8 @@ func TestScriptsInTransactionsAreBounded(t *testing.T) {
 	strict.BusyReplyThreshold = time.Millisecond
 	settings.Store(&strict)
 	s := n.session()
-	n.expect(t, s, "multi", "OK", "set k 1", "QUEUED", "eval 'while true do end' 0", "QUEUED")
+	n.expect(t, s, "multi", "OK", "set k 1", "QUEUED",
+		`eval 'for i = 1, 110000 do redis.call("get", "k") end' 0`, "QUEUED")
 	if got := fmt.Sprint(n.reply(t, s, batchOf("exec"))); !strings.HasPrefix(got, "ERR "+eval.ErrKeptWaiting) {
 		t.Errorf("EXEC replies %v", got)
 	}
@@ -371,4 +374,9 @@ func TestWaitInAScriptReturnsAtOnce(t *testing.T) {
 			"ERR This Redis command is not allowed from script",
 		)
 	}
+}
+
+func TestScriptsGetASetInAFixedOrderFromSort(t *testing.T) {
+	n := newKeyspace(t)
+	n.expect(t, n.session(), "sadd s b aa a", "3", `eval 'return redis.call("sort", "s", "by", "_")' 0`, "[a aa b]")
 }

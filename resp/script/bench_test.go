@@ -12,7 +12,7 @@ func (h fixedHost) Call([][]byte, uint8) []byte { return h.reply }
 
 func (h fixedHost) Held() int { return 0 }
 
-func (h fixedHost) MayCall([][]byte) (may, known bool) { return true, true }
+func (h fixedHost) MayCall([][]byte) (may bool, failure string) { return true, "" }
 
 func (h fixedHost) Log(int, string) {}
 

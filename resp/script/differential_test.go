@@ -88,7 +88,7 @@ func (h *redisHost) Call(args [][]byte, proto uint8) []byte {
 
 func (h *redisHost) Held() int { return 0 }
 
-func (h *redisHost) MayCall([][]byte) (may, known bool) { return true, true }
+func (h *redisHost) MayCall([][]byte) (may bool, failure string) { return true, "" }
 
 func (h *redisHost) Log(int, string) {}
 

@@ -15,8 +15,8 @@ type Host interface {
 	Call(args [][]byte, proto uint8) []byte
 	// Held returns the bytes that the host holds for the commands so far. They count against the script's memory limit.
 	Held() int
-	// MayCall reports whether the script's user may run a command, and whether the command exists.
-	MayCall(args [][]byte) (may, known bool)
+	// MayCall reports whether the script's user may run a command. failure says why it is no valid command.
+	MayCall(args [][]byte) (may bool, failure string)
 	// Log logs a line for a script at one of Redis's log levels.
 	Log(level int, text string)
 }

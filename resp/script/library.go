@@ -142,7 +142,9 @@ func (w *interp) load(l *Library) (map[string]lua.Value, error) {
 	s := w.state
 	functions := map[string]lua.Value{}
 	var main lua.Value
-	if err := s.Guard(func() { main = s.LoadWith(l.program, w.libraryGlobals(l, functions)) }); err != nil {
+	loading := true
+	defer func() { loading = false }()
+	if err := s.Guard(func() { main = s.LoadWith(l.program, w.libraryGlobals(l, functions, &loading)) }); err != nil {
 		return nil, err
 	}
 	if _, err := s.Run(main); err != nil {
@@ -163,14 +165,17 @@ func loadError(err error) error {
 	return errors.New("ERR Error registering functions: " + errorText(luaErr.Value))
 }
 
-// libraryGlobals returns the globals visible while a library loads: only a reduced redis table.
-func (w *interp) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.Table {
+// libraryGlobals returns the globals visible while a library loads: only a reduced redis table, which it may keep.
+func (w *interp) libraryGlobals(l *Library, functions map[string]lua.Value, loading *bool) *lua.Table {
 	s := w.state
 	redis, globals, meta := s.NewTable(0, 0), s.NewTable(0, 1), s.NewTable(0, 1)
 	registered := s.NewTable(0, 0) // so that it counts against the limit
 	s.Register(redis, lua.Functions{
 		"log": w.redisLog,
 		"register_function": func(t *lua.Thread, args []lua.Value) []lua.Value {
+			if !*loading {
+				raise(t, "redis.register_function can only be called on FUNCTION LOAD command")
+			}
 			f, callback := readFunction(t, args)
 			if !validName(f.Name) {
 				raise(t, strings.TrimPrefix(errBadName.Error(), "ERR "))

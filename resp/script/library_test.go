@@ -74,7 +74,9 @@ redis.register_function{function_name='echo', flags={'no-writes', 'allow-stale'}
   callback=function(keys, args) return {keys[1], args[2], redis.call('get', 'x')} end}
 redis.register_function('fail', function() return redis.call('fail').x.y end)
 redis.register_function('globals', function() return KEYS end)
-redis.register_function('json', function(keys, args) return cjson.encode(args) end)`, fixedHost{})
+redis.register_function('json', function(keys, args) return cjson.encode(args) end)
+local kept = redis
+redis.register_function('late', function() kept.register_function('more', count) end)`, fixedHost{})
 	loader.Close()
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +86,7 @@ redis.register_function('json', function(keys, args) return cjson.encode(args) e
 		names = append(names, fmt.Sprintf("%s%v%q", f.Name, f.Flags.Names(), f.Description))
 	}
 	if got, want := strings.Join(names, " "),
-		`count[]"" echo[no-writes allow-stale]"returns what it gets" fail[]"" globals[]"" json[]""`; got != want {
+		`count[]"" echo[no-writes allow-stale]"returns what it gets" fail[]"" globals[]"" json[]"" late[]""`; got != want {
 		t.Errorf("functions are %s, want %s", got, want)
 	}
 	call := &Call{
@@ -99,6 +101,8 @@ redis.register_function('json', function(keys, args) return cjson.encode(args) e
 				"@user_function:7.\r\n",
 			"globals": "-ERR user_function:8: Script attempted to access nonexistent global variable 'KEYS' script: " +
 				"globals, on @user_function:8.\r\n",
+			"late": "-ERR redis.register_function can only be called on FUNCTION LOAD command script: late, on " +
+				"@user_function:11.\r\n",
 			"json": "$9\r\n[\"a\",\"b\"]\r\n",
 		} {
 			run := e.Start()

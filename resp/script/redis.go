@@ -233,9 +233,9 @@ func (w *interp) redisMayCall(t *lua.Thread, args []lua.Value) []lua.Value {
 	if errText != "" {
 		raise(t, errText)
 	}
-	may, known := w.call.Host.MayCall(command)
-	if !known {
-		raise(t, "Invalid command passed to redis.acl_check_cmd()")
+	may, errText := w.call.Host.MayCall(command)
+	if errText != "" {
+		raise(t, errText)
 	}
 	return t.Return(lua.Bool(may))
 }

@@ -186,7 +186,7 @@ func (s *Txn) applyFlushes() bool {
 		return false
 	}
 	limit, refusal := int64(maxFlushed), errFlushTooLarge
-	if !s.inScript() && s.flushesSwapped() {
+	if !s.InScript() && s.flushesSwapped() {
 		limit, refusal = 0, errFlushAfterSwap
 	}
 	if err := s.flushWithin(limit); err != nil {
@@ -209,7 +209,7 @@ func (s *Txn) flushWithin(limit int64) error {
 	if err := s.flushListed(min(limit, maxQuick)); err == nil || limit <= maxQuick {
 		return err
 	}
-	if s.inScript() && s.interruptible {
+	if s.InScript() && s.interruptible {
 		s.Abort(ErrSlowScript)
 		return nil
 	}

@@ -22,7 +22,7 @@ func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	channels := s.h.Cluster.Channels()
 	m := spec.Message(command.CopyOf(args))
 	receivers, known := channels.Receivers(m)
-	slow := s.inScript() && !s.interruptible && len(s.known) > 0 // without its keys, its rehearsal might not end
+	slow := s.InScript() && !s.interruptible && len(s.known) > 0 // without its keys, its rehearsal might not end
 	if !known && !s.scripting.followed && !slow {
 		if _, ok := s.cachedQuery("subscriptions", awaitSubscriptions); !ok {
 			return false

@@ -33,6 +33,8 @@ func permitted(r *command.Request, flags script.Flags) string {
 		return ErrClusterFlag
 	case r.Spec().Flags&command.ReadOnly != 0 && flags&script.NoWrites == 0:
 		return ErrWritesInRO
+	case flags&script.NoWrites == 0 && r.Handler.LacksReplicas(r.Session):
+		return command.ErrNoReplicas
 	case command.NeedsMemory(flags) && (Of(r) == nil || !Of(r).admission.Granted) && r.Handler.MemoryFull():
 		return command.ErrOutOfMemory
 	}
@@ -59,7 +61,8 @@ func (s *Txn) Interruptible() bool { return s.interruptible }
 // HoldsLocks reports whether the run holds locks, as opposed to being an optimistic trial run.
 func (s *Txn) HoldsLocks() bool { return s.record == nil }
 
-func (s *Txn) inScript() bool { return s.maxReply > 0 }
+// InScript reports whether a script is running.
+func (s *Txn) InScript() bool { return s.maxReply > 0 }
 
 // ScriptStart returns the time for a script that is about to start. A batch has just read the clock.
 func (s *Txn) ScriptStart() time.Time {

@@ -23,6 +23,9 @@ func withoutReplicas(n *node) (transcript []string) {
 	queued.all("SET k v\nMULTI\nSET k queued")
 	c.all("CONFIG SET min-replicas-to-write 1")
 	transcript = append(transcript, queued.do("EXEC"), c.field("min_slaves_good_slaves"))
+	for _, shebang := range []string{"#!lua", "#!lua flags=no-writes"} {
+		transcript = append(transcript, c.do("EVAL", shebang+"\nreturn 1", "1", "k"))
+	}
 	for line := range strings.SplitSeq("SET k new;MSET a 1 b 2;DEL k;FLUSHALL;BLPOP l 1;GET k;PUBLISH c m;"+
 		"MULTI;SET k new;EXEC;MULTI;GET k;EXEC;EVAL return(redis.call('GET','k')) 0;"+
 		"EVAL return(redis.pcall('SET','k','new')) 0;EVAL return(redis.pcall('SET',KEYS[1],'new')) 1 k;GET k;"+
