@@ -87,7 +87,7 @@ func groupSteps(o *object.Object, node causal.Node, time causal.Time, steps stri
 		o = at(o, node, time+causal.Time(i), func(e *object.Edit) {
 			switch step {
 			case "read":
-				d := Deliver(o, GroupOf(o, theGroup), 1, func(*StreamEntry) {})
+				d := Deliver(o, GroupOf(o, theGroup), upTo(1))
 				d.Put(e, theGroup)
 				d.PutPending(e, theGroup, p)
 			case "claim":

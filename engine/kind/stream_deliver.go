@@ -22,10 +22,10 @@ type Delivery struct {
 	changed bool
 }
 
-// Deliver visits up to limit entries that have not been delivered to a group; 0 means no limit. Its cost is
-// proportional to the result, except once for each new writer, when it also searches that writer's entries for late
-// ones.
-func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEntry)) *Delivery {
+// Deliver visits the entries that have not been delivered to a group, until visit reports that it wants no more. Its
+// cost is proportional to the result, except once for each new writer, when it also searches that writer's entries for
+// late ones.
+func Deliver(o *object.Object, g *StreamGroup, visit func(*StreamEntry) (more bool)) *Delivery {
 	d := &Delivery{group: *g}
 	h := HeadOf(o)
 	counts := &streamCounts{o: o, h: h}
@@ -35,7 +35,7 @@ func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEn
 			passed++
 			continue
 		}
-		visit(&entry)
+		more := visit(&entry)
 		d.IDs = append(d.IDs, entry.ID)
 		d.group.count(counts, entry.ID)
 		marks := make([]ackMark, len(entry.cell.Versions))
@@ -43,7 +43,7 @@ func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEn
 			marks[i] = ackMark{epoch: g.set, writer: entry.cell.Versions[i].Dot.Actor, id: entry.ID}
 		}
 		d.marks = append(d.marks, marks)
-		if limit > 0 && int64(len(d.IDs)) >= limit {
+		if !more {
 			searched = entry.ID
 			break
 		}

@@ -129,7 +129,7 @@ func TestStreamAndRemovalOfTheKey(t *testing.T) {
 	}
 	// Reading does not bring the key back, and a write that makes it again gets a new stream.
 	read := at(base, 2, 15, func(e *object.Edit) {
-		Deliver(base, GroupOf(base, theGroup), 0, func(*StreamEntry) {}).Put(e, theGroup)
+		Deliver(base, GroupOf(base, theGroup), upTo(0)).Put(e, theGroup)
 		PutPending(e, theGroup, StreamID{1, 0}, Pending{Consumer: "c"})
 	})
 	both = object.Join(gone, read)
@@ -149,11 +149,11 @@ func TestSettingAGroupWinsOverReading(t *testing.T) {
 		SetGroup(e, theGroup, StreamID{}, EntriesUnknown)
 	})
 	read := at(base, 2, 30, func(e *object.Edit) {
-		Deliver(base, GroupOf(base, theGroup), 0, func(*StreamEntry) {}).Put(e, theGroup)
+		Deliver(base, GroupOf(base, theGroup), upTo(0)).Put(e, theGroup)
 	})
 	set := at(base, 1, 20, func(e *object.Edit) { SetGroup(e, theGroup, StreamID{1, 0}, 1) })
 	both := object.Join(read, set)
-	d := Deliver(both, GroupOf(both, theGroup), 0, func(*StreamEntry) {})
+	d := Deliver(both, GroupOf(both, theGroup), upTo(0))
 	if fmt.Sprint(d.IDs) != "[2-0 3-0]" {
 		t.Errorf("delivers %v", d.IDs)
 	}
@@ -173,7 +173,7 @@ func TestWritersAreBounded(t *testing.T) {
 	for i := range uint64(births) {
 		o = at(o, causal.Node(i+1), causal.Time(10*i+10), xadd(i+1))
 		o = at(o, causal.Node(i+1), causal.Time(10*i+11), func(e *object.Edit) {
-			d := Deliver(o, GroupOf(o, theGroup), 0, func(*StreamEntry) {})
+			d := Deliver(o, GroupOf(o, theGroup), upTo(0))
 			if len(d.IDs) != 1 {
 				t.Fatalf("delivers %v", d.IDs)
 			}
@@ -184,7 +184,7 @@ func TestWritersAreBounded(t *testing.T) {
 	if len(h.writers) > maxWriters || len(g.seen) > maxWriters || h.Added() != births || StreamLength(o) != births {
 		t.Errorf("%d writers, %d positions, %d added", len(h.writers), len(g.seen), h.Added())
 	}
-	if d := Deliver(o, g, 0, func(*StreamEntry) {}); len(d.IDs) > 0 {
+	if d := Deliver(o, g, upTo(0)); len(d.IDs) > 0 {
 		t.Errorf("delivers %v again", d.IDs)
 	}
 }
@@ -240,11 +240,11 @@ func TestRemovedLateEntriesAreNotLookedForTwice(t *testing.T) {
 		}
 	})
 	a = at(a, 1, 30,
-		func(e *object.Edit) { Deliver(a, GroupOf(a, theGroup), 0, func(*StreamEntry) {}).Put(e, theGroup) })
+		func(e *object.Edit) { Deliver(a, GroupOf(a, theGroup), upTo(0)).Put(e, theGroup) })
 	b := at(base, 2, 20, xadd(5))
 	b = at(b, 2, 30, func(e *object.Edit) { RemoveEntry(e, StreamID{5, 0}) })
 	o := object.Join(a, b)
-	d := Deliver(o, GroupOf(o, theGroup), 0, func(*StreamEntry) {})
+	d := Deliver(o, GroupOf(o, theGroup), upTo(0))
 	if len(d.IDs) > 0 || !d.Changed() {
 		t.Fatalf("delivers %v, changed %v", d.IDs, d.Changed())
 	}
@@ -256,7 +256,7 @@ func TestRemovedLateEntriesAreNotLookedForTwice(t *testing.T) {
 
 // readGroup delivers entries to the group on node 1, and returns their IDs.
 func readGroup(o *object.Object, time causal.Time, limit int64) (*object.Object, []StreamID) {
-	d := Deliver(o, GroupOf(o, theGroup), limit, func(*StreamEntry) {})
+	d := Deliver(o, GroupOf(o, theGroup), upTo(limit))
 	return at(o, 1, time, func(e *object.Edit) { d.Put(e, theGroup) }), d.IDs
 }
 
@@ -357,7 +357,7 @@ func FuzzStreamCells(f *testing.F) {
 			entry.Values()
 		}
 		for name, g := range StreamGroups(o) {
-			Deliver(o, g, 0, func(*StreamEntry) {})
+			Deliver(o, g, upTo(0))
 			g.Lag(o, HeadOf(o))
 			for range PendingEntries(o, []byte(name), StreamID{}) {
 			}
@@ -366,4 +366,12 @@ func FuzzStreamCells(f *testing.F) {
 		}
 		at(nil, 3, causal.Time(math.MaxUint32), func(e *object.Edit) { Copy(e, o, laterIn(e)) })
 	})
+}
+
+// upTo returns a visitor that takes so many entries, or all for 0.
+func upTo(limit int64) func(*StreamEntry) bool {
+	return func(*StreamEntry) bool {
+		limit--
+		return limit != 0
+	}
 }

@@ -27,9 +27,9 @@ type StreamTrim struct {
 // Redis ends a block at 100 entries or 4 KB by default. The bytes here also include IDs and the names of fields.
 const maxBlockEntries, maxBlockBytes = 100, 8 << 10
 
-// trimBlock returns the number of entries that an approximate trim removes at once. It goes by their average length,
+// StreamBlock returns the number of entries that an approximate trim removes at once. It goes by their average length,
 // which is known without reading any.
-func trimBlock(o *object.Object) int64 {
+func StreamBlock(o *object.Object) int64 {
 	cells, bytes := o.Content()
 	if bytes <= 0 {
 		return maxBlockEntries
@@ -74,7 +74,7 @@ func (t *StreamTrim) excess(o *object.Object) int64 {
 		n = min(n, t.Limit)
 	}
 	if t.Approximate && 0 < n && n < length {
-		n -= n % trimBlock(o)
+		n -= n % StreamBlock(o)
 	}
 	return max(n, 0)
 }
@@ -88,7 +88,7 @@ func (t *StreamTrim) choose(o *object.Object) (ids []StreamID) {
 	}
 	references, length := ReferencesOf(o), StreamLength(o)
 	defer references.stop()
-	perBlock, seen, lastBlock := trimBlock(o), int64(0), false
+	perBlock, seen, lastBlock := StreamBlock(o), int64(0), false
 	for entry := range StreamEntries(o, StreamID{}, MaxStreamID) {
 		removed := int64(len(ids))
 		if seen%perBlock == 0 {

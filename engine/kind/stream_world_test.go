@@ -218,7 +218,7 @@ func (w *streamWorld) read(r *replica, limit int64) {
 	if g == nil {
 		return
 	}
-	d := Deliver(r.object, g, limit, func(*StreamEntry) {})
+	d := Deliver(r.object, g, upTo(limit))
 	for _, id := range d.IDs {
 		isNew := false
 		for i := range entries[id] {
@@ -374,7 +374,7 @@ func (w *streamWorld) settle() {
 func (w *streamWorld) mustDeliver(o *object.Object, left map[StreamID]bool, again bool) {
 	got := map[StreamID]bool{}
 	for time := w.now + 10; ; time++ {
-		d := Deliver(o, GroupOf(o, theGroup), 2, func(*StreamEntry) {})
+		d := Deliver(o, GroupOf(o, theGroup), upTo(2))
 		if len(d.IDs) == 0 {
 			break
 		}

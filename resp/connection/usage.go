@@ -147,8 +147,8 @@ var valueKinds = map[string][]string{
 	"integer": {
 		"bit", "client-id", "count", "cursor", "db", "decrement", "destination-db", "entries-added", "entries-read",
 		"frequency", "index", "index1",
-		"index2", "len", "limit", "milliseconds", "min-idle-time", "ms", "num-matches", "numfields", "numkeys",
-		"numlocal", "numreplicas", "offset", "protover", "r",
+		"index2", "len", "limit", "maxcount", "maxsize", "milliseconds", "min-idle-time", "ms", "num-matches",
+		"numfields", "numkeys", "numlocal", "numreplicas", "offset", "protover", "r",
 		"num-vertices", "numids", "rank", "seconds", "slot", "ttl", "w",
 	},
 }

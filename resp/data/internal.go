@@ -123,7 +123,7 @@ func InternalSpecs() []command.Spec {
 			Summary: "Used internally by XREAD and XREADGROUP: returns the last ID of a stream.",
 		}),
 		internal(command.Spec{
-			Name: "xread", Arity: 4, Flags: command.ReadOnly,
+			Name: "xread", Arity: -4, Flags: command.ReadOnly,
 			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Complexity: "O(N) with the number of entries",
 			Mode:       reads, Run: xReadOne, Summary: "Used internally by XREAD: returns entries of one stream.",

@@ -64,8 +64,8 @@ func SetSpecs() []command.Spec {
 		size("sunioncard", "8.10.0", "Returns the number of members of the union of multiple sets.",
 			combinedCount(unsortedUnion, true)).WithUsage("<numkeys> <key> ... [APPROX] [LIMIT <limit>]"),
 		{
-			Name: "sismember", Usage: "<key> <member>", Element: 2,
-			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: sIsMember,
+			Name: "sismember", Usage: "<key> <member> [XX]", Element: 2,
+			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: sIsMember,
 			Summary: "Determines whether a member belongs to a set.",
 		},
 		{

@@ -59,9 +59,18 @@ func sCard(c *command.Call) {
 	}
 }
 
-// SISMEMBER key member
+// SISMEMBER key member [XX]: with XX, -1 if the key does not exist.
 func sIsMember(c *command.Call) {
-	if o, ok := read(c, c.Key(1), object.Set); ok {
+	xx := len(c.Args) == 4 && command.EqualFold(c.Args[3], "xx")
+	if len(c.Args) > 3 && !xx {
+		c.Fail(command.WrongArity(c.Spec()))
+		return
+	}
+	switch o, ok := read(c, c.Key(1), object.Set); {
+	case !ok:
+	case xx && o == nil:
+		c.Reply.Int(-1)
+	default:
 		replyFlag(c, kind.HasMember(o, c.Args[2]))
 	}
 }

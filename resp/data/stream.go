@@ -71,7 +71,7 @@ func StreamSpecs() []command.Spec {
 			Summary:    "Returns the entries of a stream between two IDs.",
 		},
 		{
-			Name: "xread", Usage: "[COUNT <count>] [BLOCK <milliseconds>] STREAMS (<key> ... <id> ...)",
+			Name: "xread", Usage: streamReadUsage + " STREAMS (<key> ... <id> ...)",
 			Arity: -4, Flags: command.ReadOnly | command.Blocking | command.MovableKeys, Keyword: "streams",
 			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			MayWait:  xRead, Immediate: immediateRead(false),
@@ -80,7 +80,7 @@ func StreamSpecs() []command.Spec {
 		},
 		{
 			Name: "xreadgroup",
-			Usage: "GROUP (<group> <consumer>) [COUNT <count>] [BLOCK <milliseconds>] [CLAIM <min-idle-time>] " +
+			Usage: "GROUP (<group> <consumer>) " + streamReadUsage + " [CLAIM <min-idle-time>] " +
 				"[NOACK] STREAMS (<key> ... <id> ...)",
 			Arity: -7, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, Keyword: "streams",
 			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, MayWait: xReadGroup,

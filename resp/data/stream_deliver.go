@@ -10,8 +10,29 @@ import (
 // nothing. Without it, every poll would be a write.
 const seenInterval = 1000
 
+// entryLimit ends a reply that is being gathered, after the entry that reaches a count or a size. 0 is no limit.
+type entryLimit struct{ count, bytes, taken int64 }
+
+// readLimit parses the count at a position, and the size at another if the command has it.
+func readLimit(c *command.Call, countAt, bytesAt int) (l entryLimit, ok bool) {
+	switch l.count, ok = c.Int(countAt); {
+	case ok && len(c.Args) > bytesAt+1:
+		c.Fail(command.ErrSyntax)
+		return l, false
+	case ok && len(c.Args) > bytesAt:
+		l.bytes, ok = c.Int(bytesAt)
+	}
+	return l, ok
+}
+
+// take counts an entry that was written, and reports whether another may follow.
+func (l *entryLimit) take(c *command.Call) (more bool) {
+	l.taken++
+	return l.taken != l.count && (l.bytes == 0 || int64(len(c.Reply.Buf)) < l.bytes)
+}
+
 // kindred.xreadgroup key group consumer id|> count noack → the entries, null for no new ones
-// kindred.xreadclaim key group consumer id|> count noack min-idle-time → the same
+// kindred.xreadclaim key group consumer id|> count noack min-idle-time [bytes] → the same
 func xReadGroupOne(c *command.Call) {
 	key := c.Key(1)
 	o, ok := read(c, key, object.Stream)
@@ -24,7 +45,7 @@ func xReadGroupOne(c *command.Call) {
 		noGroupToRead(c, c.Args[1], group)
 		return
 	}
-	limit, ok := c.Int(5)
+	limit, ok := readLimit(c, 5, 8)
 	if !ok {
 		return
 	}
@@ -68,19 +89,21 @@ func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, n
 
 // deliver delivers a group's new entries to a consumer. Unless minIdle is negative it claims pending entries first, and
 // each entry is followed by its idle time and its number of earlier deliveries.
-func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minIdle int64, noAck bool) {
+func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit entryLimit, minIdle int64, noAck bool) {
 	key, group, name := c.Key(1), c.Args[2], c.Args[3]
 	d := &kind.Delivery{}
 	n, found := gather(c, func(add func()) {
 		var numbers []int64
 		if minIdle >= 0 {
-			claimed := reclaim(c, o, minIdle, limit, add)
-			if limit > 0 && claimed == limit {
+			if more := reclaim(c, o, minIdle, &limit, add); !more {
 				return
 			}
-			numbers, limit = []int64{0, 0}, max(0, limit-claimed)
+			numbers = []int64{0, 0}
 		}
-		d = kind.Deliver(o, g, limit, func(entry *kind.StreamEntry) { writeEntryWith(c, entry, add, numbers...) })
+		d = kind.Deliver(o, g, func(entry *kind.StreamEntry) bool {
+			writeEntryWith(c, entry, add, numbers...)
+			return limit.take(c)
+		})
 	})
 	noteNewConsumer(c, key, o, group, name, n > 0)
 	if d.Changed() {
@@ -100,7 +123,7 @@ func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minI
 }
 
 // deliverAgain delivers a consumer's pending entries after an ID. A deleted entry is null.
-func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.StreamID, limit int64) {
+func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.StreamID, limit entryLimit) {
 	group, name := c.Args[2], c.Args[3]
 	from, more := after.Next()
 	n, found := gather(c, func(add func()) {
@@ -120,8 +143,7 @@ func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.
 				c.Reply.NullArray()
 				add()
 			}
-			limit--
-			if limit == 0 {
+			if !limit.take(c) {
 				return
 			}
 		}

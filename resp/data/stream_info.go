@@ -80,16 +80,15 @@ func xInfoStream(c *command.Call) {
 	fullGroups(c, o, limit)
 }
 
-// entriesPerNode is how many entries Redis keeps in a node of its radix tree, of which there is none here.
-const entriesPerNode = 100
-
 // streamHead shows the facts that both forms of XINFO STREAM begin with.
 func streamHead(c *command.Call, o *object.Object) {
 	h, length := kind.HeadOf(o), kind.StreamLength(o)
 	first, _ := kind.FirstEntry(o)
 	infoInt(c, "length", length)
-	infoInt(c, "radix-tree-keys", (length+entriesPerNode-1)/entriesPerNode)
-	infoInt(c, "radix-tree-nodes", (length+entriesPerNode-1)/entriesPerNode+1)
+	block := kind.StreamBlock(o)
+	blocks := (length + block - 1) / block // Redis has a radix tree of them
+	infoInt(c, "radix-tree-keys", blocks)
+	infoInt(c, "radix-tree-nodes", blocks+1)
 	infoString(c, "last-generated-id", h.Last.String())
 	infoString(c, "max-deleted-entry-id", h.MaxDeleted.String())
 	infoInt(c, "entries-added", int64(h.Added()))

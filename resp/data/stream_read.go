@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
@@ -22,19 +24,20 @@ import (
 //	kindred.xread key id count                              the entries after an ID
 //	kindred.xreadgroup key group consumer id|> count noack  a group's new entries, or a consumer's pending ones
 //
-// With CLAIM, kindred.xreadclaim replaces kindred.xreadgroup, with the minimum idle time as one more argument.
+// With CLAIM, kindred.xreadclaim replaces kindred.xreadgroup, with the minimum idle time as one more argument. MAXSIZE
+// adds the bytes that are left for the key to kindred.xread or kindred.xreadclaim.
 //
 // Without BLOCK, several of them run as one transaction. With it, they do so only for serial keys.
 
-// XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]
+// XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]
 func xRead(r *command.Request) {
 	if s, ok := parseStreamRead(r, false); ok {
 		runStreams(r, &s)
 	}
 }
 
-// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK]
-// STREAMS key [key ...] id [id ...]
+// XREADGROUP GROUP group consumer [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds]
+// [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]
 func xReadGroup(r *command.Request) {
 	if s, ok := parseStreamRead(r, true); ok {
 		runStreams(r, &s)
@@ -198,35 +201,74 @@ func immediateRead(grouped bool) func(*command.Request) (command.Immediate, bool
 			beginStreams(w, 1)
 			writeStream(w, key, entries)
 		}
-		return command.Immediate{Args: s.commandFor(0), Reply: reply, Blocks: s.block >= 0}, true
+		args := s.commandFor(0, s.total.afterName(key, r.Reply.Proto))
+		return command.Immediate{Args: args, Reply: reply, Blocks: s.block >= 0}, true
 	}
 }
 
-// commandFor returns the internal command that reads one of the keys.
-func (s *streamRead) commandFor(i int) [][]byte {
-	args := [][]byte{[]byte("kindred.xread"), s.keys[i], s.from[i], s.count}
+// commandFor returns the internal command that reads one of the keys, within what is left of the total limits.
+func (s *streamRead) commandFor(i int, left entryLimit) [][]byte {
+	count := s.count
+	if left.count > 0 && (count == 0 || left.count < count) {
+		count = left.count
+	}
+	args := [][]byte{[]byte("kindred.xread"), s.keys[i], s.from[i], digitsOf(count)}
 	if s.group != nil {
 		noAck := []byte("0")
 		if s.noAck {
 			noAck = []byte("1")
 		}
-		args = [][]byte{[]byte("kindred.xreadgroup"), s.keys[i], s.group, s.consumer, s.from[i], s.count, noAck}
-		if s.minIdle >= 0 {
+		args = [][]byte{[]byte("kindred.xreadgroup"), s.keys[i], s.group, s.consumer, s.from[i], args[3], noAck}
+		if s.minIdle >= 0 || s.total.bytes > 0 {
 			args[0] = []byte("kindred.xreadclaim")
 			args = append(args, strconv.AppendInt(nil, s.minIdle, 10))
 		}
 	}
+	if s.total.bytes > 0 {
+		args = append(args, digitsOf(max(1, left.bytes)))
+	}
 	return args
+}
+
+// afterName returns the limit less the bytes that precede the entries of a stream.
+func (l entryLimit) afterName(key []byte, proto uint8) entryLimit {
+	if l.bytes != 0 {
+		name := resp.Writer{Proto: proto}
+		writeStream(&name, key, nil)
+		l.bytes -= int64(len(name.Buf))
+	}
+	return l
+}
+
+// executeReads runs the commands for the keys. With a total limit it runs them in turn, and only until that is reached.
+func executeReads(r *command.Request, s *streamRead) []*cluster.Command {
+	commands, left := make([]*cluster.Command, 0, len(s.keys)), s.total
+	limited := left != entryLimit{}
+	for i, key := range s.keys {
+		own := left.afterName(key, r.Reply.Proto)
+		if left.taken > 0 && (left.taken >= s.total.count && s.total.count > 0 || own.bytes <= 0 && s.total.bytes > 0) {
+			break
+		}
+		c := r.Command(s.commandFor(i, own)...)
+		c.Proto, commands = r.Reply.Proto, append(commands, c)
+		if !limited {
+			continue
+		}
+		if r.Execute(c); !command.Failed(c) && !command.IsNull(c.Reply) {
+			header, _, _ := bytes.Cut(c.Reply[1:], []byte("\r"))
+			n, _ := wire.ParseInt(header)
+			left = entryLimit{count: left.count - n, bytes: own.bytes - int64(len(c.Reply)), taken: left.taken + n}
+		}
+	}
+	if !limited {
+		r.Execute(commands...)
+	}
+	return commands
 }
 
 // readStreams replies with what the keys have, or an error. It reports false, without a reply, when none has anything.
 func readStreams(r *command.Request, s *streamRead) bool {
-	commands := make([]*cluster.Command, len(s.keys))
-	for i := range s.keys {
-		commands[i] = r.Command(s.commandFor(i)...)
-		commands[i].Proto = r.Reply.Proto
-	}
-	r.Execute(commands...)
+	commands := executeReads(r, s)
 	var some []int
 	delivered := false // entries have become pending, and would not be sent again
 	for i, c := range commands {
@@ -296,13 +338,13 @@ func noGroupToRead(c *command.Call, key, group []byte) {
 		"' in XREADGROUP with GROUP option")
 }
 
-// kindred.xread key id count → the entries after the ID, or null
+// kindred.xread key id count [bytes] → the entries after the ID, or null
 func xReadOne(c *command.Call) {
 	after, ok := ID(c, 2)
 	if !ok {
 		return
 	}
-	limit, ok := c.Int(3)
+	limit, ok := readLimit(c, 3, 4)
 	if !ok {
 		return
 	}
@@ -316,11 +358,20 @@ func xReadOne(c *command.Call) {
 		c.Reply.NullArray()
 		return
 	}
-	if limit == 0 {
-		limit = -1
+	start, entries := len(c.Reply.Buf), kind.StreamEntries(o, from, kind.MaxStreamID)
+	if limit.bytes == 0 {
+		writeEntries(c, entries, cmp.Or(limit.count, -1))
+	} else {
+		n, found := gather(c, func(add func()) {
+			for entry := range entries {
+				if writeEntry(c, &entry, add); !limit.take(c) {
+					return
+				}
+			}
+		})
+		c.Reply.Array(n)
+		c.Reply.Raw(found)
 	}
-	start := len(c.Reply.Buf)
-	writeEntries(c, kind.StreamEntries(o, from, kind.MaxStreamID), limit)
 	if string(c.Reply.Buf[start:]) == "*0\r\n" {
 		c.Reply.Buf = c.Reply.Buf[:start]
 		c.Reply.NullArray()

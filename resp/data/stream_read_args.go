@@ -3,7 +3,7 @@ package data
 import (
 	"fmt"
 	"math"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/kindredkv/kindred/internal/wire"
@@ -12,8 +12,9 @@ import (
 
 // streamRead are the arguments of XREAD or XREADGROUP.
 type streamRead struct {
-	group, consumer []byte // nil without GROUP
-	count           []byte
+	group, consumer []byte     // nil without GROUP
+	count           int64      // for each stream; 0 for no limit
+	total           entryLimit // MAXCOUNT and MAXSIZE, for all streams together
 	noAck           bool
 	block           int64 // milliseconds, -1 for not at all
 	minIdle         int64 // of CLAIM, in milliseconds; -1 without it
@@ -22,6 +23,8 @@ type streamRead struct {
 	// failure is the error in the ID of the last key, reported unless an earlier key fails. Keys after it are dropped.
 	failure string
 }
+
+const streamReadUsage = "[COUNT <count>] [MAXCOUNT <maxcount>] [MAXSIZE <maxsize>] [BLOCK <milliseconds>]"
 
 const (
 	errUnbalanced = "ERR Unbalanced '%s' list of streams: for each stream key %s must be specified."
@@ -35,7 +38,7 @@ const (
 
 // parseStreamRead parses the arguments. On failure it writes the error reply.
 func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
-	s.block, s.minIdle, s.count = -1, -1, []byte("0")
+	s.block, s.minIdle = -1, -1
 	next := 0 // the first argument that s.options lacks
 	for i := 1; i < len(r.Args); i++ {
 		more := len(r.Args) - 1 - i
@@ -52,12 +55,10 @@ func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 				r.Fail(failure)
 				return s, false
 			}
-		case more > 0 && r.Is(i, "count"):
-			n, ok := r.Int(i + 1)
-			if !ok {
+		case more > 0 && (r.Is(i, "count") || r.Is(i, "maxcount") || r.Is(i, "maxsize")):
+			if !s.parseLimit(r, i) {
 				return s, false
 			}
-			s.count = strconv.AppendInt(nil, max(0, n), 10)
 			i++
 		case more > 0 && r.Is(i, "streams"):
 			if next > 0 {
@@ -84,6 +85,24 @@ func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 	}
 	r.Fail(command.ErrSyntax)
 	return s, false
+}
+
+// parseLimit reads COUNT, MAXCOUNT or MAXSIZE at a position, and its value.
+func (s *streamRead) parseLimit(r *command.Request, i int) bool {
+	switch n, ok := r.Int(i + 1); {
+	case !ok:
+		return false
+	case r.Is(i, "count"):
+		s.count = max(0, n)
+	case n <= 0:
+		r.Fail("ERR " + strings.ToUpper(string(r.Args[i])) + " must be a positive integer")
+		return false
+	case r.Is(i, "maxcount"):
+		s.total.count = n
+	default:
+		s.total.bytes = n
+	}
+	return true
 }
 
 // parseClaim reads the argument of CLAIM.
@@ -129,6 +148,9 @@ func streams(r *command.Request, s *streamRead, args [][]byte, grouped bool) boo
 		return false
 	case grouped && s.group == nil:
 		r.Fail("ERR Missing GROUP option for XREADGROUP")
+		return false
+	case s.total.count > 0 && s.total.count < s.count:
+		r.Fail("ERR MAXCOUNT must be greater than or equal to COUNT")
 		return false
 	}
 	s.keys, s.from = args[:len(args)/2], args[len(args)/2:]

@@ -48,7 +48,7 @@ func Redis8StreamSpecs() []command.Spec {
 		specs[i] = specs[i].WithDefaults(command.CatStream, "stream", "")
 	}
 	claiming := command.Spec{
-		Name: "kindred.xreadclaim", Arity: 8, Flags: command.WriteFlag,
+		Name: "kindred.xreadclaim", Arity: -8, Flags: command.WriteFlag,
 		KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 		Mode:     changes, Run: xReadGroupOne, Notify: noteConsumer,
 		Complexity: "O(N) with the number of entries",

@@ -110,9 +110,9 @@ func claimPollInterval(minIdle int64) time.Duration {
 	return time.Duration(min(max(minIdle/10, 50), 1000)) * time.Millisecond
 }
 
-// reclaim gives a consumer up to limit pending entries, 0 for any number, that were released or have been idle for
-// minIdle milliseconds. It returns how many. Entries that are no longer in the stream are left as they are.
-func reclaim(c *command.Call, o *object.Object, minIdle, limit int64, add func()) (claimed int64) {
+// reclaim gives a consumer the pending entries that were released or have been idle for minIdle milliseconds. It
+// reports whether the limit allows more. Entries that are gone from the stream are left as they are.
+func reclaim(c *command.Call, o *object.Object, minIdle int64, limit *entryLimit, add func()) (more bool) {
 	group, now := c.Args[2], c.Access.Now()
 	for id, p := range kind.ClaimOrder(o, group) {
 		idle := max(0, now-p.DeliveredAt())
@@ -127,10 +127,9 @@ func reclaim(c *command.Call, o *object.Object, minIdle, limit int64, add func()
 		p.Consumer, p.Delivered = string(c.Args[3]), now
 		p.CountDelivery()
 		kind.PutPending(c.Access.Edit(c.Key(1)), group, id, *p)
-		claimed++
-		if claimed == limit {
-			break
+		if !limit.take(c) {
+			return false
 		}
 	}
-	return claimed
+	return true
 }

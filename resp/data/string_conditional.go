@@ -35,7 +35,7 @@ func conditionalStringSpecs() []command.Spec {
 		},
 		{
 			Name: "increx",
-			Usage: "<key> [BYFLOAT <increment>|BYINT <increment>] [SATURATE] [LBOUND <lowerbound>] " +
+			Usage: "<key> [NX|XX] [BYFLOAT <increment>|BYINT <increment>] [SATURATE] [LBOUND <lowerbound>] " +
 				"[UBOUND <upperbound>] [" + expiryUsage + "|PERSIST] [ENX]",
 			Arity: -2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, Since: "8.8.0",
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},

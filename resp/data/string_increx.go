@@ -23,6 +23,7 @@ type incrExOptions struct {
 	unit         timeUnit
 	expire       []byte // the time that unit belongs to
 	persist, enx bool
+	nx, xx       bool
 }
 
 // parseIncrEx reads the options of INCREX.
@@ -53,6 +54,8 @@ func parseIncrEx(args [][]byte) (o incrExOptions, failure string) {
 			o.persist = true
 		case is("enx") && !o.enx && !o.persist:
 			o.enx = true
+		case (is("nx") || is("xx")) && !o.nx && !o.xx:
+			o.nx, o.xx = is("nx"), is("xx")
 		default:
 			failure = command.ErrSyntax
 		}
@@ -129,6 +132,14 @@ func parseIncrBounds[N any](
 	return ""
 }
 
+// addNothing makes the reply the current value and 0.
+func (o *incrExOptions) addNothing() {
+	o.byInt, o.ints.Saturate, o.floats.Saturate = 0, false, false
+	if o.byFloat != nil {
+		o.byFloat = new(big.Float)
+	}
+}
+
 // deadlineEvent names what the options do to the TTL of a key that is o before the command: "expire", "persist", or
 // nothing.
 func (o *incrExOptions) deadlineEvent(before *object.Object) string {
@@ -143,8 +154,8 @@ func (o *incrExOptions) deadlineEvent(before *object.Object) string {
 	}
 }
 
-// INCREX key [BYFLOAT float | BYINT integer] [SATURATE] [LBOUND n] [UBOUND n] [EX s | PX ms | EXAT s | PXAT ms |
-// PERSIST] [ENX]
+// INCREX key [NX | XX] [BYFLOAT float | BYINT integer] [SATURATE] [LBOUND n] [UBOUND n]
+// [EX s | PX ms | EXAT s | PXAT ms | PERSIST] [ENX]
 //
 // The reply is the new value and the increment that was applied. That increment is what replicates, so concurrent ones
 // add up as those of INCR do.
@@ -164,9 +175,13 @@ func incrEx(c *command.Call) {
 		return
 	}
 	setsDeadline := options.deadlineEvent(o) != ""
+	declined := options.nx && o != nil || options.xx && o == nil
+	if declined {
+		options.addNothing()
+	}
 	addition, accepted := replyIncrement(c, o, &options)
 	switch {
-	case !accepted:
+	case declined || !accepted:
 	case setsDeadline && options.unit.absolute() && at <= c.Access.ExpiryTime():
 		if o != nil {
 			kind.Clear(c.Access.Edit(key))

@@ -199,24 +199,24 @@ func zsetRangeSpecs() []command.Spec {
 			zLexCount).WithUsage("<key> <min> <max>"),
 		query("zrange", "1.2.0", "", "Returns members in a sorted set within a range of indexes.",
 			rangeKind{free: true}).
-			WithUsage("<key> <start> <stop> [BYSCORE|BYLEX] [REV] [LIMIT (<offset> <count>)] [WITHSCORES]"),
+			WithUsage("<key> <start> <stop> [BYSCORE|BYLEX] [REV] [LIMIT (<offset> <count>)] [WITHSCORES] [XX]"),
 		query("zrangebylex", "2.8.9", "`ZRANGE` with the `BYLEX` argument",
 			"Returns members in a sorted set within a lexicographical range.",
-			rangeKind{by: byMember}).WithUsage("<key> <min> <max> [LIMIT (<offset> <count>)]"),
+			rangeKind{by: byMember}).WithUsage("<key> <min> <max> [LIMIT (<offset> <count>)] [XX]"),
 		query("zrangebyscore", "1.0.5", "`ZRANGE` with the `BYSCORE` argument",
 			"Returns members in a sorted set within a range of scores.",
-			rangeKind{by: byScore}).WithUsage("<key> <min> <max> [WITHSCORES] [LIMIT (<offset> <count>)]"),
+			rangeKind{by: byScore}).WithUsage("<key> <min> <max> [WITHSCORES] [LIMIT (<offset> <count>)] [XX]"),
 		query("zrevrange", "1.2.0", "`ZRANGE` with the `REV` argument",
 			"Returns members in a sorted set within a range of indexes in reverse order.",
-			rangeKind{by: byRank, reverse: true}).WithUsage("<key> <start> <stop> [WITHSCORES]"),
+			rangeKind{by: byRank, reverse: true}).WithUsage("<key> <start> <stop> [WITHSCORES] [XX]"),
 		query("zrevrangebylex", "2.8.9", "`ZRANGE` with the `REV` and `BYLEX` arguments",
 			"Returns members in a sorted set within a lexicographical range in reverse order.", rangeKind{
 				by: byMember, reverse: true,
-			}).WithUsage("<key> <max> <min> [LIMIT (<offset> <count>)]"),
+			}).WithUsage("<key> <max> <min> [LIMIT (<offset> <count>)] [XX]"),
 		query("zrevrangebyscore", "2.2.0", "`ZRANGE` with the `REV` and `BYSCORE` arguments",
 			"Returns members in a sorted set within a range of scores in reverse order.", rangeKind{
 				by: byScore, reverse: true,
-			}).WithUsage("<key> <max> <min> [WITHSCORES] [LIMIT (<offset> <count>)]"),
+			}).WithUsage("<key> <max> <min> [WITHSCORES] [LIMIT (<offset> <count>)] [XX]"),
 		rank("zrank", "Returns the index of a member in a sorted set ordered by ascending scores.", false).
 			WithUsage("<key> <member> [WITHSCORE]"),
 		rank("zrevrank", "Returns the index of a member in a sorted set ordered by descending scores.", true).

@@ -43,7 +43,7 @@ const scoredMoveComplexity = "O(M*log(N)) where N is the size of the larger set 
 
 // ZMOVE source destination MIN | MAX | BYSCORE min max [COUNT count]
 func zMove(c *command.Call) {
-	q, failure := parseScoredMove(c.Args[3:])
+	q, failure := parseScoredMove(c.Spec(), c.Args[3:])
 	if failure != "" {
 		c.Fail(failure)
 		return
@@ -52,7 +52,7 @@ func zMove(c *command.Call) {
 }
 
 // parseScoredMove parses the arguments of ZMOVE after the keys.
-func parseScoredMove(args [][]byte) (q rangeQuery, failure string) {
+func parseScoredMove(spec *command.Spec, args [][]byte) (q rangeQuery, failure string) {
 	q = rangeQuery{bounds: allScores, limit: 1}
 	options := args[1:]
 	switch {
@@ -62,7 +62,7 @@ func parseScoredMove(args [][]byte) (q rangeQuery, failure string) {
 	case !command.EqualFold(args[0], "byscore"):
 		return q, command.ErrSyntax
 	case len(args) < 3:
-		return q, "ERR wrong number of arguments for 'zmove' command"
+		return q, command.WrongArity(spec)
 	default:
 		q.limit, options = math.MaxInt64, args[3:]
 		if q.bounds, failure = parseBounds(byScore, args[1], args[2]); failure != "" {

@@ -69,6 +69,7 @@ func (b *bounds) in(o *object.Object, reverse bool) kind.SortKeyRange {
 type rangeQuery struct {
 	bounds
 	reverse, scores bool
+	xx              bool  // a missing key is null, not empty
 	skip, limit     int64 // a negative limit is none
 }
 
@@ -100,6 +101,8 @@ func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failu
 		switch left := len(args) - i - 1; {
 		case !stores && command.EqualFold(args[i], "withscores"):
 			q.scores = true
+		case !stores && command.EqualFold(args[i], "xx"):
+			q.xx = true
 		case command.EqualFold(args[i], "limit") && left >= 2:
 			var ok, also bool
 			q.skip, ok = wire.ParseInt(args[i+1])
@@ -161,7 +164,7 @@ func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.SortKey] {
 	return func(yield func(kind.SortKey) bool) { q.each(o, yield) }
 }
 
-// ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES], and the older commands for it.
+// ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES] [XX], and the older commands for it.
 func zRange(is rangeKind) func(*command.Call) {
 	return func(c *command.Call) {
 		q, failure := parseRange(c.Args[2:], is, false)
@@ -171,6 +174,10 @@ func zRange(is rangeKind) func(*command.Call) {
 		}
 		o, ok := read(c, c.Key(1), object.ZSet)
 		if !ok {
+			return
+		}
+		if o == nil && q.xx {
+			c.Reply.NullArray()
 			return
 		}
 		replyList(c, q.count(o), func(n int) { pairs(c, n, q.scores) }, func(add func()) {

@@ -107,7 +107,7 @@ func TestOtherWritersCauseNoScanOfPendingEntries(t *testing.T) {
 	n.expectCheap(t, s, "xpending x g", "[16999 2-0 17001-0 [[c 16999]]]")
 	n.elsewhere(t, "x", n.object(t, "x"), func(e *object.Edit) {
 		group := []byte("g")
-		d := kind.Deliver(e.Base(), kind.GroupOf(e.Base(), group), 0, func(*kind.StreamEntry) {})
+		d := kind.Deliver(e.Base(), kind.GroupOf(e.Base(), group), func(*kind.StreamEntry) bool { return true })
 		d.Put(e, group)
 		d.PutPending(e, group, kind.Pending{Consumer: "d"})
 	})
@@ -121,7 +121,7 @@ func TestVoidClaimsAndDeliveriesAreRemoved(t *testing.T) {
 		for key, change := range map[string]func(*object.Edit){
 			"claimed": func(e *object.Edit) { kind.PutPending(e, group, kind.StreamID{MS: 1}, p) },
 			"delivered": func(e *object.Edit) {
-				d := kind.Deliver(e.Base(), kind.GroupOf(e.Base(), group), 1, func(*kind.StreamEntry) {})
+				d := kind.Deliver(e.Base(), kind.GroupOf(e.Base(), group), func(*kind.StreamEntry) bool { return false })
 				d.Put(e, group)
 				d.PutPending(e, group, p)
 			},

@@ -25,8 +25,8 @@ func TestEveryCommandOfRedis(t *testing.T) {
 			continue
 		}
 		known++
-		if name == "move" {
-			arity = "-3" // Valkey has added REPLACE
+		if name == "move" || name == "sismember" {
+			arity = "-3" // Valkey has added an option
 		}
 		if want, err := strconv.Atoi(arity); err != nil || spec.Arity != want {
 			t.Errorf("%s has the arity %d, in Redis %s", name, spec.Arity, arity)

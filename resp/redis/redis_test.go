@@ -235,7 +235,7 @@ func deviates(s *command.Spec, field string) bool {
 		"cluster|slots flags", "command|getkeys arity", "command|getkeysandflags arity",
 		"config|resetstat tips", "config|rewrite tips", "config|set tips", "latency|reset tips", "sort key specs",
 		"sort_ro key specs", "wait flags", "zrank arity", "zrevrank arity",
-		"move arity", // Valkey has added REPLACE
+		"move arity", "sismember arity", // Valkey has added an option
 	}, s.FullName()+" "+field)
 }
 

@@ -136,6 +136,10 @@ func TestApproximateTrimOfLongEntries(t *testing.T) {
 				n.run(s, "xadd x maxlen ~ 10 * f "+strings.Repeat("v", size))
 			}
 			n.expect(t, s, "xlen x", want)
+			if info := fmt.Sprint(n.reply(t, s, batchOf("xinfo stream x"))); size > 8<<10 &&
+				!strings.Contains(info, "radix-tree-keys 10 ") {
+				t.Errorf("ten blocks are shown as %.60s", info)
+			}
 		})
 	}
 }

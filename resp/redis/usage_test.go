@@ -52,12 +52,21 @@ func TestArgumentsAreThoseOfRedis(t *testing.T) {
 			for name := range strings.FieldsSeq(c.names) {
 				line := batchOf("command docs " + name)
 				theirs := strings.ReplaceAll(argumentsIn(r.doAll(line)[0]), "integer", "double")
-				if ours := strings.ReplaceAll(argumentsIn(n.reply(t, s, line)), "integer", "double"); ours != theirs {
+				ours := strings.ReplaceAll(argumentsIn(n.reply(t, s, line)), "integer", "double")
+				if before, after, found := strings.Cut(ours, newerArguments[name]); !found || before+after != theirs {
 					t.Errorf("%s\nours   %s\ntheirs %s", name, ours, theirs)
 				}
 			}
 		})
 	}
+}
+
+// newerArguments are those of Redis 8.12 and Valkey 9.2.
+var newerArguments = map[string]string{
+	"xread":      "double MAXCOUNT [optional] () double MAXSIZE [optional] () ",
+	"xreadgroup": "double MAXCOUNT [optional] () double MAXSIZE [optional] () ",
+	"zrange":     "pure-token XX [optional] () ",
+	"increx":     "oneof <nil> [optional] (pure-token NX <nil> () pure-token XX <nil> () ) ",
 }
 
 // argumentsIn are the arguments in the reply to COMMAND DOCS of one command, as text.
