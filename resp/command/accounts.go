@@ -180,18 +180,22 @@ func (h *Handler) closeForbiddenSubscribers(name string) {
 	}
 }
 
-// hasForbiddenSubscription reports whether a session is subscribed to something that its user may not use.
+// hasForbiddenSubscription reports whether a session is subscribed to something that its user may not use. MONITOR
+// counts as a subscription.
 func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
 	var subscriber *pubsub.Subscriber
-	var account *acl.Account
+	var u *acl.User
+	var monitors bool
 	s.Update(func() {
 		subscriber, _ = s.Subscriber.(*pubsub.Subscriber)
-		account = s.Account
+		u, monitors = h.userOf(s), s.Monitor
 	})
-	if subscriber == nil || account == nil {
+	if monitors && !h.mayMonitor(u) {
+		return true
+	}
+	if subscriber == nil {
 		return false
 	}
-	u := account.User()
 	for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
 		for _, topic := range h.Cluster.Channels().TopicsOf(subscriber, k) {
 			if u == nil || !u.MayUse([]byte(topic), k == pubsub.Pattern) {
@@ -200,6 +204,15 @@ func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
 		}
 	}
 	return false
+}
+
+func (h *Handler) mayMonitor(u *acl.User) bool {
+	spec, known := h.table.Lookup("monitor")
+	if u == nil || !known {
+		return false
+	}
+	why, _ := u.Check(h.Accounts.Commands.Command(spec.ID), [][]byte{[]byte("monitor")})
+	return why == acl.Allowed
 }
 
 // DefaultUser returns the default user, including its password.

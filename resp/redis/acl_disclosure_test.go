@@ -35,18 +35,25 @@ func TestBroadcastNamesOnlyReadableKeys(t *testing.T) {
 }
 
 // Otherwise a subscription would survive the deletion of the user who was allowed to make it.
-func TestASubscriberCannotBecomeAUserWithoutItsChannels(t *testing.T) {
-	_, ours := talkersBeside(t, newNode(t))
-	c := ours.dial()
-	readUntil(t, c, "acl setuser with on >p +@all &news\r\nacl setuser without on >p +@all resetchannels\r\n"+
-		"hello 3\r\nsubscribe news\r\nauth with p\r\nping", "PONG")
-	if _, err := io.WriteString(c, "auth without p\r\n"); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
-	if rest, err := io.ReadAll(c); err != nil || !strings.HasSuffix(string(rest), "+OK\r\n") {
-		t.Errorf("the connection ends with %q and %v", rest, err)
+func TestSubscriptionsEndWithTheirPermission(t *testing.T) {
+	for _, c := range []struct{ begin, end string }{
+		{"subscribe news", "auth without p"}, {"monitor", "auth without p"}, {"monitor", "acl setuser with -monitor"},
+	} {
+		_, ours := talkersBeside(t, newNode(t))
+		client, sender := ours.dial(), ours.dial()
+		readUntil(t, client, "acl setuser with on >p +@all &news\r\nacl setuser without on >p +ping resetchannels\r\n"+
+			"hello 3\r\n"+c.begin+"\r\nauth with p\r\nping", "PONG")
+		if strings.HasPrefix(c.end, "auth") {
+			sender = client
+		}
+		if _, err := io.WriteString(sender, c.end+"\r\n"); err != nil {
+			t.Fatal(err)
+		}
+		if err := client.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+			t.Fatal(err)
+		}
+		if rest, err := io.ReadAll(client); err != nil {
+			t.Errorf("%s, %s: the connection has %q and %v", c.begin, c.end, rest, err)
+		}
 	}
 }
