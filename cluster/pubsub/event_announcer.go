@@ -1,7 +1,9 @@
 package pubsub
 
 import (
+	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -32,7 +34,38 @@ func (a *Announcer) PublishEvents(list []Event) {
 		if wanted&KeyeventChannel != 0 {
 			a.publish(e.Key, "__keyevent@", e.Name, e.Key.Name)
 		}
+		if len(e.Fields) > 0 {
+			a.publishFields(e, wanted)
+		}
 	}
+}
+
+// publishFields publishes an event on the subkey channels.
+func (a *Announcer) publishFields(e Event, wanted EventClass) {
+	key, fields := e.Key.Name, withLengths(e.Fields...)
+	if wanted&SubkeyspaceChannel != 0 {
+		a.publish(e.Key, "__subkeyspace@", key, e.Name+"|"+fields)
+	}
+	if wanted&SubkeyeventChannel != 0 {
+		a.publish(e.Key, "__subkeyevent@", e.Name, withLengths(key)+"|"+fields)
+	}
+	if wanted&SubkeyItemChannel != 0 && !strings.Contains(key, "\n") { // the channel would be ambiguous
+		for _, field := range e.Fields {
+			a.publish(e.Key, "__subkeyspaceitem@", key+"\n"+field, e.Name)
+		}
+	}
+	if wanted&SubkeyBothChannel != 0 {
+		a.publish(e.Key, "__subkeyspaceevent@", e.Name+"|"+key, fields)
+	}
+}
+
+// withLengths joins names, as in "1:a,2:bc".
+func withLengths(names ...string) string {
+	var b []byte
+	for _, name := range names {
+		b = fmt.Appendf(b, ",%d:%s", len(name), name)
+	}
+	return string(b[1:])
 }
 
 // Ended publishes an event for each key that this node has expired or evicted.

@@ -6,28 +6,35 @@ import (
 )
 
 // EventClass is a set of event types, and of the channels that events are published on.
-type EventClass uint16
+type EventClass uint32
 
 // The classes, by the letters of notify-keyspace-events.
 const (
-	GenericEvents     EventClass = 1 << iota // g: DEL, EXPIRE, RENAME …
-	StringEvents                             // $
-	ListEvents                               // l
-	SetEvents                                // s
-	HashEvents                               // h
-	SortedSetEvents                          // z
-	StreamEvents                             // t
-	ModuleEvents                             // d
-	ExpiredEvents                            // x
-	EvictedEvents                            // e
-	NewKeyEvents                             // n: a key is created
-	MissEvents                               // m: a read of a missing key
-	OverwrittenEvents                        // o: the value of a key is replaced
-	TypeChangedEvents                        // c: by one of another type
-	KeyspaceChannel                          // K: on the channel of the key
-	KeyeventChannel                          // E: on the channel of the event
+	GenericEvents      EventClass = 1 << iota // g: DEL, EXPIRE, RENAME …
+	StringEvents                              // $
+	ListEvents                                // l
+	SetEvents                                 // s
+	HashEvents                                // h
+	SortedSetEvents                           // z
+	StreamEvents                              // t
+	ModuleEvents                              // d
+	ExpiredEvents                             // x
+	EvictedEvents                             // e
+	NewKeyEvents                              // n: a key is created
+	MissEvents                                // m: a read of a missing key
+	OverwrittenEvents                         // o: the value of a key is replaced
+	TypeChangedEvents                         // c: by one of another type
+	KeyspaceChannel                           // K: on the channel of the key
+	KeyeventChannel                           // E: on the channel of the event
+	SubkeyspaceChannel                        // S: with the fields, on the channel of the key
+	SubkeyeventChannel                        // T: with the fields, on the channel of the event
+	SubkeyItemChannel                         // I: on the channel of each field
+	SubkeyBothChannel                         // V: the fields, on the channel of the event and the key
 
-	eventLetters = "g$lshztdxenmocKE"
+	// SubkeyChannels name the fields of a hash.
+	SubkeyChannels = SubkeyspaceChannel | SubkeyeventChannel | SubkeyItemChannel | SubkeyBothChannel
+
+	eventLetters = "g$lshztdxenmocKESTIV"
 	// otherTypes are the classes of arrays, compressed bitmaps, path hashes and rate limits. No key has such a type.
 	otherTypes = "abpr"
 	// allEvents is the alias A.
@@ -60,7 +67,7 @@ func (c EventClass) String() string {
 		b.WriteByte('A')
 		kinds &^= allEvents
 	}
-	for _, letter := range "g$lshzxetdnocKEm" {
+	for _, letter := range "g$lshzxetdnocKEmSTIV" {
 		if kinds&(1<<strings.IndexRune(eventLetters, letter)) != 0 {
 			b.WriteRune(letter)
 		}
@@ -70,7 +77,7 @@ func (c EventClass) String() string {
 
 // Enabled returns the classes for which events are generated: c, or none if c selects no channel.
 func (c EventClass) Enabled() EventClass {
-	if c&(KeyspaceChannel|KeyeventChannel) == 0 {
+	if c&(KeyspaceChannel|KeyeventChannel|SubkeyChannels) == 0 {
 		return 0
 	}
 	return c

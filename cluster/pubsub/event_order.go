@@ -18,6 +18,8 @@ type Event struct {
 	// Name is the event's name, such as "set" or "expired".
 	Name string
 	Key  object.Key
+	// Fields are those of a hash. They are set only if one of SubkeyChannels is enabled.
+	Fields []string
 }
 
 // EventOrder publishes each slot's events in the order in which its commands ran. It is safe for concurrent use.

@@ -37,13 +37,14 @@ func (s *Service) ExpiryLimit(key object.Key) int64 {
 // expiryMerge is a merge that notes whether it removes what had expired here.
 type expiryMerge struct {
 	*journal.Merge
-	events []pubsub.Event
+	namesFields bool
+	events      []pubsub.Event
 }
 
 // watchExpiry makes a merge an expiryMerge, if this node publishes the events of its key.
 func (s *Service) watchExpiry(m *journal.Merge) {
 	if s.o.Events.Wants(pubsub.ExpiredEvents|pubsub.HashEvents) && s.o.Coordinates(m.Slot) {
-		m.Func = &expiryMerge{Merge: m}
+		m.Func = &expiryMerge{Merge: m, namesFields: s.o.Events.Wants(pubsub.SubkeyChannels)}
 	}
 }
 
@@ -63,6 +64,9 @@ func (m *expiryMerge) Run(access *engine.Access) {
 	case due == object.NoDeadline || due > access.Now():
 	case after.Count(object.Hash) < fields && kind.NextFieldDeadline(after) != due:
 		m.note(pubsub.HashEvents, "hexpired")
+		if m.namesFields {
+			m.events[0].Fields = kind.FieldsExpiredBetween(before, after, access.Now())
+		}
 	}
 }
 

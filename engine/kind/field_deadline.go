@@ -176,3 +176,20 @@ func RemoveExpiredFields(e *object.Edit, now int64, limit int) {
 	}
 	End(e)
 }
+
+// FieldsExpiredBetween returns the fields that had expired by now in one state of a hash, and that a later state has
+// removed or replaced. It relies on their removal in the order of their deadlines. Either state may be nil.
+func FieldsExpiredBetween(before, after *object.Object, now int64) (fields []string) {
+	if !mayHaveDeadlines(before) {
+		return nil
+	}
+	for at, field := range due(before) {
+		if at > now || FieldDeadline(after, []byte(field)) == at {
+			break
+		}
+		if FieldDeadline(before, []byte(field)) == at { // otherwise the entry is stale
+			fields = append(fields, strings.Clone(field))
+		}
+	}
+	return fields
+}

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -71,7 +72,8 @@ type keyState struct {
 	touches int  // effects of its edit so far
 	begun   bool // Begin was called for it
 
-	kind object.Kind // of the value that Replaced reports as overwritten
+	raw  *object.Object // Before, with what had expired
+	kind object.Kind    // of the value that Replaced reports as overwritten
 }
 
 // capture appends a key's state to Keys.
@@ -88,7 +90,7 @@ func (n *Notifier) capture(key object.Key) {
 	}
 	n.Keys, k.Key = append(n.Keys, k), key
 	raw := n.Access.Raw(k.Key)
-	k.Before = n.Access.Visible(raw)
+	k.raw, k.Before = raw, n.Access.Visible(raw)
 	k.Was = k.Before != nil
 	k.Expired = raw != nil && !raw.Tombstone() && raw.Expired(n.Access.ExpiryTime())
 	k.Lapsed = raw != nil && !raw.Tombstone() && !k.Was && !k.Expired
@@ -123,6 +125,22 @@ func (n *Notifier) Emit(i int, class pubsub.EventClass, name string) {
 	n.add(class, name, n.Keys[i].Key)
 }
 
+// EmitFields emits an event for the hash at key i. It calls fields only if a channel needs them.
+func (n *Notifier) EmitFields(i int, name string, fields func() []string) {
+	n.Emit(i, pubsub.HashEvents, name)
+	if wanted := n.Settings.Events; wanted&pubsub.HashEvents != 0 && wanted&pubsub.SubkeyChannels != 0 {
+		n.Command.Events[len(n.Command.Events)-1].Fields = fields()
+	}
+}
+
+// EmitExpiredFields emits the event for the expired fields of key i that the command has removed.
+func (n *Notifier) EmitExpiredFields(i int) {
+	k := n.Keys[i]
+	n.EmitFields(i, "hexpired", func() []string {
+		return kind.FieldsExpiredBetween(k.raw, n.Access.Raw(k.Key), n.Access.ExpiryTime())
+	})
+}
+
 // Begin emits, once, the events for a changed key that had expired or is new.
 func (n *Notifier) Begin(i int) {
 	k := n.Keys[i]
@@ -134,7 +152,7 @@ func (n *Notifier) Begin(i int) {
 		n.add(pubsub.ExpiredEvents, "expired", k.Key)
 	}
 	if k.Lapsed {
-		n.add(pubsub.HashEvents, "hexpired", k.Key)
+		n.EmitExpiredFields(i)
 	}
 	if k.Lapsed && (n.Exists(i) || n.removed(k)) {
 		n.add(pubsub.GenericEvents, "del", k.Key)

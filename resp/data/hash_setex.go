@@ -2,7 +2,6 @@ package data
 
 import (
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
@@ -17,14 +16,14 @@ func hashSetExSpecs() []command.Spec {
 			Name: "hgetdel", Usage: "<key> FIELDS (<numfields> <field> ...)",
 			Arity: -5, Flags: command.WriteFlag | command.Fast, Since: "8.0.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete},
-			Mode:     changes, Run: hGetDel, Notify: noteChange(pubsub.HashEvents, "hdel"),
+			Mode:     changes, Run: hGetDel,
 			Summary: "Returns the values of fields and deletes them. Deletes the hash if no fields remain.",
 		},
 		{
 			Name: "hgetex", Usage: "<key> [" + expiryUsage + "|PERSIST] FIELDS (<numfields> <field> ...)",
 			Arity: -5, Flags: command.WriteFlag | command.Fast, Since: "8.0.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
-			ModeOf:   hGetExMode, Run: hGetEx, Notify: noteHGetEx,
+			ModeOf:   hGetExMode, Run: hGetEx,
 			Summary: "Returns the values of fields, and sets or removes their expiration time.",
 		},
 		{
@@ -32,7 +31,7 @@ func hashSetExSpecs() []command.Spec {
 			Usage: "<key> [NX|XX] [FNX|FXX] [" + expiryUsage + "|KEEPTTL] FIELDS (<numfields> (<field> <value>) ...)",
 			Arity: -6, Flags: command.WriteFlag | command.DenyOOM | command.Fast, Since: "8.0.0", Complexity: linear,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
-			ModeOf:   hSetExMode, Run: hSetEx, Notify: noteHSetEx,
+			ModeOf:   hSetExMode, Run: hSetEx,
 			Summary: "Sets the values of fields, all or none, and their expiration time.",
 		},
 	}
@@ -108,22 +107,6 @@ func removeFields(c *command.Call, o *object.Object, args [][]byte, stride int) 
 	End(c, key)
 }
 
-func noteHSetEx(n *command.Notifier) {
-	if !replied(n, ":1") {
-		return
-	}
-	n.Emit(0, pubsub.HashEvents, "hset")
-	switch options, _ := hSetExSyntax.parse(n.Args, n.Access.Now()); {
-	case options.removes(n.Call):
-		n.Emit(0, pubsub.HashEvents, "hdel")
-	case options.expires:
-		n.Emit(0, pubsub.HashEvents, "hexpire")
-	}
-	if !n.Exists(0) {
-		n.Emit(0, pubsub.GenericEvents, "del")
-	}
-}
-
 // hGetExMode: without an option HGETEX only reads. A time may remove the fields, which a second run would not find.
 func hGetExMode(args [][]byte) cluster.Mode {
 	switch o, _ := hGetExSyntax.parse(args, 0); {
@@ -158,17 +141,6 @@ func hGetEx(c *command.Call) {
 			}
 		}
 	}
-}
-
-func noteHGetEx(n *command.Notifier) {
-	name := "hpersist"
-	switch options, _ := hGetExSyntax.parse(n.Args, n.Access.Now()); {
-	case options.removes(n.Call):
-		name = "hdel"
-	case options.expires:
-		name = "hexpire"
-	}
-	noteChange(pubsub.HashEvents, name)(n)
 }
 
 // HGETDEL key FIELDS numfields field [field ...]

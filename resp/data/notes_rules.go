@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"maps"
 
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -49,11 +50,10 @@ func eventRules() map[string]func(*command.Notifier) {
 		"geosearchstore":   noteStored(pubsub.SortedSetEvents, "geosearchstore"),
 		"kindred.geostore": noteStored(pubsub.SortedSetEvents, "georadiusstore"), "kindred.combine": noteCombined,
 		"xadd": noteAddition, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
-		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes,
-		"hpexpireat":     noteFieldTimes,
 		"kindred.ranked": noteInternal, "kindred.items": noteStored(pubsub.ListEvents, "sortstore"),
 		"kindred.expire": noteExpired,
 	}
+	maps.Copy(rules, hashEventRules())
 	// These commands always emit the same event.
 	for class, names := range map[pubsub.EventClass]map[string][]string{
 		pubsub.StringEvents: {
@@ -66,10 +66,6 @@ func eventRules() map[string]func(*command.Notifier) {
 			"lrem": {"lrem"},
 		},
 		pubsub.SetEvents: {"srem": {"srem"}, "spop": {"spop"}},
-		pubsub.HashEvents: {
-			"hset": {"hset", "hmset", "hsetnx"}, "hincrby": {"hincrby"}, "hincrbyfloat": {"hincrbyfloat"},
-			"hdel": {"hdel"}, "hpersist": {"hpersist"},
-		},
 		pubsub.SortedSetEvents: {
 			"zadd": {"geoadd"}, "zrem": {"zrem"}, "zpopmin": {"zpopmin"}, "zpopmax": {"zpopmax"},
 			"zremrangebyrank": {"zremrangebyrank"}, "zremrangebyscore": {"zremrangebyscore"},
@@ -349,14 +345,6 @@ func noteInternal(n *command.Notifier) {
 	}
 }
 
-func noteFieldTimes(n *command.Notifier) {
-	name := "hexpire"
-	if bytes.Contains(n.Text(), []byte(":2\r\n")) { // fieldGone
-		name = "hdel"
-	}
-	noteChange(pubsub.HashEvents, name)(n)
-}
-
 // noteExpired is the rule for the removal of expired keys and fields.
 func noteExpired(n *command.Notifier) {
 	switch {
@@ -364,7 +352,7 @@ func noteExpired(n *command.Notifier) {
 	case n.Keys[0].Expired || n.Keys[0].Lapsed:
 		n.Begin(0)
 	default:
-		n.Emit(0, pubsub.HashEvents, "hexpired")
+		n.EmitExpiredFields(0)
 		n.Emptied(0)
 	}
 }

@@ -176,7 +176,7 @@ func noteResolved(n *command.Notifier) {
 	case len(n.Args) == 5:
 		n.Emit(0, pubsub.GenericEvents, "resolve")
 	default:
-		n.Emit(0, pubsub.HashEvents, "hset")
+		n.EmitFields(0, "hset", func() []string { return []string{string(n.Args[len(n.Args)-1])} })
 	}
 }
 

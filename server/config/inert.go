@@ -98,7 +98,7 @@ func checkPercent(s string) error {
 func parseEvents(s string) (pubsub.EventClass, error) {
 	c, err := pubsub.ParseEventClass(s)
 	if err != nil {
-		err = valueError("Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.")
+		err = valueError("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.")
 	}
 	return c, err
 }

@@ -153,7 +153,7 @@ func TestLargePipelineToAHome(t *testing.T) {
 
 func TestEveryRegionPublishesExpiry(t *testing.T) {
 	t.Parallel()
-	events := []string{"--notify-keyspace-events", "Exh"}
+	events := []string{"--notify-keyspace-events", "ExhT"}
 	eu, us := serve(t, "", append(inRegion("eu"), events...)...), threeZones(t, append(inRegion("us"), events...)...)
 	eu.cli(0, "region", "add", us[0].address(regionPort))
 	subscribers, c, want := []*client{eu.client(), us[1].client()}, us[2].client(), []string{}
@@ -167,7 +167,7 @@ func TestEveryRegionPublishesExpiry(t *testing.T) {
 		c.want("OK", "SET", key, "v", "PX", ttl)
 		c.want("2", "HSET", hash, "f", "v", "g", strings.Repeat("v", 200*i))
 		c.want("[1]", "HPEXPIRE", hash, ttl, "FIELDS", "1", "f")
-		want = append(want, "expired "+key, "hexpired "+hash)
+		want = append(want, "expired "+key, "hexpired "+hash, fmt.Sprintf("hexpired %d:%s|1:f", len(hash), hash))
 	}
 	slices.Sort(want)
 	for i, s := range subscribers {
