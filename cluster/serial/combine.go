@@ -141,9 +141,10 @@ func (d *delivery) endShares() {
 
 func lacksReply(c *coordinator.Command) bool { return errors.Is(c.Err, coordinator.ErrIndeterminate) }
 
-// awaitReplies ends a delivery whose result lacks long replies. The leader that has run it may only be slow.
+// awaitReplies ends a delivery whose result lacks long replies. The leader that has run it may only be slow. A short
+// answer is not what the result has left out.
 func (d *delivery) awaitReplies() {
-	if r := <-d.late; r.status == statusOK {
+	if r := <-d.late; r.status == statusOK && len(r.payload) > longResult {
 		d.response = r
 		resetOutcomes(d.commands)
 	} else {

@@ -78,8 +78,8 @@ func pausedWithLongReply(s script) {
 	if c := <-swapWhilePaused(2 * settings.Timeout); !lacksReply(c) || s.silence(leaderOfA) == 0 {
 		s.t.Errorf("%v before the end of a long pause, the error is %v", s.silence(leaderOfA), c.Err)
 	}
+	time.Sleep(2 * settings.Timeout) // fake time, until the pause has ended
 	s.wantOutcome(s.submit(3, setA), "y")
-	time.Sleep(2 * settings.Timeout) // fake time
 }
 
 func originReads(s script) {

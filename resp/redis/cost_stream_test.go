@@ -121,7 +121,8 @@ func TestVoidClaimsAndDeliveriesAreRemoved(t *testing.T) {
 		for key, change := range map[string]func(*object.Edit){
 			"claimed": func(e *object.Edit) { kind.PutPending(e, group, kind.StreamID{MS: 1}, p) },
 			"delivered": func(e *object.Edit) {
-				d := kind.Deliver(e.Base(), kind.GroupOf(e.Base(), group), func(*kind.StreamEntry) bool { return false })
+				one := func(*kind.StreamEntry) bool { return false }
+				d := kind.Deliver(e.Base(), kind.GroupOf(e.Base(), group), one)
 				d.Put(e, group)
 				d.PutPending(e, group, p)
 			},

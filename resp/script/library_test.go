@@ -85,8 +85,8 @@ redis.register_function('late', function() kept.register_function('more', count)
 	for _, f := range l.Functions {
 		names = append(names, fmt.Sprintf("%s%v%q", f.Name, f.Flags.Names(), f.Description))
 	}
-	if got, want := strings.Join(names, " "),
-		`count[]"" echo[no-writes allow-stale]"returns what it gets" fail[]"" globals[]"" json[]"" late[]""`; got != want {
+	const want = `count[]"" echo[no-writes allow-stale]"returns what it gets" fail[]"" globals[]"" json[]"" late[]""`
+	if got := strings.Join(names, " "); got != want {
 		t.Errorf("functions are %s, want %s", got, want)
 	}
 	call := &Call{
