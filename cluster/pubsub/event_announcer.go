@@ -49,12 +49,12 @@ func (a *Announcer) publishFields(e Event, wanted EventClass) {
 	if wanted&SubkeyeventChannel != 0 {
 		a.publish(e.Key, "__subkeyevent@", e.Name, withLengths(key)+"|"+fields)
 	}
-	if wanted&SubkeyItemChannel != 0 && !strings.Contains(key, "\n") { // the channel would be ambiguous
+	if wanted&SubkeyspaceItemChannel != 0 && !strings.Contains(key, "\n") { // the channel would be ambiguous
 		for _, field := range e.Fields {
 			a.publish(e.Key, "__subkeyspaceitem@", key+"\n"+field, e.Name)
 		}
 	}
-	if wanted&SubkeyBothChannel != 0 {
+	if wanted&SubkeyspaceEventChannel != 0 {
 		a.publish(e.Key, "__subkeyspaceevent@", e.Name+"|"+key, fields)
 	}
 }

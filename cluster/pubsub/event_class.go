@@ -10,29 +10,29 @@ type EventClass uint32
 
 // The classes, by the letters of notify-keyspace-events.
 const (
-	GenericEvents      EventClass = 1 << iota // g: DEL, EXPIRE, RENAME …
-	StringEvents                              // $
-	ListEvents                                // l
-	SetEvents                                 // s
-	HashEvents                                // h
-	SortedSetEvents                           // z
-	StreamEvents                              // t
-	ModuleEvents                              // d
-	ExpiredEvents                             // x
-	EvictedEvents                             // e
-	NewKeyEvents                              // n: a key is created
-	MissEvents                                // m: a read of a missing key
-	OverwrittenEvents                         // o: the value of a key is replaced
-	TypeChangedEvents                         // c: by one of another type
-	KeyspaceChannel                           // K: on the channel of the key
-	KeyeventChannel                           // E: on the channel of the event
-	SubkeyspaceChannel                        // S: with the fields, on the channel of the key
-	SubkeyeventChannel                        // T: with the fields, on the channel of the event
-	SubkeyItemChannel                         // I: on the channel of each field
-	SubkeyBothChannel                         // V: the fields, on the channel of the event and the key
+	GenericEvents           EventClass = 1 << iota // g: DEL, EXPIRE, RENAME …
+	StringEvents                                   // $
+	ListEvents                                     // l
+	SetEvents                                      // s
+	HashEvents                                     // h
+	SortedSetEvents                                // z
+	StreamEvents                                   // t
+	ModuleEvents                                   // d
+	ExpiredEvents                                  // x
+	EvictedEvents                                  // e
+	NewKeyEvents                                   // n: a key is created
+	MissEvents                                     // m: a read of a missing key
+	OverwrittenEvents                              // o: the value of a key is replaced
+	TypeChangedEvents                              // c: by one of another type
+	KeyspaceChannel                                // K: on the channel of the key
+	KeyeventChannel                                // E: on the channel of the event
+	SubkeyspaceChannel                             // S: with the fields, on the channel of the key
+	SubkeyeventChannel                             // T: with the fields, on the channel of the event
+	SubkeyspaceItemChannel                         // I: on the channel of each field
+	SubkeyspaceEventChannel                        // V: on the channel of the event and the key
 
 	// SubkeyChannels name the fields of a hash.
-	SubkeyChannels = SubkeyspaceChannel | SubkeyeventChannel | SubkeyItemChannel | SubkeyBothChannel
+	SubkeyChannels = SubkeyspaceChannel | SubkeyeventChannel | SubkeyspaceItemChannel | SubkeyspaceEventChannel
 
 	eventLetters = "g$lshztdxenmocKESTIV"
 	// otherTypes are the classes of arrays, compressed bitmaps, path hashes and rate limits. No key has such a type.

@@ -180,6 +180,8 @@ func (h *Handler) closeForbiddenSubscribers(name string) {
 	}
 }
 
+var monitorArgs = [][]byte{[]byte("monitor")}
+
 // hasForbiddenSubscription reports whether a session is subscribed to something that its user may not use. MONITOR
 // counts as a subscription.
 func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
@@ -190,7 +192,7 @@ func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
 		subscriber, _ = s.Subscriber.(*pubsub.Subscriber)
 		u, monitors = h.userOf(s), s.Monitor
 	})
-	if monitors && !h.mayMonitor(u) {
+	if monitors && !h.allowsUser(u, h.table.Find(monitorArgs), monitorArgs) {
 		return true
 	}
 	if subscriber == nil {
@@ -204,15 +206,6 @@ func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
 		}
 	}
 	return false
-}
-
-func (h *Handler) mayMonitor(u *acl.User) bool {
-	spec, known := h.table.Lookup("monitor")
-	if u == nil || !known {
-		return false
-	}
-	why, _ := u.Check(h.Accounts.Commands.Command(spec.ID), [][]byte{[]byte("monitor")})
-	return why == acl.Allowed
 }
 
 // DefaultUser returns the default user, including its password.
@@ -326,7 +319,11 @@ func (h *Handler) AllowsAll(s *frontend.Session, commands [][][]byte) bool {
 
 // Allows reports whether the session's user may run a command. It does not write to ACL LOG.
 func (h *Handler) Allows(s *frontend.Session, spec *Spec, args [][]byte) bool {
-	u := h.userOf(s)
+	return h.allowsUser(h.userOf(s), spec, args)
+}
+
+// allowsUser is Allows for a user, which is nil if it was removed.
+func (h *Handler) allowsUser(u *acl.User, spec *Spec, args [][]byte) bool {
 	if u == nil || u.Unlimited() {
 		return u != nil
 	}

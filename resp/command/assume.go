@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"strings"
 
-	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -43,12 +42,5 @@ func (h *Handler) Assume(s *frontend.Session, user string) bool {
 func (h *Handler) May(user string, args [][]byte) bool {
 	_, u := h.account(user)
 	spec := h.public.Find(args)
-	if u == nil || spec == nil || !spec.ArityOK(len(args)) {
-		return false
-	}
-	if u.Unlimited() {
-		return true
-	}
-	why, _ := u.Check(h.Accounts.Commands.Command(spec.ID), args)
-	return why == acl.Allowed
+	return spec != nil && spec.ArityOK(len(args)) && h.allowsUser(u, spec, args)
 }

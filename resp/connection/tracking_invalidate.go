@@ -15,8 +15,8 @@ type push struct {
 	redirect uint64
 	node     string // the redirect target's node; "" for this node
 	message  *invalidation
-	// unread says that the client has not read the keys, so it may lack the permission to learn their names.
-	unread bool
+	// checksACL is set for the keys of a BCAST client, which it has not read and may have no permission for.
+	checksACL bool
 }
 
 // invalidation is a message that invalidates keys, or all keys if there are none. It is encoded once per protocol
@@ -80,7 +80,7 @@ func (h *Sessions) push(out pushes) {
 	defer h.Clients.EndPushes()
 	for _, p := range out {
 		own := p.to.To.(*frontend.Session)
-		if p.unread {
+		if p.checksACL {
 			if keys := h.ReadableKeys(own, p.message.keys); len(keys) == 0 {
 				continue
 			} else if len(keys) < len(p.message.keys) {

@@ -145,7 +145,7 @@ func sortKey(r *command.Request) {
 	}
 	switch {
 	case o.unsorted && of == object.Set && (o.store != nil || r.InTxn() && r.Txn.InScript()):
-		// What is stored must not depend on how a set is kept.
+		// What is stored, or a script may store, must not depend on the layout of a set.
 		o.by, o.alpha, o.unsorted = nil, true, false
 	case o.unsorted && of != object.Set: // only the window was read
 		o.offset = 0

@@ -12,7 +12,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/transaction"
@@ -255,8 +254,8 @@ func executeReads(r *command.Request, s *streamRead) []*cluster.Command {
 			continue
 		}
 		if r.Execute(c); !command.Failed(c) && !command.IsNull(c.Reply) {
-			header, _, _ := bytes.Cut(c.Reply[1:], []byte("\r"))
-			n, _ := wire.ParseInt(header)
+			entries, _, _ := command.Header(c.Reply)
+			n := int64(entries)
 			left = entryLimit{count: left.count - n, bytes: own.bytes - int64(len(c.Reply)), taken: left.taken + n}
 		}
 	}
