@@ -11,6 +11,7 @@
 //
 //	ring                   slot placement and quorum arithmetic
 //	transport, membership  connections between nodes, and gossip
+//	dnscache               the last addresses of their names
 //	peers                  this node's view of the others
 //	outlier                which nodes are too slow to coordinate
 //	dedup                  request ids

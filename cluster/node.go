@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/barrier"
 	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/dnscache"
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/cluster/hints"
 	"github.com/kindredkv/kindred/cluster/journal"
@@ -60,6 +62,8 @@ type Options struct {
 	Transport transport.Options
 	// Membership configures gossip. Start sets its events.
 	Membership membership.Options
+	// Resolver, if set, resolves the names of nodes for both, through a cache in the store.
+	Resolver dnscache.Resolver
 	// Founder allows this node to found the cluster if none of the joining nodes is a member yet. It is set for a node
 	// that is among its own seeds. A node whose record already says member does not need it.
 	Founder bool
@@ -109,6 +113,7 @@ type Node struct {
 	logger *slog.Logger
 
 	peers       *peers.Peers             // this node's view of the others
+	names       *dnscache.Cache          // their addresses
 	coordinator *coordinator.Coordinator // runs commands under their quorums
 	router      *route.Router            // sends commands to their coordinators
 	txns        *transaction.Runner      // multi-key transactions
@@ -153,7 +158,9 @@ func Start(o Options) (*Node, error) {
 	if err := n.build(&o); err != nil {
 		return nil, err
 	}
+	n.cacheNames(&o)
 	if err := n.connect(&o); err != nil {
+		n.names.Close()
 		return nil, err
 	}
 	n.peers.Members.Notify()
@@ -282,6 +289,21 @@ func (n *Node) build(o *Options) (err error) {
 	return nil
 }
 
+// cacheNames has the transport and gossip resolve names through the cache.
+func (n *Node) cacheNames(o *Options) {
+	if n.names = dnscache.New(n.store, o.Resolver); o.Resolver == nil {
+		return
+	}
+	o.Transport.Network = transport.Resolving{Network: o.Transport.Network, Lookup: n.names.Lookup}
+	o.Membership.Lookup = func(host string) (ips []net.IP, err error) {
+		addresses, err := n.names.Lookup(n.peers.Context(), host)
+		for _, address := range addresses {
+			ips = append(ips, address.AsSlice())
+		}
+		return ips, err
+	}
+}
+
 // connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Handler, o.Transport.Waits, o.Transport.History = n, mayWait, n.peers.SavedHistory()
@@ -350,6 +372,7 @@ func (n *Node) greeting(o *transport.Options) (greet func()) {
 // Close disconnects from the peers and stops the node. All commands must have finished.
 func (n *Node) Close() error {
 	n.peers.Stop()
+	n.names.Close()
 	err := n.peers.Members.Close()
 	n.peers.Close()
 	n.consensus.Close()

@@ -42,8 +42,8 @@ var layers = []string{
 	"cluster/antientropy cluster/outlier cluster/peers cluster/transaction",
 	"cluster/blocking cluster/coordinator cluster/feed cluster/membership",
 	"cluster/journal cluster/pubsub",
-	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/ring " +
-		"cluster/transport cluster/transport/memnet",
+	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/dnscache " +
+		"cluster/ring cluster/transport cluster/transport/memnet",
 
 	"engine",
 	"engine/apply engine/legacy",

@@ -20,6 +20,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/backup"
 	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/dnscache"
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/pubsub"
@@ -376,8 +377,12 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	if n.certificates.current.Load() != nil {
 		certificate = n.certificates.Peers
 	}
+	var resolver dnscache.Resolver
+	if n.seams.Gossip == nil { // a simulated network has its own names
+		resolver = net.DefaultResolver
+	}
 	return cluster.Start(cluster.Options{
-		Store: n.store, Runner: n.handler, Founder: n.founder, Now: n.seams.Now, Logger: n.log,
+		Store: n.store, Runner: n.handler, Resolver: resolver, Founder: n.founder, Now: n.seams.Now, Logger: n.log,
 		Eviction: func() keyspace.Eviction { return n.bound.Load().eviction }, Usage: &n.usage,
 		Settings:    func() coordinator.Settings { return *n.quorums.Load() },
 		RepairRate:  func() int64 { return n.live.Config().RepairRate },

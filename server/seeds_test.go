@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -89,6 +90,27 @@ func TestNodesThatShareASeedName(t *testing.T) {
 	}
 }
 
+func TestNodesRestartWhileDNSIsDown(t *testing.T) {
+	dns, port := mockDNS(t), sharedPort(t)
+	dns.set("127.0.0.2")
+	first, _ := strconv.Atoi(port)
+	dirs, nodes := []string{t.TempDir(), t.TempDir()}, make([]*Node, 2)
+	for range 2 {
+		for i, dir := range dirs {
+			name := fmt.Sprint("node", i)
+			nodes[i] = startAt(t, "127.0.0.2", fmt.Sprint(first+i), "--dir", dir, "--advertise", name,
+				"--join", fmt.Sprintf("node0:%d,node1:%d", first, first+1))
+		}
+		awaitOneCluster(t, nodes)
+		for _, n := range nodes {
+			if err := n.Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dns.down.Store(true)
+	}
+}
+
 // sharedPort returns a free port. It skips the test on a system with a single loopback address.
 func sharedPort(t *testing.T) string {
 	for port := 9000; port < 9100; port++ {
@@ -103,10 +125,12 @@ func sharedPort(t *testing.T) string {
 
 // startInService starts a node whose only seed is the name "service".
 func startInService(t *testing.T, host, port string) *Node {
-	loaded, err := config.Load([]string{
-		"--bind", host, "--port", port, "--dir", t.TempDir(), "--secret", "correct horse battery",
-		"--join", "service:" + port,
-	}, strings.NewReader(""))
+	return startAt(t, host, port, "--dir", t.TempDir(), "--join", "service:"+port)
+}
+
+func startAt(t *testing.T, host, port string, flags ...string) *Node {
+	flags = append(flags, "--bind", host, "--port", port, "--secret", "correct horse battery")
+	loaded, err := config.Load(flags, strings.NewReader(""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +160,10 @@ func awaitOneCluster(t *testing.T, nodes []*Node) {
 }
 
 // nameServer gives every name the same addresses.
-type nameServer struct{ addresses atomic.Value }
+type nameServer struct {
+	addresses atomic.Value
+	down      atomic.Bool
+}
 
 // mockDNS replaces the process's resolver, so the test must not be parallel.
 func mockDNS(t *testing.T) *nameServer {
@@ -157,7 +184,7 @@ func (s *nameServer) set(addresses string) { s.addresses.Store(addresses) }
 func (s *nameServer) answer(c net.Conn) {
 	defer c.Close()
 	var length uint16
-	if binary.Read(c, binary.BigEndian, &length) != nil {
+	if s.down.Load() || binary.Read(c, binary.BigEndian, &length) != nil {
 		return
 	}
 	var m dnsmessage.Message

@@ -61,7 +61,7 @@ type Options struct {
 	Locate func(ring.NodeID) netip.Addr
 	// Storage keeps the records.
 	Storage Storage
-	// Transport replaces UDP and TCP in tests, and Lookup replaces name resolution. nil selects the system's.
+	// Transport replaces UDP and TCP in tests, and Lookup resolves names. nil selects the system's.
 	Transport memberlist.Transport
 	Lookup    func(host string) ([]net.IP, error)
 	Events    Events

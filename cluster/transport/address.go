@@ -51,9 +51,31 @@ func (p *peer) noteAttempt(conn net.Conn, err error) {
 	}
 }
 
+// Resolving is a Network that has names resolved by Lookup, which must return an address or an error.
+type Resolving struct {
+	Network
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+}
+
+// Dial connects to any address of the host.
+func (r Resolving) Dial(ctx context.Context, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := r.Lookup(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	addresses := make([]string, len(ips))
+	for i, ip := range ips {
+		addresses[i] = net.JoinHostPort(ip.String(), port)
+	}
+	return dialFirst(ctx, r.Network, addresses)
+}
+
 // dialFirst returns the first connection to any of the addresses, or else the error of the first address.
-func (p *peer) dialFirst(ctx context.Context, addresses []string) (net.Conn, error) {
-	network := p.transport.options.Network
+func dialFirst(ctx context.Context, network Network, addresses []string) (net.Conn, error) {
 	if len(addresses) == 1 {
 		return network.Dial(ctx, addresses[0])
 	}

@@ -3,6 +3,7 @@ package transport_test
 import (
 	"context"
 	"net"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -108,6 +109,22 @@ func TestAnotherNodeAtTheOldAddressHidesNoPeer(t *testing.T) {
 		n.SetDelay("a", "far", 200*time.Millisecond)
 		start(n.t, n.Network, "c", func(o *transport.Options) { o.Network = n.Host("b") })
 		n.want(3*time.Second, true)
+	})
+}
+
+func TestAnyAddressOfANameIsEnough(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		start(t, network, "b", func(o *transport.Options) { o.Network = network.Host("10.0.0.2") })
+		network.Cut("a", "10.0.0.1", memnet.Silent)
+		lookup := func(context.Context, string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")}, nil
+		}
+		a := start(t, network, "a", func(o *transport.Options) {
+			o.Network = transport.Resolving{Network: network.Host("a"), Lookup: lookup}
+		})
+		a.SetPeers([]transport.Peer{{ID: "b", Address: "b.example:1"}})
+		(&named{t: t, a: a}).want(150*time.Millisecond, true)
 	})
 }
 

@@ -121,7 +121,7 @@ func (p *peer) dialDirect(ctx context.Context, timeout time.Duration) (net.Conn,
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return p.dialFirst(ctx, p.addresses())
+	return dialFirst(ctx, options.Network, p.addresses())
 }
 
 // connect dials and authenticates.
