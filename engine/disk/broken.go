@@ -49,8 +49,8 @@ func (d *Disk) readBrokenMark() brokenMark {
 	return brokenMark{present: true, reason: reason}
 }
 
-// manifestMarker starts the name of the file that points to Pebble's current manifest.
-const manifestMarker = "marker.manifest."
+// These start the names of the files that point to Pebble's current manifest, and that give its format.
+const manifestMarker, versionMarker = "marker.manifest.", "marker.format-version."
 
 func hasManifest(names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, manifestMarker) })
@@ -67,7 +67,7 @@ func checkManifest(names []string) error {
 		return fmt.Errorf("%w: the file marker.manifest.* is missing", ErrBroken)
 	}
 	isLog := func(name string) bool { return path.Ext(name) == segmentExt && isStoreFile(name) }
-	isVersion := func(name string) bool { return strings.HasPrefix(name, "marker.format-version.") }
+	isVersion := func(name string) bool { return strings.HasPrefix(name, versionMarker) }
 	if slices.ContainsFunc(names, isLog) && !slices.ContainsFunc(names, isVersion) {
 		return fmt.Errorf("%w: the file marker.format-version.* is missing", ErrBroken)
 	}

@@ -21,8 +21,9 @@ type directory struct {
 	logger *slog.Logger
 	lock   *os.File // nil if not watched. Closing it releases the store's lock.
 
-	mu      sync.Mutex // serializes checks
-	missing atomic.Bool
+	mu         sync.Mutex // serializes checks
+	missing    atomic.Bool
+	incomplete atomic.Bool // see checkFiles
 }
 
 // watch begins to watch a directory that has just been locked.
@@ -43,9 +44,17 @@ func (d *directory) close() {
 	}
 }
 
-// check returns ErrDirectoryMissing while the path does not lead to the store. Errors that prove nothing, such as EIO
-// or ESTALE, leave the previous result.
+// check returns ErrDirectoryMissing while no checkpoint, compaction or log segment may begin.
 func (d *directory) check() error {
+	if err := d.checkPath(); err != nil || !d.incomplete.Load() {
+		return err
+	}
+	return ErrDirectoryMissing
+}
+
+// checkPath returns ErrDirectoryMissing while the path does not lead to the store. Errors that prove nothing, such as
+// EIO or ESTALE, leave the previous result.
+func (d *directory) checkPath() error {
 	if !d.watched() {
 		return nil
 	}
@@ -74,8 +83,11 @@ func (d *directory) setMissing(now bool) {
 	}
 }
 
-// DirectoryMissing reports whether the store's directory was deleted, moved or replaced, as of the last second.
-func (d *Disk) DirectoryMissing() bool { return d.directory.missing.Load() }
+// DirectoryMissing reports whether the store's directory, or a file that it needs to open again, was deleted, moved or
+// replaced, as of the last check.
+func (d *Disk) DirectoryMissing() bool {
+	return d.directory.missing.Load() || d.directory.incomplete.Load()
+}
 
 // directoryFS refuses to use paths while the directory is missing, since they may lead to another store's files.
 type directoryFS struct {
@@ -84,14 +96,14 @@ type directoryFS struct {
 }
 
 func ifPresent[T any](d *directory, operation func() (T, error)) (none T, err error) {
-	if err := d.check(); err != nil {
+	if err := d.checkPath(); err != nil {
 		return none, err
 	}
 	return operation()
 }
 
 func (d directoryFS) change(operation func() error) error {
-	if err := d.directory.check(); err != nil {
+	if err := d.directory.checkPath(); err != nil {
 		return err
 	}
 	return operation()

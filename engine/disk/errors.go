@@ -26,8 +26,8 @@ var (
 	// ErrNoSpace means that tables did not fit on the disk, or that their directory is missing. Nothing was changed,
 	// and the store keeps running.
 	ErrNoSpace = errors.New("not enough disk space")
-	// ErrDirectoryMissing means that the store's path does not lead to its files.
-	ErrDirectoryMissing = errors.New("the data directory was deleted, moved or replaced")
+	// ErrDirectoryMissing means that the store's path does not lead to all its files.
+	ErrDirectoryMissing = errors.New("the data directory or a file in it was deleted, moved or replaced")
 	// ErrNoDescriptor means that the store cannot open the files of a checkpoint.
 	ErrNoDescriptor = errors.New("no file descriptor is free")
 )

@@ -42,7 +42,7 @@ type Log struct {
 	syncedStep               Position
 	stepSyncs, lastStepSyncs int
 
-	syncDue, maintenanceDue chan struct{}
+	syncDue, maintenanceDue, lost chan struct{}
 
 	fileBytes, lastSync  atomic.Int64 // lastSync is in Unix milliseconds
 	stalls, longestFlush atomic.Uint64

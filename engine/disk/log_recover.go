@@ -19,7 +19,7 @@ func (d *Disk) OpenLog(from Position, replay func(entries []byte) error) (*Log, 
 	l := &Log{
 		disk: d, recovered: r.end, recorded: r.end, segmentBytes: segmentBytesFor(d.Headroom()),
 		salts:   rand.New(rand.NewPCG(d.options.Random.Uint64(), d.options.Random.Uint64())),
-		syncDue: make(chan struct{}, 1), maintenanceDue: make(chan struct{}, 1),
+		syncDue: make(chan struct{}, 1), maintenanceDue: make(chan struct{}, 1), lost: make(chan struct{}, 1),
 	}
 	l.policy.Store(int32(d.options.Sync))
 	l.buffer.end.Store(uint64(r.end))

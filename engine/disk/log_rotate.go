@@ -1,5 +1,7 @@
 package disk
 
+import "slices"
+
 const (
 	// maxSegmentBytes is the size at which a segment is full, except on small disks.
 	maxSegmentBytes = 16 << 20
@@ -50,7 +52,9 @@ func (l *Log) maintenanceLoop() {
 
 // maintain creates the spare segment, and deletes obsolete ones. Calls must not overlap.
 func (l *Log) maintain() error {
-	for _, step := range []func() error{l.createSpare, l.rotateIfObsolete, l.removeObsolete, l.createSpare} {
+	for _, step := range []func() error{
+		l.findLost, l.createSpare, l.rotateIfDue, l.removeObsolete, l.createSpare,
+	} {
 		if l.disk.directory.check() != nil { // the active segment keeps growing until the next checkpoint
 			return nil
 		}
@@ -75,11 +79,13 @@ func (l *Log) createSpare() error {
 	return err
 }
 
-// rotateIfObsolete replaces the active segment if all its entries are truncated, so that an idle store has a small log.
-func (l *Log) rotateIfObsolete() error {
+// rotateIfDue replaces the active segment if it is lost, or if all its entries are truncated, so that an idle store
+// has a small log.
+func (l *Log) rotateIfDue() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	if l.truncated.Load() < l.written.Load() || l.active().size+l.active().zeros < minSegmentBytes {
+	s := l.active()
+	if obsolete := l.truncated.Load() >= l.written.Load() && s.size+s.zeros >= minSegmentBytes; !obsolete && !s.lost {
 		return nil
 	}
 	l.rotate()
@@ -96,7 +102,10 @@ func (l *Log) removeObsolete() error {
 		}
 	}
 	for ; len(segments) > 1 && segments[1].start <= Position(l.truncated.Load()); segments = segments[1:] {
-		if err := l.disk.options.FS.Remove(l.disk.path(segmentName(segments[0].number))); err != nil {
+		path := l.segmentPath(segments[0])
+		if err := l.disk.options.FS.Remove(path); segments[0].lost {
+			l.disk.options.Logger.Warn("the deleted or emptied segment is no longer needed", "file", path)
+		} else if err != nil {
 			l.disk.options.Logger.Warn("a log segment could not be removed", "error", err)
 		}
 		l.fileBytes.Add(-segments[0].size - segments[0].zeros)
@@ -104,5 +113,10 @@ func (l *Log) removeObsolete() error {
 		l.segments = l.segments[1:]
 		l.writeMu.Unlock()
 	}
+	if slices.ContainsFunc(segments, func(s *segment) bool { return s.lost }) {
+		notify(l.lost)
+	}
 	return nil
 }
+
+func (l *Log) segmentPath(s *segment) string { return l.disk.path(segmentName(s.number)) }

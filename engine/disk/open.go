@@ -110,6 +110,9 @@ func (d *Disk) openFiles() error {
 	if d.Headroom() > 0 || d.directory.watched() {
 		d.running.Go(d.spaceLoop)
 	}
+	if d.directory.watched() {
+		d.running.Go(d.filesLoop)
+	}
 	return nil
 }
 

@@ -27,6 +27,7 @@ type segment struct {
 	zeros   int64       // bytes after that: see zeroAhead
 	file    File        // nil once the segment is complete and synced
 	durable atomic.Bool // its first frame and all earlier segments are synced
+	lost    bool        // see isLost; used only by maintain
 }
 
 func segmentName(number uint64) string { return fmt.Sprintf("%06d%s", number, segmentExt) }

@@ -192,6 +192,8 @@ func (db *DB) checkpointLoop() {
 		case <-db.stop.Done():
 		case <-c.due:
 			_ = db.Checkpoint() // an error other than ErrNoSpace fails the store
+		case <-db.log.Lost():
+			_ = db.Checkpoint()
 		case <-c.lagging:
 			if db.lag() >= 1 {
 				_ = db.Checkpoint()

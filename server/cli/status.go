@@ -63,7 +63,7 @@ type statusLoad struct {
 func obstacleIn(info map[string]string) string {
 	switch {
 	case number(info, "disk_directory_missing") == 1:
-		return "its data directory was deleted, moved or replaced"
+		return "its data directory or a file in it was deleted, moved or replaced"
 	case number(info, "disk_descriptors_missing") == 1:
 		return "it has no free file descriptor for a checkpoint"
 	}

@@ -50,3 +50,27 @@ func TestDeletedDirectory(t *testing.T) {
 	c.want("in a new table", "GET", "checkpointed")
 	c.want("in the log", "GET", "new")
 }
+
+// Writes from before and after the deletion of the log survive a crash.
+func TestDeletedLog(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n := serve(t, dir)
+	c := n.client()
+	c.want("OK", "SET", "before", "1")
+	segments, _ := filepath.Glob(filepath.Join(dir, "*.wal")) // the pattern is valid
+	for _, path := range segments {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.want("OK", "SET", "unnoticed", "2")
+	await(t, "the log is replaced", func() bool { return strings.Contains(n.log.String(), "is no longer needed") })
+	c.want("OK", "SET", "after", "3")
+	n.kill()
+
+	c = serve(t, dir).client()
+	c.want("1", "GET", "before")
+	c.want("2", "GET", "unnoticed")
+	c.want("3", "GET", "after")
+}

@@ -147,9 +147,9 @@ export function findings(c) {
     if (m.info?.disk_directory_missing === "1") {
       out.push({
         level: "bad",
-        what: `The data directory of ${m.address} was deleted, moved or replaced`,
+        what: `The data directory of ${m.address}, or a file in it, was deleted, moved or replaced`,
         means: "It rejects writes that add data.",
-        todo: "Move the directory back. If it is gone, run kindred backup before you stop the node.",
+        todo: "Move back what its log names. If it is gone, run kindred backup before you stop the node.",
       });
     } else if (m.info?.disk_descriptors_missing === "1") {
       out.push({
