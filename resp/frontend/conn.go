@@ -59,6 +59,7 @@ type conn struct {
 	chargedBatch          int64 // bytes charged for the handler's copy of a batch
 
 	// The remaining fields are shared with other goroutines.
+	total     totals
 	killed    atomic.Bool              // kill has been called
 	stopping  atomic.Bool              // drain has been called
 	suspended suspension               // the handler is finishing a batch asynchronously
@@ -160,6 +161,7 @@ func (c *conn) serve() bool {
 	if c.Out.Buf == nil {
 		c.Out.Buf = c.driver.getBuffer()
 	}
+	c.total.commands.Add(int64(len(c.running.commands)))
 	if c.server.handler.Serve(&c.Session, c.running.commands, c.done) {
 		return true
 	}

@@ -128,7 +128,7 @@ func (t *goroutineConn) read() error {
 	n, err := t.nc.Read(space)
 	if n > 0 {
 		t.lastUsed.Store(time.Now().UnixMilli())
-		t.ioCounters.read(n)
+		t.countReads(1, n)
 	}
 	switch {
 	case !lent:
@@ -191,7 +191,7 @@ func (t *goroutineConn) watch() bool {
 		}
 		n, err := t.nc.Read(ahead)
 		if n > 0 {
-			t.ioCounters.read(n)
+			t.countReads(1, n)
 			t.readAhead(ahead[:n])
 		}
 		switch {
@@ -266,7 +266,7 @@ func (t *goroutineConn) writeLater() {
 func (t *goroutineConn) writeNow(b []byte) (int, error) {
 	_ = t.nc.SetWriteDeadline(time.Now().Add(directWriteTimeout))
 	n, err := t.nc.Write(b)
-	t.ioCounters.wrote(n)
+	t.countWrite(n)
 	return n, err
 }
 
@@ -286,7 +286,7 @@ func (t *goroutineConn) write() {
 		t.mu.Unlock()
 		n, err := t.nc.Write(b[:min(len(b), largeRead)])
 		t.mu.Lock()
-		t.ioCounters.wrote(n)
+		t.countWrite(n)
 		t.lastUsed.Store(time.Now().UnixMilli())
 		t.out.wrote(n)
 		if err != nil {

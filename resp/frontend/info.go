@@ -44,6 +44,8 @@ func (s *Session) Info() string {
 		query, max(0, held-query-unread), c.blocks.Load(), unread, connSize+held)
 	fmt.Fprintf(&b, " events=%s cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		events, command, user, redirect, s.proto.Load(), lib, version)
+	fmt.Fprintf(&b, " tot-net-in=%d tot-net-out=%d tot-cmds=%d",
+		c.total.netInput.Load(), c.total.netOutput.Load(), c.total.commands.Load())
 	return b.String()
 }
 

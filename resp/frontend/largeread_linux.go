@@ -70,7 +70,7 @@ func (l *loop) finishBackgroundRead(s *loopConn) {
 		return
 	}
 	s.readable = s.readable || a.more || s.ended
-	l.ioCounters.readMany(a.reads, a.n)
+	s.countReads(a.reads, a.n)
 	// After EAGAIN, leave readable alone: it reflects the events that arrived since the read.
 	if a.err != unix.EAGAIN {
 		if l.checkRead(s, a.n, a.err) {

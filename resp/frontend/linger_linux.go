@@ -65,7 +65,7 @@ func (l *loop) discard(s *loopConn) {
 			l.close(s)
 		default:
 			s.lingering.active = true
-			l.ioCounters.read(n)
+			s.countReads(1, n)
 		}
 	}
 }

@@ -136,7 +136,7 @@ func (l *loop) receive(s *loopConn) bool {
 	}
 	// A short read has emptied the socket, except for a pending EOF.
 	s.readable = n == min(len(space), maxSyscallBytes) || s.ended || s.stream != nil
-	l.ioCounters.read(n)
+	s.countReads(1, n)
 	if lent {
 		s.chunk = c
 		s.in.add(c.take(n))
@@ -188,7 +188,7 @@ func (l *loop) readAhead(s *loopConn) {
 		case n == 0:
 			return // receive will see the EOF again
 		default:
-			l.ioCounters.read(n)
+			s.countReads(1, n)
 			s.conn.readAhead(space[:n])
 		}
 	}
@@ -366,7 +366,7 @@ func (s *loopConn) writeSome(b []byte) (sent int) {
 			s.stop()
 			break
 		}
-		s.ioCounters.wrote(n)
+		s.countWrite(n)
 		sent += n
 	}
 	return sent
@@ -395,7 +395,7 @@ func (l *loop) write(s *loopConn) {
 			l.close(s)
 			return
 		}
-		s.ioCounters.wrote(n)
+		s.countWrite(n)
 		s.out.wrote(n)
 		s.lastUsed.Store(l.now)
 	}

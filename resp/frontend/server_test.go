@@ -159,8 +159,10 @@ func TestClients(t *testing.T) {
 		var a *client
 		for range 2 { // one after the other, for their IDs to be in this order
 			c := dial()
-			c.send("PING\r\n")
-			c.expect("+PONG\r\n")
+			for range 2 { // a write is counted after it, so only the first reply is sure to be
+				c.send("PING\r\n")
+				c.expect("+PONG\r\n")
+			}
 			if a == nil {
 				a = c
 			}
@@ -184,7 +186,8 @@ func TestClients(t *testing.T) {
 		want := regexp.MustCompile(
 			`^id=\d+ addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ fd=\d+ name=me age=\d idle=\d flags=N db=3 ` +
 				`sub=0 psub=0 ssub=0 multi=-1 watch=0 qbuf=\d+ qbuf-free=\d+ argv-mem=0 multi-mem=0 rbs=\d+ rbp=0 ` +
-				`obl=0 oll=0 omem=0 tot-mem=\d+ events=r cmd=ping user=bob redir=-1 resp=2 lib-name= lib-ver=$`)
+				`obl=0 oll=0 omem=0 tot-mem=\d+ events=r cmd=ping user=bob redir=-1 resp=2 lib-name= lib-ver= ` +
+				`tot-net-in=12 tot-net-out=(7|14) tot-cmds=2$`)
 		if line := all[1].Info(); !want.MatchString(line) {
 			t.Errorf("line %q", line)
 		}

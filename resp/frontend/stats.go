@@ -34,16 +34,19 @@ type counters struct {
 	_                                  [64]byte
 }
 
-func (c *counters) read(n int) { c.readMany(1, n) }
+// totals is a connection's traffic, for CLIENT LIST.
+type totals struct{ netInput, netOutput, commands atomic.Int64 }
 
-func (c *counters) readMany(calls, n int) {
-	c.reads.Add(int64(calls))
-	c.netInput.Add(int64(n))
+func (c *conn) countReads(calls, n int) {
+	c.ioCounters.reads.Add(int64(calls))
+	c.ioCounters.netInput.Add(int64(n))
+	c.total.netInput.Add(int64(n))
 }
 
-func (c *counters) wrote(n int) {
-	c.writes.Add(1)
-	c.netOutput.Add(int64(n))
+func (c *conn) countWrite(n int) {
+	c.ioCounters.writes.Add(1)
+	c.ioCounters.netOutput.Add(int64(n))
+	c.total.netOutput.Add(int64(n))
 }
 
 func (c *counters) addTo(st *Stats) {
