@@ -62,7 +62,7 @@ type Options struct {
 	Transport transport.Options
 	// Membership configures gossip. Start sets its events.
 	Membership membership.Options
-	// Resolver, if set, resolves the names of nodes for both, through a cache in the store.
+	// Resolver, if set, resolves the names of nodes, through a cache in the store.
 	Resolver dnscache.Resolver
 	// Founder allows this node to found the cluster if none of the joining nodes is a member yet. It is set for a node
 	// that is among its own seeds. A node whose record already says member does not need it.
@@ -155,10 +155,10 @@ func Start(o Options) (*Node, error) {
 	if err := n.initPeers(&o); err != nil {
 		return nil, err
 	}
+	n.cacheNames(&o)
 	if err := n.build(&o); err != nil {
 		return nil, err
 	}
-	n.cacheNames(&o)
 	if err := n.connect(&o); err != nil {
 		n.names.Close()
 		return nil, err
@@ -289,12 +289,13 @@ func (n *Node) build(o *Options) (err error) {
 	return nil
 }
 
-// cacheNames has the transport and gossip resolve names through the cache.
+// cacheNames has the transport, gossip and the links to other regions resolve names through the cache.
 func (n *Node) cacheNames(o *Options) {
 	if n.names = dnscache.New(n.store, o.Resolver); o.Resolver == nil {
 		return
 	}
 	o.Transport.Network = transport.Resolving{Network: o.Transport.Network, Lookup: n.names.Lookup}
+	o.Regions.Network = transport.Resolving{Network: o.Regions.Network, Lookup: n.names.Lookup}
 	o.Membership.Lookup = func(host string) (ips []net.IP, err error) {
 		addresses, err := n.names.Lookup(n.peers.Context(), host)
 		for _, address := range addresses {

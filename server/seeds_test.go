@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/kindredkv/kindred/server/config"
@@ -111,6 +113,38 @@ func TestNodesRestartWhileDNSIsDown(t *testing.T) {
 	}
 }
 
+func TestRegionsReconnectWhileDNSIsDown(t *testing.T) {
+	dns, port := mockDNS(t), sharedPort(t)
+	dns.set("127.0.0.2")
+	first, _ := strconv.Atoi(port)
+	names, dirs := []string{"eu", "us"}, []string{t.TempDir(), t.TempDir()}
+	for _, key := range []string{"before", "during"} {
+		var nodes []*Node
+		var clients []*redis.Client
+		for i, name := range names {
+			nodes = append(nodes, startAt(t, "127.0.0.2", fmt.Sprint(first+i), "--dir", dirs[i], "--advertise", name,
+				"--region", name, "--region-secret", "5f0c9e7a13d84b62a9c1e07d"))
+			clients = append(clients, redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.2:", first+i)}))
+		}
+		if !dns.down.Load() {
+			address := fmt.Sprint("us:", nodes[1].live.Config().RegionPort())
+			if err := clients[0].Do(t.Context(), "REGION", "ADD", address).Err(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i, c := range clients {
+			poll(t, func() error { return c.Set(t.Context(), key+names[i], 1, 0).Err() })
+			poll(t, func() error { return clients[1-i].Get(t.Context(), key+names[i]).Err() })
+		}
+		for i, n := range nodes {
+			if err := errors.Join(clients[i].Close(), n.Stop(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dns.down.Store(true)
+	}
+}
+
 // sharedPort returns a free port. It skips the test on a system with a single loopback address.
 func sharedPort(t *testing.T) string {
 	for port := 9000; port < 9100; port++ {
@@ -148,14 +182,25 @@ func startAt(t *testing.T, host, port string, flags ...string) *Node {
 
 func awaitOneCluster(t *testing.T, nodes []*Node) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
 	for _, n := range nodes {
-		for len(n.cluster.Ring().Nodes()) != len(nodes) || n.cluster.Serving() != nil {
-			if time.Now().After(deadline) {
-				t.Fatalf("%s knows %d nodes: %v", n.host, len(n.cluster.Ring().Nodes()), n.cluster.Serving())
+		poll(t, func() error {
+			if known := len(n.cluster.Ring().Nodes()); known != len(nodes) {
+				return fmt.Errorf("%s knows %d nodes", n.host, known)
 			}
-			time.Sleep(20 * time.Millisecond) // polls nodes that run on real sockets
+			return n.cluster.Serving()
+		})
+	}
+}
+
+// poll repeats a function until it succeeds.
+func poll(t *testing.T, f func() error) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for err := f(); err != nil; err = f() {
+		if time.Now().After(deadline) {
+			t.Fatal(err)
 		}
+		time.Sleep(20 * time.Millisecond) // polls nodes that run on real sockets
 	}
 }
 

@@ -60,8 +60,8 @@ type Resolving struct {
 // Dial connects to any address of the host.
 func (r Resolving) Dial(ctx context.Context, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
+	if err != nil || host == "" {
+		return r.Network.Dial(ctx, address)
 	}
 	ips, err := r.Lookup(ctx, host)
 	if err != nil {
