@@ -82,6 +82,8 @@ func explain(address string, err error) error {
 	case strings.HasPrefix(text, "ERR AUTH <password> called without any password"),
 		strings.HasPrefix(text, "ERR Client sent AUTH"):
 		err = errors.New("the node has no password, and one was given")
+	case strings.HasPrefix(text, "DENIED") && strings.Contains(text, "protected mode"):
+		err = errors.New("the node is in protected mode, and serves only its own machine until it has a password")
 	case strings.HasPrefix(text, "WRONGPASS"):
 		err = errors.New("the user or the password is wrong")
 	case strings.HasPrefix(text, "redigo: ") && strings.Contains(text, "possible server error"):

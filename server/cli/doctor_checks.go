@@ -132,7 +132,7 @@ func checkNodes(c *checkup) (out []finding) {
 		case p.err != nil:
 			out = append(out, finding{
 				Node: p.ID, What: "it does not respond to this program: " + p.err.Error(),
-				Do: "check that " + p.address() + " can be reached from here",
+				Do: "check that " + p.address() + " can be reached from here, and accepts this client",
 			})
 		case p.number("members_one_way") > 0:
 			out = append(out, finding{
