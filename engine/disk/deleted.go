@@ -47,7 +47,8 @@ func (d *Disk) checkFiles() {
 	switch was := d.directory.incomplete.Swap(name != ""); {
 	case name != "" && !was:
 		d.options.Logger.Error("a file of the store was deleted or moved: writes that add data are refused. Move it "+
-			"back. If it is gone and the node has no replicas, run kindred backup before you stop it", "file", d.path(name))
+			"back. If it is gone and the node has no replicas, run kindred backup before you stop it",
+			"file", d.path(name))
 	case was && name == "":
 		d.options.Logger.Warn("the files of the store are back", "dir", d.options.Dir)
 	}

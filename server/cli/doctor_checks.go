@@ -276,7 +276,8 @@ func checkDisk(c *checkup) []finding {
 		used, free := p.number("disk_bytes"), p.number("disk_free_bytes")
 		switch {
 		case p.number("disk_directory_missing") == 1:
-			return "its data directory or a file in it was deleted, moved or replaced, so it rejects writes that add data",
+			return "its data directory or a file in it was deleted, moved or replaced, so it rejects writes that " +
+					"add data",
 				"move back what its log names; if it is gone, run kindred backup before you stop the node"
 		case p.number("disk_descriptors_missing") == 1:
 			return "it has no free file descriptor for a checkpoint, so it rejects writes that add data",
