@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -92,17 +93,18 @@ func firstMissing(names []string, tables []pebble.SSTableInfo) string {
 // Lost signals, repeatedly, while entries that are not truncated are in a lost segment. They need a checkpoint.
 func (l *Log) Lost() <-chan struct{} { return l.lost }
 
-// isLost reports whether a segment's file was deleted or emptied. Further writes restore the size of an emptied file,
-// but not its header.
+// isLost reports whether a segment's file was deleted, emptied or replaced. Further writes restore the size of an
+// emptied file, but not its header.
 func (l *Log) isLost(s *segment) bool {
-	var header [segmentHeaderBytes]byte
+	header := make([]byte, segmentHeaderBytes)
 	file, err := l.disk.space.fs.Open(l.segmentPath(s)) // which does not wait for a descriptor
 	if err == nil {
-		_, err = file.ReadAt(header[:], 0)
+		_, err = file.ReadAt(header, 0)
 		_ = file.Close() // nothing was written
 	}
 	gone := errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF)
-	return (gone || (err == nil && header == [segmentHeaderBytes]byte{})) && l.disk.directory.check() == nil
+	differs := err == nil && !bytes.Equal(header, segmentHeader(s.number, s.salt))
+	return (gone || differs) && l.disk.directory.check() == nil
 }
 
 // findLost marks the lost segments, and discards such a spare.
@@ -116,8 +118,8 @@ func (l *Log) findLost() error {
 	for _, s := range segments {
 		if !s.lost && l.isLost(s) {
 			s.lost = true
-			l.disk.options.Logger.Error("a segment of the write-ahead log was deleted or emptied: a checkpoint saves "+
-				"its data again", "file", l.segmentPath(s))
+			l.disk.options.Logger.Error("a segment of the write-ahead log was deleted or overwritten: a checkpoint "+
+				"saves its data again", "file", l.segmentPath(s))
 		}
 	}
 	if spare == nil || !l.isLost(spare) {

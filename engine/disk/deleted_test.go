@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -62,6 +63,10 @@ func TestLostSegments(t *testing.T) {
 	const complete, active, spare = "000001.wal", "000002.wal", "000003.wal"
 	for how, lose := range map[string]func(path string) error{
 		"deleted": os.Remove, "emptied": func(path string) error { return os.Truncate(path, 0) },
+		"replaced": func(path string) error {
+			number, _ := parseSegmentName(filepath.Base(path))
+			return errors.Join(os.Remove(path), os.WriteFile(path, segmentHeader(number, 1), 0o600))
+		},
 	} {
 		for _, names := range [][]string{{complete}, {active}, {active, spare}, {complete, active, spare}} {
 			t.Run(fmt.Sprint(how, names), func(t *testing.T) { loseSegments(t, names, lose) })
@@ -76,6 +81,9 @@ func loseSegments(t *testing.T, names []string, lose func(path string) error) {
 	l.Append([]byte("first run"))
 	closeDisk(t, d)
 	d, l, _ = openLog(t, o, 0)
+	if segments, _ := l.writtenSegments(); slices.ContainsFunc(segments, l.isLost) {
+		t.Fatal("an intact segment counts as lost")
+	}
 	for _, name := range names {
 		check(t, lose(filepath.Join(o.Dir, name)))
 	}

@@ -139,7 +139,7 @@ func (r *recovery) read(number uint64, use func(*segmentReader) error) error {
 func (r *recovery) replaySegment(number uint64, s *segmentReader) error {
 	h, ok, err := s.peek()
 	if ok && h.start == r.end && len(r.stale) == 0 {
-		r.segments = append(r.segments, &segment{number: number, start: h.start, size: s.size})
+		r.segments = append(r.segments, &segment{number: number, salt: s.salt, start: h.start, size: s.size})
 		err = r.replayFrames(s)
 	} else {
 		r.stale = append(r.stale, number)
