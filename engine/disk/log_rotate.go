@@ -104,7 +104,7 @@ func (l *Log) removeObsolete() error {
 	for ; len(segments) > 1 && segments[1].start <= Position(l.truncated.Load()); segments = segments[1:] {
 		path := l.segmentPath(segments[0])
 		if err := l.disk.options.FS.Remove(path); segments[0].lost {
-			l.disk.options.Logger.Warn("the deleted or overwritten segment is no longer needed", "file", path)
+			l.disk.options.Logger.Warn("the data of the deleted or overwritten segment is saved", "file", path)
 		} else if err != nil {
 			l.disk.options.Logger.Warn("a log segment could not be removed", "error", err)
 		}

@@ -65,7 +65,7 @@ func TestDeletedLog(t *testing.T) {
 		}
 	}
 	c.want("OK", "SET", "unnoticed", "2")
-	await(t, "the log is replaced", func() bool { return strings.Contains(n.log.String(), "is no longer needed") })
+	await(t, "the log is replaced", func() bool { return strings.Contains(n.log.String(), "segment is saved") })
 	c.want("OK", "SET", "after", "3")
 	n.kill()
 
